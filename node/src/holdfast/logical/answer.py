@@ -41,7 +41,7 @@ class Answer:
     """A logical answer; HTTP wraps it in the envelope. `status` None: 200.
 
     `top_level`: repeat `data` beside it. `bare`: `data` alone, without the envelope. `stream`: the body, piece by piece, with
-    `headers`; it is closed in any case.
+    `headers`; it is closed in any case. `wrap_info`: the token that stands for the real answer.
     """
 
     data: dict[str, Any] | None = field(default=None, repr=False)
@@ -55,6 +55,7 @@ class Answer:
     bare: bool = False
     stream: ByteStream | None = field(default=None, repr=False)
     headers: tuple[tuple[bytes, bytes], ...] = ()
+    wrap_info: dict[str, Any] | None = field(default=None, repr=False)
 
 
 class ApiError(Exception):
