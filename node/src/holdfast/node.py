@@ -18,7 +18,6 @@ from typing import Any
 from holdfast import __version__
 from holdfast.api.table import router
 from holdfast.audit.types import DeviceKind
-from holdfast.auth.lease import Limits
 from holdfast.cluster.params import parse
 from holdfast.config import Config
 from holdfast.config.tree import needs_restart
@@ -36,6 +35,7 @@ from holdfast.http.context import Context
 from holdfast.http.message import Headers
 from holdfast.http.server import HttpServer
 from holdfast.http.tls import TlsError, server_context
+from holdfast.logical.lease import Limits
 from holdfast.snapshot.restore import Restorer
 from holdfast.storage.member import Surroundings
 from holdfast.storage.types import Backend

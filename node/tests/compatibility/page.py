@@ -8,7 +8,12 @@ from collections.abc import Iterable
 from pathlib import Path
 
 from holdfast.api.table import router
+from holdfast.auth.registry import AUTH
 from holdfast.core.route import Form, Route, Token, Where
+from holdfast.engines.cubbyhole import Cubbyhole
+from holdfast.engines.kv1 import Kv1
+from holdfast.engines.kv2 import Kv2
+from holdfast.mount.kind import MountKind
 from tests.compatibility.answers import Answers
 
 PAGE = Path(__file__).parents[3] / "docs" / "compatibility.md"
@@ -23,11 +28,25 @@ def _table(head: Iterable[str], rows: Iterable[Iterable[str]]) -> str:
 
 
 def routes() -> str:
-    """The route table."""
-    return _table(
-        ("path", "operations", "token", "answered by", "body", "parameters"),
-        ([f"`{route.path}`", *_cells(route)] for route in router().routes),
-    )
+    """The route table, and behind it the routes of each kind of mount, below its usual path."""
+    kinds: dict[str, type[MountKind]] = {f"auth/{name}/": kind for name, kind in AUTH.items()}
+    kinds |= {"cubbyhole/": Cubbyhole, "kv-v1/": Kv1, "kv-v2/": Kv2}
+    rows = [_cells(route) for route in router().routes]
+    rows += [
+        _cells(
+            Route(
+                path + row.path,
+                row.handlers,
+                "",
+                token=Token.NONE if row.login else Token.REQUIRED,
+                sudo=row.sudo,
+                parameters=row.parameters,
+            )
+        )
+        for path, kind in kinds.items()
+        for row in kind.routes.rows
+    ]
+    return _table(("path", "operations", "token", "answered by", "body", "parameters"), rows)
 
 
 def _cells(route: Route) -> list[str]:
@@ -37,7 +56,14 @@ def _cells(route: Route) -> list[str]:
     if route.unless:
         token += f"; only where a listener has {route.unless} = false"
     form = {Form.ENVELOPE: "JSON", Form.BARE: "JSON, bare", Form.STREAM: "streamed"}[route.form]
-    return [", ".join(operations) or "–", token, where, form, ", ".join(item.name for item in route.parameters) or "–"]
+    return [
+        f"`{route.path}`",
+        ", ".join(operations) or "–",
+        token,
+        where,
+        form,
+        ", ".join(item.name for item in route.parameters) or "–",
+    ]
 
 
 def answers(ours: Answers, theirs: Answers) -> str:

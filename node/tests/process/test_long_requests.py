@@ -11,8 +11,9 @@ from collections.abc import Callable
 import pytest
 
 from holdfast.api.table import router
-from holdfast.core.route import Form, Parameter, Route, Token
+from holdfast.core.route import Form, Route, Token
 from holdfast.logical.answer import Operation
+from holdfast.logical.row import Parameter
 from tests.process.harness import LocalCluster, Server
 
 HEAD = 60_000  # bytes; 64 KiB are the limit

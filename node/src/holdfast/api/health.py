@@ -5,9 +5,10 @@ from __future__ import annotations
 
 from holdfast.core.core import HoldfastCore
 from holdfast.core.request import Request
-from holdfast.core.route import Form, Namespaces, Parameter, Route, Token, Where
+from holdfast.core.route import Form, Namespaces, Route, Token, Where
 from holdfast.logical import fields
 from holdfast.logical.answer import Answer, ApiError, Operation
+from holdfast.logical.row import Parameter
 
 _DEFAULTS = {
     "activecode": 200,

@@ -5,10 +5,10 @@ from __future__ import annotations
 
 from holdfast.cluster.challenger import Challenger
 from holdfast.core.core import HoldfastCore
-from holdfast.core.errors import unsupported_path
 from holdfast.core.request import Request
-from holdfast.core.route import CERTIFICATES, SMALL, Form, Namespaces, Parameter, Route, Token, Where
-from holdfast.logical.answer import Answer, ApiError, Operation
+from holdfast.core.route import SMALL, Form, Namespaces, Route, Token, Where
+from holdfast.logical.answer import Answer, ApiError, Operation, unsupported_path
+from holdfast.logical.row import CERTIFICATES, Parameter
 
 _READ, _UPDATE = Operation.READ, Operation.UPDATE
 

@@ -8,9 +8,10 @@ from typing import Any
 from holdfast.barrier.keyring import FEWEST_USES, MOST_USES, SHORTEST_INTERVAL, RotationConfig
 from holdfast.core.core import HoldfastCore
 from holdfast.core.request import Request
-from holdfast.core.route import Parameter, Route
+from holdfast.core.route import Route
 from holdfast.logical import fields
 from holdfast.logical.answer import Answer, ApiError, Operation
+from holdfast.logical.row import Parameter
 
 _READ, _UPDATE = Operation.READ, Operation.UPDATE
 

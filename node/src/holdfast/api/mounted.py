@@ -1,54 +1,52 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Every path that belongs to a mount: its engine answers."""
+"""Every path that belongs to a mount, of a secret engine or of an auth method: what runs there answers."""
 
 from __future__ import annotations
 
-from holdfast.auth.entry import Client
+from dataclasses import replace
+
+from holdfast.auth.types import AuthMethod, AuthRequest
 from holdfast.core.core import HoldfastCore
-from holdfast.core.errors import unsupported_path
+from holdfast.core.mounts import Mount
+from holdfast.core.narrowing import narrowed
 from holdfast.core.request import Request
-from holdfast.core.route import Route
-from holdfast.logical.answer import Answer, ApiError, Operation
-from holdfast.logical.request import MountRequest
+from holdfast.core.route import SMALL, Handler, Route
+from holdfast.logical.answer import Answer, ApiError, Operation, unsupported_path
 from holdfast.storage.room import makes_room
 
-_READS = (Operation.READ, Operation.LIST, Operation.SCAN)
+
+async def _read(_: HoldfastCore, request: Request) -> Answer | None:
+    mount = request.mount
+    if mount is None or mount.engine is None:
+        raise _nothing_there(request, mount)
+    return await mount.engine.handle(narrowed(request, mount, request.client))
 
 
-async def _engine(core: HoldfastCore, request: Request) -> Answer | None:
-    path, mounts = request.path, core.unsealed().mounts
-    mount = mounts.match(path)
-    if mount is None and request.operation not in _READS:
-        await core.storage.read_barrier()  # refused only if that is the latest state
-        mount = mounts.match(path)
-    if mount is None:
-        raise ApiError(404, f'no handler for route "{path}". route entry not found.')
-    if mount.engine is None:
-        raise unsupported_path()
-    assert request.operation is not None
-    owner = request.client.entry.cubbyhole_id if request.client else ""
-    asked = MountRequest(request.operation, path[len(mount.entry.path) :], request.data, owner)
-    if request.operation in _READS:
-        return await mount.engine.handle(asked)
-    own = mount.entry.type == "cubbyhole"
-    writer = owner if own else mount.entry.uuid
-    mounts.running.begin(writer)
+async def _write(core: HoldfastCore, request: Request) -> Answer | None:
+    opened, client = core.unsealed(), request.client
+    mount = request.mount and opened.mounts.now(request.mount.entry)  # it may be gone since the policies were asked
+    if mount is None or mount.engine is None:
+        if mount is None and opened.mounts.locate(request.path)[0] is not None:
+            raise ApiError(409, "the mount of this path was changed by another request; try again")
+        raise _nothing_there(request, mount)
+    asked, own = narrowed(request, mount, client), mount.entry.type == "cubbyhole"
+    writer = asked.owner if own else mount.entry.uuid
+    opened.mounts.running.begin(writer)
     try:
         # Who removes the token has seen this write by now, or has removed it before.
-        if own and request.client is not None and not await core.unsealed().tokens.stored(request.client):
+        if own and client is not None and not await opened.tokens.stored(client):
             raise ApiError(403, "permission denied")
+        if client is None and isinstance(mount.engine, AuthMethod) and isinstance(asked, AuthRequest):
+            return await opened.logins.login(mount, mount.engine, asked)
         return await mount.engine.handle(asked)
     finally:
-        mounts.running.end(writer)
+        opened.mounts.running.end(writer)
 
 
-async def _exists(core: HoldfastCore, request: Request, client: Client) -> bool | None:
-    mount = core.unsealed().mounts.match(request.path)
-    if mount is None or mount.engine is None:
-        return None
-    return await mount.engine.exists(
-        MountRequest(Operation.UPDATE, request.path[len(mount.entry.path) :], request.data, client.entry.cubbyhole_id)
-    )
+def _nothing_there(request: Request, mount: Mount | None) -> ApiError:
+    if mount is not None:
+        return unsupported_path()
+    return ApiError(404, f'no handler for route "{request.path}". route entry not found.')
 
 
 def _follows(core: HoldfastCore, request: Request) -> bool:
@@ -57,14 +55,28 @@ def _follows(core: HoldfastCore, request: Request) -> bool:
     return mount is None or not mount.entry.local
 
 
-_NOT_FOR_ENGINES = (Operation.HEADER, Operation.HELP)
-MOUNTS = Route(
-    "*path",
-    {operation: _engine for operation in Operation if operation not in _NOT_FOR_ENGINES}
-    | {Operation.DELETE: makes_room(_engine)},
-    "A path of a mounted secret engine.",
-    commits=True,
-    exists=_exists,
-    follows=_follows,
-    passes_on=True,
+def _is_login(core: HoldfastCore, request: Request) -> bool:
+    inner = core.unsealed().mounts.locate(request.path)[1]
+    return inner is not None and inner.login
+
+
+_HANDLERS: dict[Operation, Handler] = {
+    Operation.READ: _read,
+    Operation.UPDATE: _write,
+    Operation.PATCH: _write,
+    Operation.DELETE: makes_room(_write),
+    Operation.LIST: _read,
+    Operation.SCAN: _read,
+}
+
+
+def _row(path: str, summary: str) -> Route:
+    return Route(path, _HANDLERS, summary, mounted=True, stores=True, any_fields=True)
+
+
+ROUTES = (
+    # This mount is always there and has no login, so a standby need not leave the token to the leader.
+    _row("auth/token/*path", "A path of the mount of tokens."),
+    replace(_row("auth/*path", "A path of a mounted auth method."), open=_is_login, open_limit=SMALL),
 )
+MOUNTS = replace(_row("*path", "A path of a mounted secret engine."), commits=True, follows=_follows)

@@ -7,13 +7,14 @@ from typing import Any
 
 from holdfast.core.acl import Acl
 from holdfast.core.core import HoldfastCore
-from holdfast.core.errors import wrapped
+from holdfast.core.narrowing import as_judged
 from holdfast.core.policies import Policy
 from holdfast.core.request import Request
-from holdfast.core.route import STORED, Parameter, Route
+from holdfast.core.route import Route
 from holdfast.eventloop.turns import Turns
 from holdfast.logical import fields
-from holdfast.logical.answer import Answer, ApiError, Operation
+from holdfast.logical.answer import Answer, ApiError, Operation, wrapped
+from holdfast.logical.row import STORED, Parameter
 
 _READ, _UPDATE, _DELETE, _LIST = Operation.READ, Operation.UPDATE, Operation.DELETE, Operation.LIST
 
@@ -76,24 +77,24 @@ async def _read_legacy(core: HoldfastCore, request: Request) -> Answer | None:
 
 
 async def _capabilities_self(core: HoldfastCore, request: Request) -> Answer:
-    return await _judged(request.rights(), request.data)
+    return await _judged(core, request.rights(), request.data)
 
 
 async def _capabilities(core: HoldfastCore, request: Request) -> Answer:
     entry = await core.unsealed().tokens.find(core.unsealed().tokens.salted(fields.string(request.data, "token")))
     if entry is None:
         raise ApiError(400, wrapped("invalid token"))
-    return await _judged(await core.unsealed().policies.acl(entry.policies), request.data)
+    return await _judged(core, await core.unsealed().policies.acl(entry.policies), request.data)
 
 
 async def _capabilities_accessor(core: HoldfastCore, request: Request) -> Answer:
     found = await core.unsealed().tokens.by_accessor(fields.string(request.data, "accessor"))
     if found is None:
         raise ApiError(400, wrapped("invalid accessor"))
-    return await _judged(await core.unsealed().policies.acl(found[1].policies), request.data)
+    return await _judged(core, await core.unsealed().policies.acl(found[1].policies), request.data)
 
 
-async def _judged(acl: Acl, data: dict[str, Any]) -> Answer:
+async def _judged(core: HoldfastCore, acl: Acl, data: dict[str, Any]) -> Answer:
     paths = fields.strings(data, "paths") or fields.strings(data, "path")
     if not paths:
         raise ApiError(400, "paths must be supplied")
@@ -101,7 +102,8 @@ async def _judged(acl: Acl, data: dict[str, Any]) -> Answer:
     with Turns() as rest:
         for path in paths:
             await rest()
-            answer[path] = acl.capabilities(path)
+            rules, judged = as_judged(acl, path, *core.unsealed().mounts.locate(path)[:2])
+            answer[path] = rules.capabilities(judged)
     if len(paths) == 1:
         answer["capabilities"] = answer[paths[0]]
     return Answer(answer, top_level=True)

@@ -12,11 +12,11 @@ from typing import Any
 from holdfast.cluster.rotation import Rotation
 from holdfast.core.autopilot_config import AUTOPILOT_KEY, DURATIONS, autopilot_config, autopilot_dict
 from holdfast.core.core import HoldfastCore
-from holdfast.core.errors import unsupported_path, wrapped
 from holdfast.core.request import Request
-from holdfast.core.route import Handler, Namespaces, Parameter, Route
+from holdfast.core.route import Handler, Namespaces, Route
 from holdfast.logical import fields
-from holdfast.logical.answer import Answer, ApiError, Operation
+from holdfast.logical.answer import Answer, ApiError, Operation, unsupported_path, wrapped
+from holdfast.logical.row import Parameter
 from holdfast.storage.types import ABSENT, RaftMembership, Server
 
 _READ, _UPDATE = Operation.READ, Operation.UPDATE

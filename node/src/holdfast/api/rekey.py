@@ -10,10 +10,11 @@ from typing import Any
 from holdfast.core.core import HoldfastCore
 from holdfast.core.rekey import Made, Rekey, Wanted
 from holdfast.core.request import Request
-from holdfast.core.route import CERTIFICATES, SMALL, Form, Handler, Namespaces, Parameter, Route, Token
+from holdfast.core.route import SMALL, Form, Handler, Namespaces, Route, Token
 from holdfast.core.unsealing import parse_share
 from holdfast.logical import fields
 from holdfast.logical.answer import Answer, ApiError, Operation
+from holdfast.logical.row import CERTIFICATES, Parameter
 
 _READ, _UPDATE, _DELETE = Operation.READ, Operation.UPDATE, Operation.DELETE
 _OPEN = "disable_unauthed_rekey_endpoints"

@@ -10,10 +10,11 @@ from holdfast.auth.entry import random_text
 from holdfast.core.core import HoldfastCore
 from holdfast.core.request import Request
 from holdfast.core.root_generation import OTP_LENGTH, Progress, decode
-from holdfast.core.route import CERTIFICATES, SMALL, Form, Namespaces, Parameter, Route, Token
+from holdfast.core.route import SMALL, Form, Namespaces, Route, Token
 from holdfast.core.unsealing import parse_share
 from holdfast.logical import fields
 from holdfast.logical.answer import Answer, ApiError, Operation
+from holdfast.logical.row import CERTIFICATES, Parameter
 
 _READ, _UPDATE, _DELETE = Operation.READ, Operation.UPDATE, Operation.DELETE
 _OPEN = "disable_unauthed_generate_root_endpoints"

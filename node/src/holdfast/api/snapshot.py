@@ -9,10 +9,9 @@ from __future__ import annotations
 from collections.abc import AsyncGenerator
 
 from holdfast.core.core import HoldfastCore
-from holdfast.core.errors import unsupported_path
 from holdfast.core.request import Request
 from holdfast.core.route import Form, Namespaces, Route
-from holdfast.logical.answer import Answer, ApiError, Operation
+from holdfast.logical.answer import Answer, ApiError, Operation, unsupported_path
 from holdfast.snapshot.archive import SnapshotError
 from holdfast.snapshot.restore import Restorer
 from holdfast.snapshot.save import archive_stream

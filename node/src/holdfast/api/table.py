@@ -4,7 +4,6 @@
 from __future__ import annotations
 
 from holdfast.api import (
-    auth,
     health,
     join,
     keys,
@@ -17,11 +16,11 @@ from holdfast.api import (
     seal,
     snapshot,
     system,
-    tokens,
+    tune,
 )
 from holdfast.core.route import Route, Router
 
-_FAMILIES = (seal, root_token, keys, rekey, health, system, join, raft, snapshot, mounts, policies, tokens, auth)
+_FAMILIES = (seal, root_token, keys, rekey, health, system, join, raft, snapshot, tune, mounts, policies, mounted)
 
 
 def router() -> Router:

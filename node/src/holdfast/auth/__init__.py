@@ -1,6 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Auth methods, one file per kind: they say who somebody is, and the core issues the token.
+"""Auth methods, one file or folder per kind: they say who somebody is, and the core issues the token.
 
-A new kind is one file with `parse` and `open`, and one line in `registry`. Tokens themselves are one of them (token.py);
-their paths are rows in `holdfast.api.tokens`, those of all other methods go through `holdfast.api.auth`.
+A new kind is an `AuthMethod` and one line in `registry`. Tokens have a mount too: token.py is their store, token_paths.py the mount.
 """

@@ -12,6 +12,8 @@ from typing import Any
 
 ALPHABET = string.ascii_letters + string.digits
 _FORMAT = 2  # of stored entries (docs/decisions/0014)
+_BOUND = 3  # of those with bound addresses: a version that would not look at them does not know such a token
+_OPTIONAL = ("bound_cidrs", "internal_meta")
 
 
 def random_text(length: int = 24) -> str:
@@ -23,7 +25,8 @@ def random_text(length: int = 24) -> str:
 class TokenEntry:
     """What is stored of a token. Times are Unix seconds; `expires` None means never; ttls in seconds, 0 for none.
 
-    `parent` is the salted id of the parent, "" for an orphan.
+    `parent` is the salted id of the parent, "" for an orphan. `internal_meta` is never shown: after a login it has the
+    `mount_accessor` of the auth method.
     """
 
     accessor: str
@@ -41,12 +44,15 @@ class TokenEntry:
     expires: float | None = None
     last_renewal: float | None = None
     cubbyhole_id: str = field(default_factory=random_text)
+    bound_cidrs: list[str] | None = None
+    internal_meta: dict[str, str] | None = None
     more: dict[str, Any] = field(default_factory=dict, repr=False)  # what a later version has stored beside; it is kept
 
     def to_bytes(self) -> bytes:
         """The stored form: JSON."""
-        stored = asdict(self)
-        return json.dumps({"format": _FORMAT, **stored.pop("more"), **stored}, separators=(",", ":")).encode()
+        stored = {name: value for name, value in asdict(self).items() if value or name not in _OPTIONAL}
+        number = _BOUND if self.bound_cidrs else _FORMAT
+        return json.dumps({"format": number, **stored.pop("more"), **stored}, separators=(",", ":")).encode()
 
     @classmethod
     def from_bytes(cls, value: bytes) -> TokenEntry:
@@ -55,7 +61,7 @@ class TokenEntry:
             stored = json.loads(value)
             number = stored.pop("format", 1)  # 1: before the first release, the same without further fields
             more = {name: stored.pop(name) for name in stored.keys() - _FIELDS}
-            if number > _FORMAT or (more and number < _FORMAT):
+            if number > _BOUND or (more and number < _FORMAT):
                 raise ValueError("a token entry of another format")
             return cls(**stored, more=more)
         except (TypeError, AttributeError, LookupError):
@@ -65,6 +71,10 @@ class TokenEntry:
     def root(self) -> bool:
         """Whether it carries the root policy."""
         return "root" in self.policies
+
+    def issued_by(self, accessor: str) -> bool:
+        """Whether nothing says that another mount than that with `accessor` has issued it."""
+        return (self.internal_meta or {}).get("mount_accessor", accessor) == accessor
 
     def expired(self, now: float | None = None) -> bool:
         """Whether its time is over."""
@@ -85,6 +95,24 @@ class Client:
     entry: TokenEntry
     salted: str
     spent: bool = False
+
+
+def auth_body(token: str, entry: TokenEntry) -> dict[str, Any]:
+    """The `auth` of an answer that brings a token."""
+    return {
+        "client_token": token,
+        "accessor": entry.accessor,
+        "policies": entry.policies,
+        "token_policies": entry.policies,
+        "metadata": entry.meta,
+        "lease_duration": entry.remaining(),
+        "renewable": entry.renewable,
+        "entity_id": "",
+        "token_type": "service",
+        "orphan": not entry.parent,
+        "mfa_requirement": None,
+        "num_uses": entry.num_uses,
+    }
 
 
 def root_entry() -> TokenEntry:

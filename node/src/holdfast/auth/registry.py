@@ -3,9 +3,11 @@
 
 from __future__ import annotations
 
-from holdfast.auth.token import TokenKind
-from holdfast.auth.types import AuthKind
+from holdfast.auth.approle.paths import AppRole
+from holdfast.auth.token_paths import TokenPaths
+from holdfast.mount.kind import MountKind
 
-AUTH: dict[str, AuthKind] = {
-    "token": TokenKind(),
+AUTH: dict[str, type[MountKind]] = {
+    "approle": AppRole,
+    "token": TokenPaths,
 }

@@ -14,17 +14,17 @@ import hmac
 import json
 import secrets
 import time
-from collections.abc import Awaitable, Callable, Iterable, Iterator, Mapping
+from collections.abc import Awaitable, Callable
 
-from holdfast.auth.entry import ALPHABET, Client, TokenEntry, random_text
+from holdfast.auth.entry import ALPHABET, Client, TokenEntry
 from holdfast.auth.expiries import Expiries, WallClock
-from holdfast.auth.lease import Limits, time_to_live
-from holdfast.auth.types import Authentication
+from holdfast.auth.networks import holds
 from holdfast.barrier.barrier import Barrier
 from holdfast.barrier.memory import Buffer, Key
 from holdfast.eventloop.queues import Queues
 from holdfast.eventloop.turns import Turns
 from holdfast.logical.answer import ApiError
+from holdfast.storage.batches import MAX_KEYS, batches
 from holdfast.storage.room import makes_room
 from holdfast.storage.types import ABSENT, PreconditionFailed, StorageError, Version
 from holdfast.telemetry.redact import remember
@@ -33,8 +33,6 @@ ID_PREFIX = "sys/token/id/"
 ACCESSOR_PREFIX = "sys/token/accessor/"
 PARENT_PREFIX = "sys/token/parent/"
 SALT_KEY = "sys/token/salt"
-_MAX_BATCH = 256 * 1024  # bytes of keys in one batch of deletions
-MAX_KEYS = 1000  # in one batch: every server deletes them in one go
 _ATTEMPTS = 5
 # What `num_uses` of an entry says when it is negative: nobody may use the token any more.
 _SPENT = -1  # on its last use
@@ -78,9 +76,7 @@ class TokenStore:
         barrier: Barrier,
         cubbyhole_keys: Callable[[TokenEntry], Awaitable[list[str]]],
         late_keys: Callable[[TokenEntry], Awaitable[list[str]]],
-        limits: Limits | None = None,
     ) -> None:
-        self.limits = limits or Limits()
         self._barrier = barrier
         self._cubbyhole_keys = cubbyhole_keys
         self._late_keys = late_keys
@@ -164,8 +160,8 @@ class TokenStore:
                         found.append(json.loads(item.value)["accessor_id"])
         return sorted(found)
 
-    async def use(self, token: str, *, count: bool = True) -> Client | None:
-        """The caller behind a token; None when it is not valid. A token with num_uses loses one of them here."""
+    async def use(self, token: str, address: str = "", *, count: bool = True) -> Client | None:
+        """The caller behind a token; None when it is not valid, or not from `address`. A token with num_uses loses one here."""
         if not token:
             return None
         digest = hashlib.blake2b(token.encode(), key=self._hash_key, digest_size=32).digest()
@@ -180,6 +176,8 @@ class TokenStore:
                 self._known.clear()
             self._known[digest] = salted
             remember(token)
+        if entry.bound_cidrs and not holds(entry.bound_cidrs, address):
+            return None
         if not entry.num_uses or not count:
             return Client(entry, salted)
         async with self._queues.turn(salted):
@@ -228,43 +226,15 @@ class TokenStore:
             return False
         return True
 
-    async def issue(self, who: Authentication, path: str) -> tuple[str, TokenEntry]:
-        """A new token for somebody who has logged in at `path`, and its entry; it has no parent. Raises ApiError 400."""
-        names = {name.strip().lower() for name in who.policies if name.strip()}
-        if "root" in names:
-            raise ApiError(400, "auth methods cannot create root tokens")
-        if not who.no_default_policy:
-            names.add("default")
-        ttl, _ = time_to_live(self.limits, wanted=who.ttl, period=who.period, explicit_max=who.explicit_max_ttl)
-        now = time.time()
-        entry = TokenEntry(
-            accessor=random_text(),
-            parent="",
-            policies=sorted(names),
-            path=path,
-            display_name=who.display_name,
-            creation_time=now,
-            ttl=ttl,
-            explicit_max_ttl=who.explicit_max_ttl,
-            period=who.period,
-            num_uses=who.num_uses,
-            renewable=who.renewable,
-            meta=dict(who.metadata) or None,
-            expires=now + ttl,
-        )
-        token = "s." + random_text()
-        await self.create(token, entry)
-        return token, entry
-
-    async def revoke_issued_by(self, prefix: str) -> None:
-        """Revoke every token that was issued below the path `prefix`, which ends in "/"."""
+    async def revoke_issued_by(self, prefix: str, accessor: str) -> None:
+        """Revoke every token that was issued below the path `prefix`, but not those of a later mount than `accessor` there."""
         with Turns() as rest:
             async for page in self._barrier.scan(ID_PREFIX):
                 for key in page:
                     await rest()
                     salted = key[len(ID_PREFIX) :]
                     loaded = await self._load(salted)
-                    if loaded is not None and loaded[0].path.startswith(prefix):
+                    if loaded is not None and loaded[0].path.startswith(prefix) and loaded[0].issued_by(accessor):
                         await self.revoke(salted)
 
     async def update(self, salted: str, change: Callable[[TokenEntry], None]) -> TokenEntry:
@@ -429,31 +399,3 @@ class TokenStore:
             self._due.clear()
             with contextlib.suppress(TimeoutError):
                 await asyncio.wait_for(self._due.wait(), wait)
-
-
-def batches(keys: Iterable[str]) -> Iterator[list[str]]:
-    """Cut a long list of keys to delete into batches well below the size limit of an entry."""
-    batch: list[str] = []
-    size = 0
-    for key in keys:
-        size += len(key)
-        batch.append(key)
-        if size >= _MAX_BATCH or len(batch) >= MAX_KEYS:
-            yield batch
-            batch, size = [], 0
-    if batch:
-        yield batch
-
-
-class TokenKind:
-    """Tokens as an auth method: there is one mount, `auth/token/`, from the start; its paths are rows in api/tokens."""
-
-    kind = "token"
-    mountable = False
-
-    def parse(self, options: Mapping[str, str]) -> dict[str, str]:
-        """Never enabled by clients."""
-        return dict(options)
-
-    def open(self, options: Mapping[str, str], view: object) -> None:
-        """Nothing runs: the store is the core's."""

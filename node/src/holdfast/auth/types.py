@@ -1,53 +1,73 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What an auth method offers."""
+"""What an auth method is beside a mount."""
 
 from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field
-from typing import Protocol
 
-from holdfast.engines.types import View
-from holdfast.logical.answer import Answer
-from holdfast.logical.request import MountRequest
+from holdfast.auth.entry import Client, TokenEntry
+from holdfast.logical.answer import Answer, ApiError
+from holdfast.mount.kind import MountKind
+from holdfast.mount.routes import MountRequest
+
+
+@dataclass(slots=True)
+class AuthRequest(MountRequest):
+    """A request below `auth/`. `address` is the client's. A login has no `client`; `sudo`: its policies give that on this path."""
+
+    address: str
+    token: str = field(repr=False)
+    client: Client | None
+    sudo: bool
+
+
+@dataclass(frozen=True, slots=True)
+class Lifetime:
+    """How long the tokens of a role or a user live, in seconds; 0: as the mount says, or no period."""
+
+    ttl: float = 0.0
+    max_ttl: float = 0.0
+    period: float = 0.0
 
 
 @dataclass(frozen=True, slots=True)
 class Authentication:
-    """Who has logged in, and what the token is to be. Times in seconds; 0: the default, or no limit."""
+    """Who has logged in, and what the token is to be. `name` follows the mount's in its display name."""
 
     policies: tuple[str, ...]
-    display_name: str
-    ttl: float = 0.0
+    name: str = ""
+    lifetime: Lifetime = Lifetime()
     explicit_max_ttl: float = 0.0
-    period: float = 0.0
     num_uses: int = 0
-    renewable: bool = True
     no_default_policy: bool = False
+    bound_cidrs: tuple[str, ...] = ()
     metadata: Mapping[str, str] = field(default_factory=dict)
 
 
-class AuthMethod(Protocol):
-    """A method on one mount below auth/."""
+@dataclass(slots=True, kw_only=True)
+class LoggedIn(Answer):
+    """What the handler of a login answers; the core makes the token."""
 
-    def is_login(self, path: str) -> bool:
-        """Whether `path`, relative to the mount, is asked without a token."""
-
-    async def login(self, request: MountRequest) -> Authentication:
-        """Who asks. Raises ApiError 400 when the credentials do not show it; what is wrong with them is not told."""
-
-    async def handle(self, request: MountRequest) -> Answer | None:
-        """Every other path of the mount. None is 204 for a write and 404 for a read. Raises ApiError and StorageError."""
+    who: Authentication
 
 
-class AuthKind(Protocol):
-    """What a file in `auth` defines. `mountable`: clients may enable it."""
+class WrongCredentials(ApiError):
+    """400 for somebody whom the method knows: it counts towards a lockout. The text is the same as for a stranger."""
 
-    kind: str
-    mountable: bool
+    def __init__(self, text: str) -> None:
+        super().__init__(400, text)
 
-    def parse(self, options: Mapping[str, str]) -> dict[str, str]:
-        """The options to store of a new mount. Raises ApiError 400."""
 
-    def open(self, options: Mapping[str, str], view: View) -> AuthMethod | None:
-        """The running method; None for tokens, whose paths are rows of the route table."""
+class AuthMethod(MountKind):
+    """A kind of mount below `auth/` where clients log in. Its handlers get an `AuthRequest`."""
+
+    since = 3
+
+    def alias(self, request: AuthRequest) -> str:
+        """Whom a login claims to be, for the lockout; "" where nobody is locked out."""
+        return ""
+
+    async def renewal(self, token: TokenEntry) -> Lifetime:
+        """How long a token of this mount may live as things are now. Raises ApiError 400 when it is not to be renewed."""
+        return Lifetime(token.ttl, period=token.period)

@@ -152,7 +152,7 @@ class Barrier:
 
 
 class View:
-    """A subtree of the barrier; satisfies what engines ask for (engines.types.View)."""
+    """A subtree of the barrier; satisfies what mounts ask for (mount.view.View)."""
 
     __slots__ = ("_barrier", "_prefix", "_storage", "steady")
 

@@ -8,7 +8,6 @@ from typing import Any
 
 from holdfast.audit.registry import DEVICES
 from holdfast.audit.types import DeviceKind
-from holdfast.auth.lease import Limits
 from holdfast.config import listener, missing
 from holdfast.config.tree import Config
 from holdfast.hcl import environment
@@ -16,6 +15,7 @@ from holdfast.hcl import values as v
 from holdfast.hcl.block import Block, labelled
 from holdfast.hcl.errors import ConfigError
 from holdfast.hcl.read import Reader, scalars
+from holdfast.logical.lease import Limits
 from holdfast.seals.registry import AUTO, SHARED, check_shared
 from holdfast.seals.types import AutoSeal
 from holdfast.storage import registry

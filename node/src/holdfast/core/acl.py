@@ -7,7 +7,7 @@ import math
 import re
 import time
 from collections.abc import Iterable, Mapping, MutableMapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from datetime import datetime
 from typing import Any
 
@@ -281,6 +281,7 @@ class Acl:
         self._exact: dict[str, Permission] = {}
         self._prefix: dict[str, Permission] = {}
         self._segments: dict[tuple[str, bool], Permission] = {}
+        self._caseless: dict[int, Acl] = {}
         self.since, self.until = -math.inf, math.inf
         now = time.time()
         for rules in policies:
@@ -301,6 +302,18 @@ class Acl:
         table = self._prefix if rule.prefix else self._exact
         known = table.get(rule.path)
         table[rule.path] = known.merged(rule.permission) if known else rule.permission
+
+    def without_case(self, path: str, segment: int) -> tuple[Acl, str]:
+        """These rules and `path`, each with that segment in lower case."""
+        if segment not in self._caseless:
+            rules = [
+                *(Rule(text, False, False, permission) for text, permission in self._exact.items()),
+                *(Rule(text, True, False, permission) for text, permission in self._prefix.items()),
+                *(Rule(text, prefix, True, permission) for (text, prefix), permission in self._segments.items()),
+            ]
+            lowered = [replace(rule, path=_lowered(rule.path, segment)) for rule in rules]
+            self._caseless[segment] = self if lowered == rules else Acl([lowered], self._paths)
+        return self._caseless[segment], _lowered(path, segment)
 
     def find(self, path: str, *, listing: bool = False) -> Permission | None:
         """The one rule that decides about a canonical `path`; a listing also matches it without its final slash."""
@@ -404,6 +417,11 @@ class Acl:
             _grants(permission) and _reaches(pattern.split("/"), prefix, parts)
             for (pattern, prefix), permission in self._segments.items()
         )
+
+
+def _lowered(path: str, segment: int) -> str:
+    parts = path.split("/", segment + 1)
+    return "/".join(part.lower() if at == segment else part for at, part in enumerate(parts))
 
 
 def _grants(permission: Permission) -> bool:

@@ -10,7 +10,6 @@ import logging
 from collections.abc import Sequence
 from typing import Any
 
-from holdfast.auth.lease import Limits
 from holdfast.barrier.keyring import BarrierError
 from holdfast.barrier.memory import Key
 from holdfast.cluster.ca import ClusterCa
@@ -29,6 +28,7 @@ from holdfast.core.status import Status
 from holdfast.core.unsealed import Unsealed
 from holdfast.core.unsealing import check_length, parse_share
 from holdfast.logical.answer import ApiError
+from holdfast.logical.lease import Limits
 from holdfast.remote import client as remote_client
 from holdfast.seals.types import Seal, SealConfig, SealError
 from holdfast.snapshot.restore import Restorer

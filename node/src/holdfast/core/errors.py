@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The core's recurring refusals, and what storage's and engines' errors mean to a client (reference/api.md: HTTP contract)."""
+"""The refusals of a server that cannot serve, and what errors from below mean to a client (reference/api.md: HTTP contract)."""
 
 from __future__ import annotations
 
@@ -19,24 +19,9 @@ from holdfast.storage.types import (
 )
 
 
-def wrapped(text: str) -> str:
-    """The form that OpenBao gives to errors which come out of its request handling."""
-    return f"1 error occurred:\n\t* {text}\n\n"
-
-
 def sealed() -> ApiError:
     """503: the node holds no keys (or is not initialised)."""
     return ApiError(503, "Vault is sealed")
-
-
-def denied(*, by_policy: bool = False) -> ApiError:
-    """403; OpenBao wraps the text when it is the policies that deny."""
-    return ApiError(403, wrapped("permission denied") if by_policy else "permission denied")
-
-
-def unsupported_path() -> ApiError:
-    """404: there is nothing at the path."""
-    return ApiError(404, wrapped("unsupported path"))
 
 
 def removed() -> ApiError:

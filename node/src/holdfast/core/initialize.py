@@ -20,7 +20,7 @@ from holdfast.barrier.barrier import Barrier
 from holdfast.barrier.keyring import KEYRING_KEY, Keyring
 from holdfast.barrier.memory import Buffer, Key
 from holdfast.cluster.ca import RAFT_TLS_KEY, ClusterCa, new_request
-from holdfast.core import mounts, policies
+from holdfast.core import mount_entry, policies
 from holdfast.core.unsealed import CLUSTER_INFO_KEY
 from holdfast.logical.answer import ApiError
 from holdfast.seals import pgp
@@ -137,7 +137,7 @@ async def create(
     root_token = root_token or "s." + random_text()
     inside: dict[str, Buffer] = {
         CLUSTER_INFO_KEY: json.dumps({"name": cluster_name, "id": cluster_id}).encode(),
-        **mounts.initial(dev=dev),
+        **mount_entry.initial(dev=dev),
         **policies.built_in(),
         **tokens.initial(root_token, root_entry()),
     }

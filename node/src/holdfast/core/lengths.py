@@ -6,10 +6,10 @@ from __future__ import annotations
 
 from typing import Any
 
-from holdfast.core.route import STORED, TEXT, TOGETHER, Parameter, Route
 from holdfast.eventloop.turns import Turns
 from holdfast.logical.answer import ApiError
 from holdfast.logical.numbers import Number
+from holdfast.logical.row import STORED, TEXT, TOGETHER, Parameter, Row
 from holdfast.storage.types import EntryTooLarge
 
 _VALUE = 1_048_576  # bytes that a policy may have where the storage has no limit: the default of max_entry_size
@@ -17,14 +17,14 @@ _LOOKS = 10_000  # values between two rests
 _LONG = frozenset({str, Number, dict, list})  # what may be longer than a few characters
 
 
-async def check(route: Route, data: dict[str, Any], value_limit: int) -> None:
+async def check(route: Row[Any], data: dict[str, Any], value_limit: int) -> None:
     """`data` of a request for `route`; there is no need to ask where its body has no more than TEXT bytes.
 
     `value_limit`: of the storage. Raises ApiError 400 that names the field, and EntryTooLarge for what an engine cannot store.
     """
     if any(len(name) > TEXT for name in data):
         raise ApiError(400, f"the name of a field is too long: it may have {TEXT} characters")
-    if route.passes_on:
+    if route.stores:
         # Encoded it is as long at least, and beside the value there are a few options.
         if value_limit and await exceeds(data, value_limit + TEXT):
             raise EntryTooLarge(f"put failed due to value being too large; max: {value_limit} bytes")

@@ -1,201 +1,50 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The mount table: one barrier entry per mount, as OpenBao keeps it (reference/api.md: Mounts; reference/formats.md: Barrier)."""
+"""The mount table in memory: what runs on each mount, and how mounts come and go (reference/api.md: Mounts)."""
 
 from __future__ import annotations
 
 import asyncio
 import json
-import re
-import secrets
-import uuid
-import zlib
-from collections.abc import Awaitable, Callable, Iterable
-from dataclasses import dataclass, field
-from typing import Any
+from collections.abc import Awaitable, Callable, Iterable, Mapping
+from dataclasses import dataclass
 
-from holdfast.auth.lease import Limits
 from holdfast.auth.registry import AUTH
-from holdfast.auth.token import batches
-from holdfast.auth.types import AuthMethod
 from holdfast.barrier.barrier import Barrier
+from holdfast.core.mount_entry import (
+    AUTH_PATH,
+    DATA_PREFIX,
+    PROTECTED,
+    PROTECTED_AUTH,
+    TABLES,
+    UNMOUNTED_PREFIX,
+    MountEntry,
+    check_path,
+    whole_table,
+)
 from holdfast.core.running import Running
 from holdfast.engines.cubbyhole import Cubbyhole
 from holdfast.engines.registry import ENGINES
-from holdfast.engines.types import Engine, Leasing, View
-from holdfast.eventloop.turns import Turns
 from holdfast.logical.answer import ApiError
+from holdfast.logical.lease import Limits
+from holdfast.mount.kind import MountKind
+from holdfast.mount.routes import NO_PARAMS, MountRoute
+from holdfast.mount.view import View
+from holdfast.storage.batches import batches
 from holdfast.storage.room import makes_room
-from holdfast.storage.types import ABSENT, Item, NotLeader, PreconditionFailed, StorageError, Version
-
-MOUNT_PREFIX = "core/mounts/"
-LOCAL_PREFIX = "core/local-mounts/"
-AUTH_PREFIX = "core/auth/"
-DATA_PREFIX, AUTH_DATA_PREFIX = "logical/", "auth/"
-UNMOUNTED_PREFIX = "core/unmounted/"  # <uuid>: our own unmount has begun to delete the data of this mount
-TABLES = ("core/mounts", "core/local-mounts", "core/auth")  # whole tables: the layout of Vault and older OpenBao
-PROTECTED_AUTH = ("token/",)
-AUTH_PATH = "auth/"
-PROTECTED = ("audit/", "auth/", "sys/", "cubbyhole/", "identity/")
-_PATH = re.compile(r"[^\s/][^/\x00-\x1f\x7f]*(?:/[^/\x00-\x1f\x7f]+)*/")
-_VERSION = "v0+builtin.holdfast"
-_STORED = frozenset(
-    (
-        "table",
-        "path",
-        "type",
-        "description",
-        "uuid",
-        "accessor",
-        "config",
-        "options",
-        "local",
-        "seal_wrap",
-        "namespace_id",
-    )
-)  # fields of an entry
-
-
-@dataclass(slots=True)
-class MountEntry:
-    """A mount. `path` ends in "/"; `config` holds ttls in whole seconds and texts as the API shows them."""
-
-    path: str
-    type: str
-    description: str = ""
-    uuid: str = field(default_factory=lambda: str(uuid.uuid4()))
-    accessor: str = ""
-    options: dict[str, str] | None = None
-    config: dict[str, Any] = field(default_factory=dict)
-    local: bool = False
-    seal_wrap: bool = False
-    table: str = "mounts"
-    more: dict[str, Any] = field(default_factory=dict, repr=False)  # what a later version has stored beside; it is kept
-
-    def __post_init__(self) -> None:
-        self.accessor = self.accessor or f"{'auth_' if self.table == 'auth' else ''}{self.type}_{secrets.token_hex(4)}"
-
-    @property
-    def key(self) -> str:
-        """Where the entry is stored."""
-        if self.table == "auth":
-            return AUTH_PREFIX + self.uuid
-        return (LOCAL_PREFIX if self.local and self.path == "cubbyhole/" else MOUNT_PREFIX) + self.uuid
-
-    @property
-    def data(self) -> str:
-        """Where its data are: what the keys begin with."""
-        return f"{AUTH_DATA_PREFIX if self.table == 'auth' else DATA_PREFIX}{self.uuid}/"
-
-    def to_bytes(self) -> bytes:
-        """The stored form; field names are OpenBao's, its durations nanoseconds."""
-        config = dict(self.config)
-        for name in ("default_lease_ttl", "max_lease_ttl"):
-            if config.get(name):
-                config[name] = int(config[name]) * 10**9
-        return json.dumps(
-            {
-                **self.more,
-                "table": self.table,
-                "path": self.path,
-                "type": self.type,
-                "description": self.description,
-                "uuid": self.uuid,
-                "accessor": self.accessor,
-                "config": config,
-                "options": self.options,
-                "local": self.local,
-                "seal_wrap": self.seal_wrap,
-                "namespace_id": "root",
-            }
-        ).encode()
-
-    @classmethod
-    def from_bytes(cls, value: bytes) -> MountEntry:
-        """The inverse of `to_bytes`. Raises ApiError 500 for a form that we do not know."""
-        try:
-            return cls.from_dict(json.loads(value))
-        except ValueError:
-            raise ApiError(500, "a mount table entry has an unknown form") from None
-
-    @classmethod
-    def from_dict(cls, stored: dict[str, Any]) -> MountEntry:
-        """An entry from its stored JSON object. Raises ApiError 500 for a form that we do not know."""
-        try:
-            config = dict(stored.get("config") or {})
-            for name in ("default_lease_ttl", "max_lease_ttl"):
-                if config.get(name):
-                    config[name] = int(config[name]) // 10**9
-            return cls(
-                stored["path"],
-                stored["type"],
-                stored.get("description", ""),
-                stored["uuid"],
-                stored.get("accessor", ""),
-                stored.get("options"),
-                config,
-                stored.get("local", False),
-                stored.get("seal_wrap", False),
-                stored.get("table", "mounts"),
-                {name: value for name, value in stored.items() if name not in _STORED},
-            )
-        except (ValueError, LookupError, TypeError, AttributeError):
-            raise ApiError(500, "a mount table entry has an unknown form") from None
-
-    def info(self) -> dict[str, Any]:
-        """The entry as sys/mounts shows it."""
-        config = {"default_lease_ttl": 0, "force_no_cache": False, "max_lease_ttl": 0, **self.config}
-        return {
-            "accessor": self.accessor,
-            "config": config,
-            **({"deprecation_status": "supported"} if self.type == "kv" else {}),
-            "description": self.description,
-            "external_entropy_access": False,
-            "local": self.local,
-            "options": self.options,
-            "plugin_version": "",
-            "running_plugin_version": _VERSION,
-            "running_sha256": "",
-            "seal_wrap": self.seal_wrap,
-            "type": self.type,
-            "uuid": self.uuid,
-        }
-
-
-def built_in(*, dev: bool = False) -> list[MountEntry]:
-    """The mounts of a new cluster; `secret/` (kv 2) only for development servers."""
-    entries = [
-        MountEntry("cubbyhole/", "cubbyhole", "per-token private secret storage", local=True),
-        MountEntry(
-            "identity/", "identity", "identity store", config={"passthrough_request_headers": ["Authorization"]}
-        ),
-        MountEntry(
-            "sys/",
-            "system",
-            "system endpoints used for control, policy and debugging",
-            config={"passthrough_request_headers": ["Accept"]},
-            seal_wrap=True,
-        ),
-        MountEntry(
-            "token/", "token", "token based credentials", config={"token_type": "default-service"}, table="auth"
-        ),
-    ]
-    if dev:
-        entries.append(MountEntry("secret/", "kv", "key/value secret storage", options={"version": "2"}))
-    return entries
-
-
-def initial(*, dev: bool = False) -> dict[str, bytes]:
-    """What init stores."""
-    return {entry.key: entry.to_bytes() for entry in built_in(dev=dev)}
+from holdfast.storage.types import ABSENT, NotLeader, PreconditionFailed, StorageError, Version
 
 
 @dataclass(slots=True)
 class Mount:
-    """An entry and what runs on it: None for what is built in and for types that we do not have."""
+    """An entry and what runs on it: None for `sys/` and for types that we do not have.
+
+    `start`: the length of its prefix. `limits`: its lease times, or the server's where it has none.
+    """
 
     entry: MountEntry
-    engine: Engine | None = None
-    method: AuthMethod | None = None  # of the auth table
+    start: int
+    limits: Limits
+    engine: MountKind | None = None
 
 
 class Table(dict[str, Mount]):
@@ -219,45 +68,6 @@ class Table(dict[str, Mount]):
         return self.get(path[start:] + "/") if len(path) < end else None
 
 
-async def read_tables(barrier: Barrier) -> tuple[list[MountEntry], list[MountEntry]]:
-    """The stored entries of mounts and of auth methods, in either layout; where a whole table is stored, it stands.
-
-    Raises ApiError 500 for a form that we do not know.
-    """
-    return (
-        await _entries(barrier, TABLES[:2], (MOUNT_PREFIX, LOCAL_PREFIX)),
-        await _entries(barrier, TABLES[2:], (AUTH_PREFIX,)),
-    )
-
-
-async def _entries(barrier: Barrier, tables: Iterable[str], prefixes: Iterable[str]) -> list[MountEntry]:
-    stored = [_table(key, await barrier.get(key)) for key in tables]
-    if any(table is not None for table in stored):
-        return [MountEntry.from_dict(raw) for table in stored for raw in table or ()]
-    found = []
-    with Turns() as rest:
-        for prefix in prefixes:
-            async for page in barrier.scan(prefix):
-                for key in page:
-                    await rest()
-                    if (item := await barrier.get(key)) is not None:
-                        found.append(MountEntry.from_bytes(item.value))
-    return found
-
-
-def _table(key: str, item: Item | None) -> list[dict[str, Any]] | None:
-    """The entries of a whole table, None when there is none at `key`. Raises ApiError 500 for an unknown form."""
-    if item is None:
-        return None
-    value = item.value
-    try:
-        if value[:1] == b"G":  # the mark of a compressed value; a gzip stream follows
-            value = zlib.decompress(value[1:], 31)
-        return list(json.loads(value)["entries"] or ())
-    except (ValueError, LookupError, TypeError, zlib.error):
-        raise ApiError(500, f"the mount table {key} has an unknown form") from None
-
-
 class MountTable:
     """All mounts by path, in memory. Give it what is stored before use; writes go through the leader's barrier.
 
@@ -268,15 +78,17 @@ class MountTable:
         self,
         barrier: Barrier,
         retire: Callable[[MountEntry], Awaitable[None]],
-        limits: Limits | None = None,
-        interrupted: Callable[[], None] = lambda: None,
+        limits: Limits,
+        interrupted: Callable[[], None],
+        tokens: Callable[[View, Limits], MountKind],
     ) -> None:
         """`retire(entry)` ends what an unmounted entry has left elsewhere: the tokens of an auth method.
 
-        `interrupted()`: an unmount did not come to its end, so `finish` has to be run.
+        `interrupted()`: an unmount did not come to its end, so `finish` has to be run. `tokens` opens `auth/token/`.
         """
         self._interrupted = interrupted
-        self._limits = limits or Limits()
+        self.limits = limits
+        self._tokens = tokens
         self._barrier = barrier
         self._retire = retire
         self._lock = asyncio.Lock()
@@ -301,7 +113,7 @@ class MountTable:
         present: dict[str, Version] = {}
         for key in TABLES:
             item = await self._barrier.get(key)
-            for raw in _table(key, item) or ():
+            for raw in whole_table(key, item) or ():
                 puts[MountEntry.from_dict(raw).key] = json.dumps(raw).encode()
             if item is not None:
                 present[key] = item.version
@@ -309,24 +121,32 @@ class MountTable:
             await self._barrier.transaction(present, puts, list(present))
 
     def _run(self, entry: MountEntry) -> Mount:
-        view: View = self._barrier.view(entry.data)
-        options = entry.options or {}
-        if entry.table == "auth":
-            auth = AUTH.get(entry.type)
-            return Mount(entry, method=auth.open(options, view) if auth else None)
-        kind = ENGINES.get(entry.type)
-        return self._lease(Mount(entry, engine=kind.open(options, view) if kind else None))
+        mount = Mount(entry, len(entry.prefix), Limits())
+        self._lease(mount)
+        view = self._barrier.view(entry.data)
+        if entry.prefix == AUTH_PATH + "token/":
+            mount.engine = self._tokens(view, mount.limits)
+        elif (kind := (AUTH if entry.table == "auth" else ENGINES).get(entry.type)) is not None:
+            mount.engine = kind.open(entry.options or {}, view, mount.limits)
+        return mount
 
     def renew_leases(self) -> None:
         """The limits have changed."""
-        for mount in self.mounts.values():
+        for mount in self.all():
             self._lease(mount)
 
-    def _lease(self, mount: Mount) -> Mount:
-        """Tell the engine the default lease of its mount."""
-        if isinstance(mount.engine, Leasing):
-            mount.engine.lease = int(mount.entry.config.get("default_lease_ttl") or self._limits.default)
-        return mount
+    def _lease(self, mount: Mount) -> None:
+        mount.limits.default = mount.entry.config.get("default_lease_ttl") or self.limits.default
+        mount.limits.longest = mount.entry.config.get("max_lease_ttl") or self.limits.longest
+
+    def all(self) -> list[Mount]:
+        """The mounts of both tables."""
+        return [*self.mounts.values(), *self.auth.values()]
+
+    def now(self, entry: MountEntry) -> Mount | None:
+        """What runs on this mount now; None when it is gone, whatever else is at its path."""
+        mount = self._table_of(entry).get(entry.path)
+        return mount if mount is not None and mount.entry.uuid == entry.uuid else None
 
     def _table_of(self, entry: MountEntry) -> Table:
         return self.auth if entry.table == "auth" else self.mounts
@@ -338,6 +158,24 @@ class MountTable:
     def match_auth(self, path: str) -> Mount | None:
         """The auth method that `path` lies in, which begins with "auth/"."""
         return self.auth.holding(path, len(AUTH_PATH))
+
+    def locate(self, path: str) -> tuple[Mount | None, MountRoute | None, Mapping[str, str]]:
+        """The mount of either table that `path` lies in, its row there, and what the parameters of that stand for."""
+        mount = self.match_auth(path) if path[:5] == AUTH_PATH else self.mounts.holding(path)
+        if mount is None or mount.engine is None:
+            return mount, None, NO_PARAMS
+        return mount, *mount.engine.routes.find(path[mount.start :])
+
+    async def tend(self) -> None:
+        """Have every mount do its background work, one after the other. Raises StorageError."""
+        for known in self.all():
+            await asyncio.sleep(0)
+            if (mount := self.now(known.entry)) is not None and mount.engine is not None:
+                self.running.begin(mount.entry.uuid)
+                try:
+                    await mount.engine.tend()
+                finally:
+                    self.running.end(mount.entry.uuid)
 
     async def cubbyhole_keys(self, owner: str) -> list[str]:
         """Full keys of everything in a token's cubbyhole."""
@@ -373,8 +211,8 @@ class MountTable:
         """
         async with self._lock:
             await self.convert()
-            mount, item = self._table_of(before).get(before.path), await self._barrier.get(before.key)
-            if mount is None or mount.entry.uuid != before.uuid or item is None:
+            mount, item = self.now(before), await self._barrier.get(before.key)
+            if mount is None or item is None:
                 raise ApiError(409, f"the mount {before.path} was changed by another request; try again")
             entry = change(mount.entry)
             version = await self._barrier.transaction({entry.key: item.version}, {entry.key: entry.to_bytes()})
@@ -428,8 +266,8 @@ class MountTable:
             return
         entry, version = MountEntry.from_bytes(item.value), item.version
         try:
+            await self.running.over(mount_uuid)  # requests that had found the mount; a login among them leaves a token
             await self._retire(entry)
-            await self.running.over(mount_uuid)  # requests that had found the mount
             async for page in self._barrier.scan(entry.data):
                 for batch in batches(page):
                     await self._barrier.transaction({mark: version}, {}, batch)
@@ -450,20 +288,7 @@ class MountTable:
             async with self._lock:
                 mark = UNMOUNTED_PREFIX + mount_uuid
                 version = await self._barrier.version(mark)
-                entries = [
-                    *(mount.entry for mount in self.mounts.values()),
-                    *(mount.entry for mount in self.auth.values()),
-                ]
-                if version != ABSENT and any(entry.uuid == mount_uuid for entry in entries):
+                if version != ABSENT and any(mount.entry.uuid == mount_uuid for mount in self.all()):
                     await self._barrier.transaction({mark: version}, {}, (mark,))
                     continue
             await self._purge(mount_uuid)
-
-
-def check_path(entry: MountEntry) -> None:
-    """Raises ApiError 400 when a mount cannot be where `entry` says."""
-    path, protected = entry.path, PROTECTED_AUTH if entry.table == "auth" else PROTECTED
-    if any(path == name or path.startswith(name) for name in protected):
-        raise ApiError(400, f'cannot mount "{path}"')
-    if not _PATH.fullmatch(path) or "*" in path or "+" in path or "//" in path or path.startswith("."):
-        raise ApiError(400, f'"{path}" cannot be the path of a mount')

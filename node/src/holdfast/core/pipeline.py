@@ -18,14 +18,23 @@ from holdfast.core import lengths
 from holdfast.core.acl import Acl
 from holdfast.core.audit import AuditPoint, Outcome
 from holdfast.core.core import HoldfastCore
-from holdfast.core.errors import denied, unsupported_path, wrapped
 from holdfast.core.listing import filtered
+from holdfast.core.narrowing import as_judged, narrowed
 from holdfast.core.refusals import Refusals
 from holdfast.core.request import Request
-from holdfast.core.route import TEXT, Form, Namespaces, Route, Router, Token, Where
+from holdfast.core.route import Form, Namespaces, Route, Router, Token, Where
 from holdfast.core.unsealed import Unsealed
-from holdfast.logical.answer import Answer, ApiError, Operation, StandbyError
+from holdfast.logical.answer import (
+    Answer,
+    ApiError,
+    Operation,
+    StandbyError,
+    denied,
+    unsupported_operation,
+    unsupported_path,
+)
 from holdfast.logical.ignored import warn
+from holdfast.logical.row import TEXT
 from holdfast.storage.types import NotLeader, Unavailable
 
 _ELECTION = 1.0  # seconds that a request with a token that is not known waits for a leader
@@ -128,12 +137,18 @@ class Pipeline:
                 if not self._follows(request, route):
                     raise
                 opened, follows = await core.following(), True
-        if route.form is Form.ENVELOPE or route.struct:
+        decoded = route.form is Form.ENVELOPE or route.struct
+        if decoded:
             request.data = await decode(request)
-            if len(request.body) > TEXT:
-                await lengths.check(route, request.data, core.storage.value_limit)
-        if opened is not None and route.open is not None:  # asked anew: a standby could not tell, and mounts change
-            request.asks = route.token_for(core, request)
+        if route.mounted and opened is not None:
+            request.mount, request.inner, request.params = opened.mounts.locate(request.path)
+            if request.mount is None and route.commits and operation not in _READS:
+                await core.storage.read_barrier()  # refused only if that is the latest state
+                request.mount, request.inner, request.params = opened.mounts.locate(request.path)
+            if route.open is not None:  # asked anew: a standby could not tell, and mounts change
+                request.asks = Token.NONE if request.inner is not None and request.inner.login else route.token
+        if decoded and request.body and len(request.body) > TEXT:
+            await lengths.check(request.inner or route, request.data, core.storage.value_limit)
         client: Client | None = None
         if opened is not None:
             # A write that ends in a commit needs no round of its own: the commit fails if this node no longer leads. Where
@@ -168,21 +183,23 @@ class Pipeline:
 
     async def _act(self, request: Request, route: Route, operation: Operation) -> Answer | None:
         if operation is Operation.HELP:
-            return Answer({"help": route.help(), "see_also": None}, bare=True)
+            mount, inner = request.mount, request.inner
+            text = route.help() if mount is None or inner is None else inner.help(mount.entry.prefix)
+            return Answer({"help": text, "see_also": None}, bare=True)
         if not route.handlers:
             raise unsupported_path()
         handler = route.handlers.get(operation)
         if handler is None:
             if operation in _LISTS:  # its path is another one, which ends in "/"
                 raise unsupported_path()
-            raise ApiError(405, wrapped("unsupported operation"))
+            raise unsupported_operation()
         response = await handler(self.core, request)
         if operation in _LISTS and request.acl is not None and (template := request.acl.shown(request.path)):
             response = await filtered(response, template, request.path, partial(self._sees, request.acl))
         if route.form is Form.BARE:
             if response is not None:
                 response.bare = True
-        elif route.form is Form.ENVELOPE and not route.passes_on:
+        elif route.form is Form.ENVELOPE and not route.any_fields:
             warn(response, operation, request.data, [item.name for item in route.parameters], request.params)
         return response
 
@@ -190,7 +207,9 @@ class Pipeline:
         """Whether the policies allow to read `path`, or to list it where it ends in "/"."""
         operation = Operation.LIST if path.endswith("/") else Operation.READ
         path = self.router.paths.canonical(path, final_slash=operation is Operation.LIST)
-        return acl.allows(operation, path, {}, sudo=operation in self.router.find(path)[0].sudo)
+        mount, inner, _ = self.core.unsealed().mounts.locate(path)
+        acl, path = as_judged(acl, path, mount, inner)
+        return acl.allows(operation, path, {}, sudo=operation in (inner or self.router.find(path)[0]).sudo)
 
     def _normal(self, request: Request) -> str:
         """The canonical path, checked; listings always end in "/". Raises ApiError 400 for what can never be served."""
@@ -211,13 +230,13 @@ class Pipeline:
         if not request.token and request.asks is Token.OPTIONAL:
             return None
         try:
-            client = await opened.tokens.use(request.token, count=False)
+            client = await opened.tokens.use(request.token, request.remote_addr, count=False)
         except Unavailable:  # the state that it would be in is being replaced
             client = None
         if client is None and request.token:
             await self._catch_up()
             opened = await self.core.ready()
-            client = await opened.tokens.use(request.token, count=False)
+            client = await opened.tokens.use(request.token, request.remote_addr, count=False)
         if client is None:
             raise denied()
         return client
@@ -248,7 +267,7 @@ class Pipeline:
         """
         client = request.client
         if client is None or client.entry.num_uses or not await opened.tokens.stands(client):
-            client = await opened.tokens.use(request.token, count=request.asks is Token.REQUIRED)
+            client = await opened.tokens.use(request.token, request.remote_addr, count=request.asks is Token.REQUIRED)
         if client is None:  # its time is over since the head half
             raise denied()
         acl = await self._permits(opened, request, route, client)
@@ -274,7 +293,7 @@ class Pipeline:
                 await opened.tokens.revoke(client.salted)
             return
         opened = await core.loaded(again=True)
-        known = await opened.tokens.use(request.token, count=False)
+        known = await opened.tokens.use(request.token, request.remote_addr, count=False)
         if known is None:
             raise denied()
         if await self._permits(opened, request, route, known) is None:
@@ -291,10 +310,14 @@ class Pipeline:
         if acl.root or request.asks is not Token.REQUIRED or operation is Operation.HELP:
             return acl
         assert operation is not None
-        exists = None
-        if route.exists is not None and acl.asks(operation, request.path):
-            exists = await route.exists(self.core, request, client)
-        allowed = acl.allows(operation, request.path, request.data, exists, sudo=operation in route.sudo)
+        mount, inner = request.mount, request.inner
+        rules, path, exists = acl, request.path, None
+        if mount is not None and inner is not None:
+            if inner.caseless:
+                rules, path = as_judged(acl, path, mount, inner)
+            if inner.exists is not None and rules.asks(operation, path):
+                exists = await inner.exists(mount.engine, narrowed(request, mount, client))
+        allowed = rules.allows(operation, path, request.data, exists, sudo=operation in (inner or route).sudo)
         return acl if allowed else None
 
 

@@ -22,6 +22,7 @@ from holdfast.storage.room import makes_room
 from holdfast.storage.types import ABSENT, EntryTooLarge, Item, PreconditionFailed, Version
 
 PREFIX = "sys/policy/"
+WRAPPING = "response-wrapping"  # the one policy of a token that stands for an answer
 _MAX_LOGGED = 100  # policies that get a log line of their own
 _MAX_COMPILED = 10_000
 _ATTEMPTS = 5
@@ -176,7 +177,7 @@ class PolicyStore:
         """Store a policy. Raises ApiError 400 on bad text, a reserved name and on a wrong `cas` (-1: must not exist), and
         EntryTooLarge."""
         name = name.lower()
-        if name in ("root", "response-wrapping"):
+        if name in ("root", WRAPPING):
             raise ApiError(400, f'cannot update "{name}" policy')
         if not text:
             raise ApiError(400, "'policy' parameter not supplied or empty")

@@ -5,9 +5,8 @@ from __future__ import annotations
 
 import logging
 
-from holdfast.core.errors import denied
 from holdfast.core.request import Request
-from holdfast.logical.answer import ApiError
+from holdfast.logical.answer import ApiError, denied
 from holdfast.telemetry.rationed import Rationed
 from holdfast.telemetry.redact import MASK, SHORTEST
 

@@ -13,7 +13,9 @@ from holdfast.logical.answer import ApiError, Operation
 if TYPE_CHECKING:
     from holdfast.auth.entry import Client
     from holdfast.core.acl import Acl
+    from holdfast.core.mounts import Mount
     from holdfast.core.route import Route, Token
+    from holdfast.mount.routes import MountRoute
 
 PREFIX = "/v1/"
 MOST_FIELDS = 1000  # of a query or a form
@@ -48,6 +50,8 @@ class Request:
     route: Route | None = None
     asks: Token | None = None  # what the route asks of the token
     params: Mapping[str, str] = field(default_factory=lambda: _NO_PARAMS)
+    mount: Mount | None = None  # where the path lies in one, on the server that answers
+    inner: MountRoute | None = None  # its row there, which `params` are of then
     client: Client | None = None
     acl: Acl | None = None
     _query: dict[str, list[str]] | None = field(default=None, repr=False)

@@ -13,24 +13,18 @@ from enum import Enum
 from typing import TYPE_CHECKING
 
 from holdfast.core.paths import Paths
-from holdfast.logical.answer import Answer, Operation
+from holdfast.logical.answer import Answer
+from holdfast.logical.row import Row
 
 if TYPE_CHECKING:
-    from holdfast.auth.entry import Client
     from holdfast.core.core import HoldfastCore
     from holdfast.core.request import Request
+    from holdfast.core.unsealed import Unsealed
 
 Handler = Callable[["HoldfastCore", "Request"], Awaitable[Answer | None]]
 Open = Callable[["HoldfastCore", "Request"], bool]
-Exists = Callable[["HoldfastCore", "Request", "Client"], Awaitable[bool | None]]
 
 SMALL = 65_536  # bytes: the largest body where nobody has shown a token, and where little is to be said
-
-# Characters that a parameter may have (core/lengths.py).
-TEXT = 32_768  # of a text: names, paths and tokens; no key of a storage is longer
-TOGETHER = 262_144  # of a list or a map, with everything in it
-CERTIFICATES = 1_048_576  # of keys and certificates, of which one text may hold hundreds
-STORED = -1  # as many as a value in the storage may have
 
 
 class Where(Enum):
@@ -65,69 +59,37 @@ class Form(Enum):
     STREAM = "stream"  # both bodies piece by piece
 
 
-@dataclass(frozen=True, slots=True)
-class Parameter:
-    """A field of a request's body. `kind` is Go's name of the type: string, bool, int, uint, []string, map, duration.
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Route(Row[Handler]):
+    """One path below /v1/.
 
-    `longest`: how many characters it may have, 0 for what its kind may (TEXT or TOGETHER).
-    """
-
-    name: str
-    kind: str = "string"
-    help: str = ""
-    longest: int = 0
-
-
-@dataclass(frozen=True, slots=True)
-class Route:
-    """One path below /v1/. In `path`, ":name" stands for one segment and "*name" for the rest.
-
-    `sudo`: the operations that need the sudo capability. `limit`: the largest body in bytes, 0 for that of the listener.
-    `struct`: the Go type that refusals of a bare body name; its parameters' types are checked then. `caseless`: parameters
-    without case. `open`: whether a request needs no token, where the path decides; its body may have `open_limit` bytes.
-    `commits`: a write ends in a commit, or in a read barrier of its handler's own. `exists`: whether an update meets
-    something, which decides between the capabilities "create" and "update"; None: it is always an update.
+    `limit`: the largest body in bytes, 0 for that of the listener. `struct`: the Go type that refusals of a bare body name; its
+    parameters' types are checked then. `open`: whether a request needs no token, where the path decides; its body may have
+    `open_limit` bytes. `decides`: what is asked of the token, where only the body tells; until then none is.
+    `commits`: a write ends in a commit, or in a read barrier of its handler's own.
     `follows`: whether a server that does not lead may answer a read, after asking the leader how far it is.
-    `unless`: the setting that takes the path off a listener. `passes_on`: the fields of a request are the business of a mount.
+    `unless`: the setting that takes the path off a listener. `mounted`: the path lies in a mount, whose own routes say the rest.
     """
 
-    path: str
-    handlers: Mapping[Operation, Handler]
-    summary: str
     where: Where = Where.LEADER
     token: Token = Token.REQUIRED
-    sudo: frozenset[Operation] = frozenset()
     namespaces: Namespaces = Namespaces.UNSUPPORTED
     form: Form = Form.ENVELOPE
     limit: int = 0
     struct: str = ""
-    parameters: tuple[Parameter, ...] = ()
-    caseless: frozenset[str] = frozenset()
     open: Open | None = None
     open_limit: int = 0
+    decides: Callable[[Unsealed, Request], Awaitable[Token]] | None = None
     commits: bool = False
-    exists: Exists | None = None
     follows: Open | None = None
     unless: str = ""
-    passes_on: bool = False
+    mounted: bool = False
 
     def token_for(self, core: HoldfastCore, request: Request) -> Token:
         """What this request has to show. A standby may not know the path yet and leaves the question to the leader."""
         if self.open is None:
             return self.token
         return Token.NONE if not core.is_active() or self.open(core, request) else self.token
-
-    def help(self) -> str:
-        """The text of `?help=1`."""
-        lines = [self.path, "", self.summary, ""]
-        operations = ", ".join(sorted(operation.value for operation in self.handlers))
-        lines.append(f"Operations: {operations or 'none'}")
-        if self.sudo:
-            lines.append(f"Needs sudo: {', '.join(sorted(operation.value for operation in self.sudo))}")
-        if self.parameters:
-            lines += ["", "Parameters:"]
-            lines += [f"  {item.name} ({item.kind}): {item.help}".rstrip(": ") for item in self.parameters]
-        return "\n".join(lines) + "\n"
 
 
 @dataclass(slots=True)

@@ -11,8 +11,8 @@ from collections.abc import Awaitable, Callable
 from dataclasses import dataclass, field, replace
 from functools import partial
 
-from holdfast.auth.lease import Limits
 from holdfast.auth.token import SALT_KEY, TokenStore
+from holdfast.auth.token_paths import TokenPaths
 from holdfast.barrier.barrier import Barrier, BarrierSealed
 from holdfast.barrier.following import follow
 from holdfast.barrier.keyring import Keyring
@@ -24,13 +24,17 @@ from holdfast.core.autopilot_config import AUTOPILOT_KEY, autopilot_config
 from holdfast.core.data_keys import DataKeys
 from holdfast.core.keyholders import Keyholders
 from holdfast.core.leader_record import announce
-from holdfast.core.mounts import AUTH_PATH, MountEntry, MountTable, read_tables
+from holdfast.core.logins import Logins
+from holdfast.core.mount_entry import MountEntry, read_tables
+from holdfast.core.mounts import MountTable
 from holdfast.core.own_seal import OwnSeals
 from holdfast.core.paths import Paths
 from holdfast.core.policies import PolicyStore
 from holdfast.core.rekey import Rekey
 from holdfast.core.root_generation import RootGeneration
 from holdfast.core.seal_change import SealChange
+from holdfast.logical.lease import Limits
+from holdfast.mount.view import View
 from holdfast.seals.registry import SHARED, seal_of_shares
 from holdfast.seals.types import SEAL_CONFIG_KEY, SEAL_KEY_KEY, Seal, SealConfig
 from holdfast.storage.types import (
@@ -47,6 +51,7 @@ from holdfast.storage.types import (
 
 CLUSTER_INFO_KEY = "core/cluster/local/info"
 _AGAIN = 10.0  # seconds until background work that the storage has refused is tried again
+_TEND = 300.0  # seconds between two rounds of what mounts do in the background
 
 
 @dataclass(frozen=True, slots=True)
@@ -103,13 +108,15 @@ class Unsealed:
         self._tasks: set[asyncio.Task[None]] = set()
         self.barrier = Barrier(storage)
         self.policies = PolicyStore(self.barrier, paths)
-        self.mounts = MountTable(self.barrier, self._retire, limits, lambda: self._spawn(self._unmount))
+        self.mounts = MountTable(
+            self.barrier, self._retire, limits or Limits(), lambda: self._spawn(self._unmount), self._token_paths
+        )
         self.tokens = TokenStore(
             self.barrier,
             lambda entry: self.mounts.cubbyhole_keys(entry.cubbyhole_id),
             lambda entry: self.mounts.late_cubbyhole_keys(entry.cubbyhole_id),
-            limits,
         )
+        self.logins = Logins(self.mounts, self.tokens)
         self.data_keys = DataKeys(storage, self.barrier, cluster, logger)
         self.keyholders = Keyholders(storage, self.seal)
         self.root_generation = RootGeneration(self.keyholders, self.tokens)
@@ -124,7 +131,16 @@ class Unsealed:
 
     async def _retire(self, entry: MountEntry) -> None:
         if entry.table == "auth":
-            await self.tokens.revoke_issued_by(f"{AUTH_PATH}{entry.path}")
+            await self.logins.retire(entry)
+
+    def _token_paths(self, view: View, limits: Limits) -> TokenPaths:
+        return TokenPaths(view, limits, self.tokens, self.policies.get, self.logins.renewal)
+
+    async def _tend(self) -> None:
+        await asyncio.sleep(_AGAIN)  # a new leader has more urgent things to do
+        while True:
+            await self.mounts.tend()
+            await asyncio.sleep(_TEND)
 
     async def _unmount(self) -> None:
         """What an interrupted unmount has left."""
@@ -229,6 +245,7 @@ class Unsealed:
         self._spawn(self.tokens.sweep)
         self._spawn(self._check_policies)
         self._spawn(self.mounts.finish)
+        self._spawn(self._tend)
         if self.ca is not None and self.ca != contents.ca:
             self._spawn(partial(self._store_ca, self.ca, contents.ca_version))
 

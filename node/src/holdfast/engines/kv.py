@@ -7,25 +7,28 @@ from collections.abc import Mapping
 
 from holdfast.engines.kv1 import Kv1
 from holdfast.engines.kv2 import Kv2
-from holdfast.engines.types import Engine, View
 from holdfast.logical.answer import ApiError
+from holdfast.logical.lease import Limits
+from holdfast.mount.kind import MountKind
+from holdfast.mount.view import View
 
 _BY_NAME = {"kv-v1": "1", "kv-v2": "2"}
 
 
-class KvKind:
+class Kv(MountKind):
     """`kv` with `options.version` "1" or "2"; `kv-v1` and `kv-v2` name both at once."""
 
     kind = "kv"
-    mountable = True
 
-    def parse(self, name: str, options: Mapping[str, str]) -> dict[str, str]:
-        """As `EngineKind.parse`."""
+    @classmethod
+    def parse(cls, name: str, options: Mapping[str, str]) -> dict[str, str]:
+        """As `MountKind.parse`."""
         found = {**options, **({"version": _BY_NAME[name]} if name in _BY_NAME else {})}
         if found.get("version", "1") not in ("1", "2"):
             raise ApiError(400, f'invalid version "{found["version"]}" of the kv engine; it must be 1 or 2')
         return found
 
-    def open(self, options: Mapping[str, str], view: View) -> Engine:
-        """As `EngineKind.open`."""
-        return Kv2(view) if options.get("version") == "2" else Kv1(view)
+    @classmethod
+    def open(cls, options: Mapping[str, str], view: View, limits: Limits) -> MountKind:
+        """As `MountKind.open`."""
+        return (Kv2 if options.get("version") == "2" else Kv1)(view, limits)

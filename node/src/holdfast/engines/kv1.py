@@ -6,54 +6,54 @@ from __future__ import annotations
 from typing import Any
 
 from holdfast.engines import stored
-from holdfast.engines.types import DELETE, LIST, READ, SCAN, UPDATE, View, list_page, scan_page, unsupported_operation
 from holdfast.logical.answer import Answer, ApiError
 from holdfast.logical.fields import parse_duration
-from holdfast.logical.request import MountRequest
+from holdfast.mount.kind import MountKind
+from holdfast.mount.pages import list_page, scan_page
+from holdfast.mount.routes import DELETE, LIST, READ, SCAN, UPDATE, MountRequest, MountRoute, Routes
 
 
-class Kv1:
-    """A `kv` mount without versions. Keys are stored under their own path."""
+class Kv1(MountKind):
+    """A `kv` mount without versions. Keys are stored under their own path. Nothing is read before a write: the last one counts."""
 
-    def __init__(self, view: View) -> None:
-        self._view = view
-        self.lease = 2_764_800  # 768 h
-
-    async def exists(self, request: MountRequest) -> bool | None:
-        """Whether there is a value at the path."""
+    async def _exists(self, request: MountRequest) -> bool:
         return await self._view.get(request.path) is not None
 
-    async def handle(self, request: MountRequest) -> Answer | None:
-        """Read, write, delete, list and scan."""
-        operation, path = request.operation, request.path
-        if operation == LIST:
-            return await list_page(self._view, path, request.data)
-        if operation == SCAN:
-            return await scan_page(self._view, path, request.data)
-        if operation not in (READ, UPDATE, DELETE):
-            raise unsupported_operation()
-        if not path:
-            if operation == UPDATE:
-                raise ApiError(400, "missing path")
-            return None
-        if operation == READ:
-            return await self._read(path)
-        if operation == UPDATE and not request.data:
-            raise ApiError(400, "missing data fields")
-        # Nothing is read before: the last write counts, whatever was there.
-        if operation == UPDATE:
-            await self._view.transaction({}, {path: stored.encode(request.data)})
-        else:
-            await self._view.transaction({}, {}, (path,))
-        return None
-
-    async def _read(self, path: str) -> Answer | None:
-        item = await self._view.get(path)
+    async def _read(self, request: MountRequest) -> Answer | None:
+        item = await self._view.get(request.path) if request.path else None
         if item is None:
             return None
         data: dict[str, Any] = stored.decode(item.value)
         lease = _lease(data)
-        return Answer(data, lease_duration=self.lease if lease is None else lease)
+        return Answer(data, lease_duration=int(self.limits.default) if lease is None else lease)
+
+    async def _write(self, request: MountRequest) -> None:
+        if not request.path:
+            raise ApiError(400, "missing path")
+        if not request.data:
+            raise ApiError(400, "missing data fields")
+        await self._view.transaction({}, {request.path: stored.encode(request.data)})
+
+    async def _delete(self, request: MountRequest) -> None:
+        if request.path:
+            await self._view.transaction({}, {}, (request.path,))
+
+    async def _list(self, request: MountRequest) -> Answer:
+        return await list_page(self._view, request.path, request.data)
+
+    async def _scan(self, request: MountRequest) -> Answer:
+        return await scan_page(self._view, request.path, request.data)
+
+    routes = Routes(
+        MountRoute(
+            "*path",
+            {READ: _read, UPDATE: _write, DELETE: _delete, LIST: _list, SCAN: _scan},
+            "A secret: any JSON object.",
+            exists=_exists,
+            stores=True,
+            any_fields=True,
+        )
+    )
 
 
 def _lease(data: dict[str, Any]) -> int | None:

@@ -28,23 +28,15 @@ from holdfast.engines.kv2_model import (
     strip_values,
     timestamp,
 )
-from holdfast.engines.types import (
-    DELETE,
-    LIST,
-    PATCH,
-    READ,
-    SCAN,
-    UPDATE,
-    View,
-    list_page,
-    scan_page,
-    unsupported_operation,
-)
 from holdfast.eventloop.queues import Queues
 from holdfast.logical import fields
-from holdfast.logical.answer import Answer, ApiError, Operation
-from holdfast.logical.ignored import warn
-from holdfast.logical.request import MountRequest
+from holdfast.logical.answer import Answer, ApiError, unsupported_operation
+from holdfast.logical.lease import Limits
+from holdfast.logical.row import Parameter
+from holdfast.mount.kind import MountKind
+from holdfast.mount.pages import PAGE, list_page, scan_page
+from holdfast.mount.routes import DELETE, LIST, PATCH, READ, SCAN, UPDATE, MountRequest, MountRoute, Routes
+from holdfast.mount.view import View, repeated
 from holdfast.storage.room import makes_room
 from holdfast.storage.types import ABSENT, PreconditionFailed, Version
 
@@ -55,6 +47,14 @@ _INVALID_PATH = (
 )
 _ROOT = "Non-listing operations on the root of a K/V v2 mount are not supported."
 _COMMANDS = {UPDATE: "put", READ: "get", LIST: "list", SCAN: "list", DELETE: "delete", PATCH: "patch"}
+_VERSION = Parameter("version", "int", "The version to read; 0: the latest.")
+_VERSIONS = (Parameter("versions", "[]int", "The numbers of the versions."),)
+_CONFIG = (
+    Parameter("max_versions", "int", "How many versions are kept; 0: ten."),
+    Parameter("cas_required", "bool", "Whether every write must name cas."),
+    Parameter("metadata_cas_required", "bool", "Whether every write of metadata must name metadata_cas."),
+    Parameter("delete_version_after", "duration", "When a version deletes itself; 0: never."),
+)
 
 
 @dataclass(slots=True)
@@ -70,32 +70,24 @@ class Outcome:
 Change = Callable[[Metadata | None], Awaitable[Outcome | None]]
 
 
-class Kv2:
+class Kv2(MountKind):
     """A `kv` mount with `options.version` "2"."""
 
-    def __init__(self, view: View) -> None:
-        self._view = view
+    def __init__(self, view: View, limits: Limits | None = None) -> None:
+        super().__init__(view, limits)
         self._queues = Queues()  # by path
 
-    async def exists(self, request: MountRequest) -> bool | None:
-        """Whether the path has metadata; only data/ and metadata/ tell create from update."""
-        family, _, path = request.path.partition("/")
-        return await self._view.get("metadata/" + path) is not None if family in ("data", "metadata") else None
-
-    async def handle(self, request: MountRequest) -> Answer | None:
-        """Dispatch on the first segment of the path."""
-        family, _, path = request.path.partition("/")
-        handlers = _FAMILIES.get(family)
-        if handlers is None or (family == "config" and (path or request.path == "config/")):
+    def unknown(self, request: MountRequest) -> Answer | None:
+        """Most who ask for such a path take the mount for one of version 1, or have left the name of the secret out."""
+        route = self.routes.find(request.path.partition("/")[0] + "/secret")[0]
+        if route is None:
             return Answer(status=404, warnings=[_INVALID_PATH.format(_COMMANDS[request.operation])])
-        handler = handlers.get(request.operation)
-        if handler is None:
+        if request.operation not in route.handlers:
             raise unsupported_operation()
-        if not path and request.operation not in (LIST, SCAN) and family != "config":
-            return None if request.path.endswith("/") else Answer(status=404, warnings=[_ROOT])
-        answer = await handler(self, path, request.data)
-        warn(answer, request.operation, request.data, _KNOWN[family], _PATH)
-        return answer
+        return None if request.path.endswith("/") else Answer(status=404, warnings=[_ROOT])
+
+    async def _exists(self, request: MountRequest) -> bool:
+        return await self._view.get("metadata/" + request.params["path"]) is not None
 
     # -- reading
 
@@ -130,15 +122,16 @@ class Kv2:
                 return found, None if stored_secret is None else stored.decode(stored_secret.value)
         raise ApiError(503, "the secret kept changing while it was being read; try again")
 
-    async def _read(self, path: str, data: dict[str, Any]) -> Answer | None:
-        looked = await self._lookup(path, data)
+    async def _read(self, request: MountRequest) -> Answer | None:
+        looked = await self._lookup(request.params["path"], request.data)
         if looked is None:
             return None
         found, secret = looked
         status = 404 if found.version.gone() else None
         return Answer({"data": None if status else secret, "metadata": found.about()}, status=status)
 
-    async def _subkeys(self, path: str, data: dict[str, Any]) -> Answer | None:
+    async def _subkeys(self, request: MountRequest) -> Answer | None:
+        path, data = request.params["path"], request.data
         looked = await self._lookup(path, data)
         if looked is None:
             return None
@@ -148,21 +141,21 @@ class Kv2:
         keys = strip_values(secret or {}, max(0, fields.integer(data, "depth")))
         return Answer({"subkeys": keys, "metadata": found.about()})
 
-    async def _read_metadata(self, path: str, _: dict[str, Any]) -> Answer | None:
-        metadata, _version = await self._metadata(path)
+    async def _read_metadata(self, request: MountRequest) -> Answer | None:
+        metadata, _version = await self._metadata(request.params["path"])
         return None if metadata is None else Answer(metadata.as_dict())
 
-    async def _list(self, path: str, data: dict[str, Any]) -> Answer:
-        return await list_page(self._view, "metadata/" + path, data)
+    async def _list(self, request: MountRequest) -> Answer:
+        return await list_page(self._view, "metadata/" + request.params["path"], request.data)
 
-    async def _scan(self, path: str, data: dict[str, Any]) -> Answer:
-        return await scan_page(self._view, "metadata/" + path, data)
+    async def _scan(self, request: MountRequest) -> Answer:
+        return await scan_page(self._view, "metadata/" + request.params["path"], request.data)
 
-    async def _list_detailed(self, path: str, data: dict[str, Any]) -> Answer:
-        return await self._detailed(path, await self._list(path, data))
+    async def _list_detailed(self, request: MountRequest) -> Answer:
+        return await self._detailed(request.params["path"], await self._list(request))
 
-    async def _scan_detailed(self, path: str, data: dict[str, Any]) -> Answer:
-        return await self._detailed(path, await self._scan(path, data))
+    async def _scan_detailed(self, request: MountRequest) -> Answer:
+        return await self._detailed(request.params["path"], await self._scan(request))
 
     async def _detailed(self, path: str, listed: Answer) -> Answer:
         """A listing with the metadata of each key; a folder has none."""
@@ -175,7 +168,7 @@ class Kv2:
                 await asyncio.sleep(0)
         return Answer({"keys": keys, "key_info": about}) if keys else listed
 
-    async def _read_config(self, _: str, __: dict[str, Any]) -> Answer:
+    async def _read_config(self, _: MountRequest) -> Answer:
         config, _version = await self._config()
         return Answer(
             {
@@ -232,7 +225,8 @@ class Kv2:
             Answer(metadata.version_dict(number)),
         )
 
-    async def _write(self, path: str, data: dict[str, Any]) -> Answer | None:
+    async def _write(self, request: MountRequest) -> Answer | None:
+        path, data = request.params["path"], request.data
         secret = fields.mapping(data, "data")
         if secret is None and "data" not in data:
             raise ApiError(400, "no data provided")
@@ -243,7 +237,8 @@ class Kv2:
 
         return await self._change(path, change)
 
-    async def _patch(self, path: str, data: dict[str, Any]) -> Answer | None:
+    async def _patch(self, request: MountRequest) -> Answer | None:
+        path, data = request.params["path"], request.data
         patch = fields.mapping(data, "data")
         if patch is None and "data" not in data:
             raise ApiError(400, "no data provided")
@@ -266,14 +261,16 @@ class Kv2:
         answer = await self._change(path, change)
         return gone[0] if gone else answer
 
-    async def _delete_latest(self, path: str, _: dict[str, Any]) -> None:
-        await self._mark(path, lambda metadata: [metadata.current_version], deleted=True)
+    async def _delete_latest(self, request: MountRequest) -> None:
+        await self._mark(request.params["path"], lambda metadata: [metadata.current_version], deleted=True)
 
-    async def _delete(self, path: str, data: dict[str, Any]) -> None:
+    async def _delete(self, request: MountRequest) -> None:
+        path, data = request.params["path"], request.data
         numbers = _versions(data, "No version number provided")
         await self._mark(path, lambda _: numbers, deleted=True)
 
-    async def _undelete(self, path: str, data: dict[str, Any]) -> None:
+    async def _undelete(self, request: MountRequest) -> None:
+        path, data = request.params["path"], request.data
         numbers = _versions(data, "No version number provided")
         await self._mark(path, lambda _: numbers, deleted=False)
 
@@ -301,7 +298,8 @@ class Kv2:
 
         await self._change(path, change)
 
-    async def _destroy(self, path: str, data: dict[str, Any]) -> None:
+    async def _destroy(self, request: MountRequest) -> None:
+        path, data = request.params["path"], request.data
         numbers = _versions(data, "no version number provided")
 
         async def change(metadata: Metadata | None) -> Outcome | None:
@@ -315,11 +313,11 @@ class Kv2:
 
         await self._change(path, change)
 
-    async def _write_metadata(self, path: str, data: dict[str, Any]) -> Answer | None:
-        return await self._set_metadata(path, data, patch=False)
+    async def _write_metadata(self, request: MountRequest) -> Answer | None:
+        return await self._set_metadata(request.params["path"], request.data, patch=False)
 
-    async def _patch_metadata(self, path: str, data: dict[str, Any]) -> Answer | None:
-        return await self._set_metadata(path, data, patch=True)
+    async def _patch_metadata(self, request: MountRequest) -> Answer | None:
+        return await self._set_metadata(request.params["path"], request.data, patch=True)
 
     async def _set_metadata(self, path: str, data: dict[str, Any], *, patch: bool) -> Answer | None:
         """`patch`: there has to be metadata, and `custom_metadata` is laid over what is there (RFC 7396)."""
@@ -349,7 +347,9 @@ class Kv2:
         answer = await self._change(path, change)
         return missing[0] if missing else answer
 
-    async def _delete_metadata(self, path: str, _: dict[str, Any]) -> None:
+    async def _delete_metadata(self, request: MountRequest) -> None:
+        path = request.params["path"]
+
         async def change(metadata: Metadata | None) -> Outcome | None:
             if metadata is None:
                 return None
@@ -357,8 +357,10 @@ class Kv2:
 
         await self._change(path, change)
 
-    async def _write_config(self, _: str, data: dict[str, Any]) -> None:
-        for _attempt in range(_ATTEMPTS):
+    async def _write_config(self, request: MountRequest) -> None:
+        data = request.data
+
+        async def write() -> None:
             config, version = await self._config()
             config.max_versions = fields.natural(data, "max_versions", config.max_versions)
             config.cas_required = fields.boolean(data, "cas_required", config.cas_required)
@@ -366,12 +368,63 @@ class Kv2:
             config.delete_version_after = fields.duration(
                 data, "delete_version_after", config.delete_version_after, signed=True
             )
-            try:
-                await self._view.transaction({"config": version}, {"config": config.to_bytes()})
-            except PreconditionFailed:
-                continue
-            return
-        raise ApiError(409, "the configuration kept changing while it was being written; try again")
+            await self._view.transaction({"config": version}, {"config": config.to_bytes()})
+
+        await repeated("the configuration", write)
+
+    routes = Routes(
+        MountRoute(
+            "config", {READ: _read_config, UPDATE: _write_config}, "Settings of all secrets.", parameters=_CONFIG
+        ),
+        MountRoute(
+            "data/*path",
+            {READ: _read, UPDATE: _write, PATCH: _patch, DELETE: _delete_latest},
+            "Read a version of a secret, write a new one, or delete the latest.",
+            parameters=(
+                Parameter("data", "map", "The secret."),
+                Parameter(
+                    "options", "map", "cas: store only if this is the current version; 0: only if there is none."
+                ),
+                _VERSION,
+            ),
+            exists=_exists,
+            stores=True,
+        ),
+        MountRoute("delete/*path", {UPDATE: makes_room(_delete)}, "Mark versions as deleted.", parameters=_VERSIONS),
+        MountRoute("undelete/*path", {UPDATE: _undelete}, "Bring deleted versions back.", parameters=_VERSIONS),
+        MountRoute("destroy/*path", {UPDATE: makes_room(_destroy)}, "Remove versions for good.", parameters=_VERSIONS),
+        MountRoute(
+            "subkeys/*path",
+            {READ: _subkeys},
+            "The keys of a secret, without their values.",
+            parameters=(_VERSION, Parameter("depth", "int", "How many levels; 0: all.")),
+        ),
+        MountRoute(
+            "metadata/*path",
+            {
+                READ: _read_metadata,
+                UPDATE: _write_metadata,
+                PATCH: _patch_metadata,
+                DELETE: _delete_metadata,
+                LIST: _list,
+                SCAN: _scan,
+            },
+            "Versions and settings of a secret; delete removes it with all versions.",
+            parameters=(
+                *_CONFIG,
+                Parameter("custom_metadata", "map", "Texts that are shown with the secret."),
+                Parameter("metadata_cas", "int", "Store only if this is the current version of the metadata."),
+            ),
+            exists=_exists,
+            stores=True,
+        ),
+        MountRoute(
+            "detailed-metadata/*path",
+            {LIST: _list_detailed, SCAN: _scan_detailed},
+            "List secrets with their metadata.",
+            parameters=PAGE,
+        ),
+    )
 
 
 def _cas(data: dict[str, Any]) -> int | None:
@@ -394,37 +447,3 @@ def _versions(data: dict[str, Any], missing: str) -> list[int]:
         raise fields.invalid("versions", "'versions' expected a list of numbers")
     fields.check_length(value, "versions")
     return list(dict.fromkeys(fields.integer({"versions": number}, "versions") for number in value))
-
-
-Handler = Callable[[Kv2, str, dict[str, Any]], Awaitable[Answer | None]]
-_FAMILIES: dict[str, dict[Operation, Handler]] = {
-    "config": {READ: Kv2._read_config, UPDATE: Kv2._write_config},
-    "data": {READ: Kv2._read, UPDATE: Kv2._write, PATCH: Kv2._patch, DELETE: Kv2._delete_latest},
-    "delete": {UPDATE: makes_room(Kv2._delete)},
-    "undelete": {UPDATE: Kv2._undelete},
-    "destroy": {UPDATE: makes_room(Kv2._destroy)},
-    "subkeys": {READ: Kv2._subkeys},
-    "metadata": {
-        READ: Kv2._read_metadata,
-        UPDATE: Kv2._write_metadata,
-        PATCH: Kv2._patch_metadata,
-        DELETE: Kv2._delete_metadata,
-        LIST: Kv2._list,
-        SCAN: Kv2._scan,
-    },
-    "detailed-metadata": {LIST: Kv2._list_detailed, SCAN: Kv2._scan_detailed},
-}
-_PATH = ("path",)
-_SETTINGS = frozenset(SETTINGS)
-_VERSIONS = frozenset({"versions"})
-# Fields of the endpoints, for warnings.
-_KNOWN: dict[str, frozenset[str]] = {
-    "config": _SETTINGS - {"custom_metadata"},
-    "data": frozenset({"data", "options", "version"}),
-    "delete": _VERSIONS,
-    "undelete": _VERSIONS,
-    "destroy": _VERSIONS,
-    "subkeys": frozenset({"version", "depth"}),
-    "metadata": _SETTINGS | {"metadata_cas"},
-    "detailed-metadata": frozenset(),
-}

@@ -3,15 +3,13 @@
 
 from __future__ import annotations
 
-from holdfast.engines.cubbyhole import CubbyholeKind
-from holdfast.engines.kv import KvKind
-from holdfast.engines.types import EngineKind
+from holdfast.engines.cubbyhole import Cubbyhole
+from holdfast.engines.kv import Kv
+from holdfast.mount.kind import MountKind
 
-_KV = KvKind()
-
-ENGINES: dict[str, EngineKind] = {
-    "kv": _KV,
-    "kv-v1": _KV,
-    "kv-v2": _KV,
-    "cubbyhole": CubbyholeKind(),
+ENGINES: dict[str, type[MountKind]] = {
+    "kv": Kv,
+    "kv-v1": Kv,
+    "kv-v2": Kv,
+    "cubbyhole": Cubbyhole,
 }

@@ -10,7 +10,6 @@ import asyncio
 from collections.abc import Coroutine
 from typing import Any
 
-from holdfast.core.errors import unsupported_path
 from holdfast.core.request import PREFIX, Request
 from holdfast.core.route import Form, Route, Token, Where
 from holdfast.http import forwarding
@@ -25,7 +24,7 @@ from holdfast.http.message import Redirect, Reply, Stream
 from holdfast.http.proxies import Proxies
 from holdfast.http.request import decode, prepare, request_id
 from holdfast.http.time_limit import TimeLimit
-from holdfast.logical.answer import Answer, ApiError, Operation, StandbyError
+from holdfast.logical.answer import Answer, ApiError, Operation, StandbyError, unsupported_path
 from holdfast.storage.types import Body, NotLeader, Whole, close
 
 

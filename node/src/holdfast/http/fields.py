@@ -6,10 +6,10 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable
 from typing import Any
 
-from holdfast.core.route import Parameter
 from holdfast.http.body import decode_object, json_kind
 from holdfast.http.complexity import JsonLimits
 from holdfast.logical.answer import ApiError
+from holdfast.logical.row import Parameter
 
 STRING, BOOL, INT, UINT, STRINGS = "string", "bool", "int", "uint", "[]string"
 

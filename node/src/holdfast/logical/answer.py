@@ -41,7 +41,8 @@ class Answer:
     """A logical answer; HTTP wraps it in the envelope. `status` None: 200.
 
     `top_level`: repeat `data` beside it. `bare`: `data` alone, without the envelope. `stream`: the body, piece by piece, with
-    `headers`; it is closed in any case. `wrap_info`: the token that stands for the real answer.
+    `headers`; it is closed in any case. `wrap_info`: the token that stands for the real answer;
+    `accessor`: of a secret in `data`, which that tells of.
     """
 
     data: dict[str, Any] | None = field(default=None, repr=False)
@@ -56,6 +57,7 @@ class Answer:
     stream: ByteStream | None = field(default=None, repr=False)
     headers: tuple[tuple[bytes, bytes], ...] = ()
     wrap_info: dict[str, Any] | None = field(default=None, repr=False)
+    accessor: str = ""
 
 
 class ApiError(Exception):
@@ -69,6 +71,26 @@ class ApiError(Exception):
         self.errors = list(errors)
         self.data = data
         self.warnings = warnings
+
+
+def wrapped(text: str) -> str:
+    """The form that OpenBao gives to errors which come out of its request handling."""
+    return f"1 error occurred:\n\t* {text}\n\n"
+
+
+def denied(*, by_policy: bool = False) -> ApiError:
+    """403; OpenBao wraps the text when it is the policies that deny."""
+    return ApiError(403, wrapped("permission denied") if by_policy else "permission denied")
+
+
+def unsupported_path() -> ApiError:
+    """404: there is nothing at the path."""
+    return ApiError(404, wrapped("unsupported path"))
+
+
+def unsupported_operation() -> ApiError:
+    """405: the path has no such operation."""
+    return ApiError(405, wrapped("unsupported operation"))
 
 
 class StandbyError(Exception):

@@ -5,6 +5,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Mapping, Sequence
+from datetime import UTC, datetime
 from typing import Any
 
 from holdfast import durations
@@ -40,6 +41,11 @@ def format_duration(seconds: float) -> str:
     elif minutes:
         text = f"{minutes}m{text}"
     return sign + text
+
+
+def format_time(seconds: float) -> str:
+    """Unix seconds in RFC 3339."""
+    return datetime.fromtimestamp(seconds, UTC).isoformat().replace("+00:00", "Z")
 
 
 def brief_duration(seconds: float) -> str:

@@ -7,8 +7,8 @@ from typing import Any
 
 import pytest
 
-from holdfast.auth.lease import Limits, time_to_live
 from holdfast.logical.answer import ApiError
+from holdfast.logical.lease import Limits, time_to_live
 
 LIMITS = Limits(default=3600, longest=86400)
 
@@ -54,7 +54,7 @@ def test_past_its_time(asked: dict[str, float]) -> None:
 
 
 async def test_tokens_keep_to_the_limits_of_the_server(dev: Any) -> None:
-    dev.core._opened.tokens.limits = LIMITS
+    dev.core.change_limits(LIMITS.default, LIMITS.longest)
 
     async def lease(path: str, body: dict[str, Any]) -> int:
         status, answer = await dev.call("POST", path, body)

@@ -14,9 +14,10 @@ import pytest
 from holdfast.api.table import router
 from holdfast.core.acl import _fits, _pieces
 from holdfast.core.lengths import check, exceeds
-from holdfast.core.route import STORED, TEXT, TOGETHER, Parameter, Route
+from holdfast.core.route import Route
 from holdfast.logical.answer import ApiError
 from holdfast.logical.numbers import Number
+from holdfast.logical.row import STORED, TEXT, TOGETHER, Parameter
 from holdfast.storage.types import EntryTooLarge
 
 VALUE = 1_048_576

@@ -4,60 +4,55 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from dataclasses import replace
 from types import SimpleNamespace
 from typing import Any
 
 import pytest
 
 from holdfast.auth.registry import AUTH
-from holdfast.auth.types import Authentication, AuthMethod
+from holdfast.auth.types import Authentication, AuthMethod, AuthRequest, Lifetime, LoggedIn
 from holdfast.core.request import Request
-from holdfast.engines.types import View
 from holdfast.logical.answer import Answer, ApiError, Operation
-from holdfast.logical.request import MountRequest
+from holdfast.mount.routes import READ, UPDATE, MountRoute, Routes
 from holdfast.storage.types import ABSENT
 
 
-class Door:
+class Door(AuthMethod):
     """Who knows the word that was set for a name is let in."""
 
-    def __init__(self, view: View) -> None:
-        self._view = view
-
-    def is_login(self, path: str) -> bool:
-        return path.startswith("login/")
-
-    async def login(self, request: MountRequest) -> Authentication:
-        name = request.path.removeprefix("login/")
-        item = await self._view.get(f"word/{name}")
-        if item is None or item.value.decode() != request.data.get("word"):
-            raise ApiError(400, "invalid name or word")
-        return Authentication(("ops",), f"door-{name}", ttl=60, metadata={"name": name})
-
-    async def handle(self, request: MountRequest) -> Answer | None:
-        if request.operation is Operation.UPDATE:
-            await self._view.transaction({request.path: ABSENT}, {request.path: request.data["word"].encode()})
-            return None
-        item = await self._view.get(request.path)
-        return None if item is None else Answer({"set": True})
-
-
-class DoorKind:
     kind = "door"
-    mountable = True
+    gives = Authentication(("ops",), lifetime=Lifetime(60))
 
-    def parse(self, options: Mapping[str, str]) -> dict[str, str]:
+    @classmethod
+    def parse(cls, name: str, options: Mapping[str, str]) -> dict[str, str]:
         if set(options) - {"colour"}:
             raise ApiError(400, "a door has a colour only")
         return dict(options)
 
-    def open(self, options: Mapping[str, str], view: View) -> AuthMethod:
-        return Door(view)
+    async def _login(self, request: AuthRequest) -> Answer:
+        name = request.params["name"]
+        item = await self._view.get(f"word/{name}")
+        if item is None or item.value.decode() != request.data.get("word"):
+            raise ApiError(400, "invalid name or word")
+        return LoggedIn(who=replace(self.gives, name=name, metadata={"name": name}))
+
+    async def _set(self, request: AuthRequest) -> None:
+        key = "word/" + request.params["name"]
+        await self._view.transaction({key: ABSENT}, {key: request.data["word"].encode()})
+
+    async def _is_set(self, request: AuthRequest) -> Answer | None:
+        return None if await self._view.get("word/" + request.params["name"]) is None else Answer({"set": True})
+
+    routes = Routes(
+        MountRoute("login/:name", {UPDATE: _login}, "Log in.", login=True, any_fields=True),
+        MountRoute("word/:name", {READ: _is_set, UPDATE: _set}, "The word of a name.", any_fields=True),
+    )
 
 
 @pytest.fixture
 async def door(dev: Any, monkeypatch: pytest.MonkeyPatch) -> Any:
-    monkeypatch.setitem(AUTH, "door", DoorKind())
+    monkeypatch.setitem(AUTH, "door", Door)
     assert (await dev.call("POST", "sys/auth/front", {"type": "door", "options": {"colour": "red"}}))[0] == 204
     return dev
 
@@ -76,7 +71,7 @@ async def test_a_login_brings_a_token_with_its_policies(door: Any) -> None:
     assert (await door.call("GET", "secret/data/a", token=token))[0] == 200
     assert (await door.call("GET", "secret/data/b", token=token))[0] == 403
     _, about = await door.call("GET", "auth/token/lookup-self", token=token)
-    assert (about["data"]["path"], about["data"]["display_name"]) == ("auth/front/login/ann", "door-ann")
+    assert (about["data"]["path"], about["data"]["display_name"]) == ("auth/front/login/ann", "front-ann")
 
 
 async def test_what_is_refused(door: Any) -> None:
@@ -91,7 +86,7 @@ async def test_what_is_refused(door: Any) -> None:
     refused: tuple[tuple[str, dict[str, Any], str], ...] = (
         ("sys/auth/front", {"type": "door"}, "path is already in use at front/"),
         ("sys/auth/x", {"type": "door", "options": {"size": "1"}}, "a door has a colour only"),
-        ("sys/auth/x", {"type": "ldap"}, "plugin not found in the catalog: ldap; this server has: door"),
+        ("sys/auth/x", {"type": "ldap"}, "plugin not found in the catalog: ldap; this server has: approle, door"),
         ("sys/auth/x", {"type": "token"}, "token credential backend is not instantiable"),
         ("sys/auth/token", {"type": "door"}, 'cannot mount "token/"'),
     )
@@ -127,19 +122,21 @@ async def test_it_is_there_after_a_restart(door: Any, restart: Any) -> None:
     await again.core.shutdown()
 
 
-async def test_a_token_without_an_expiry_or_with_root_is_not_issued(door: Any) -> None:
-    tokens = door.core.unsealed().tokens
-    _, entry = await tokens.issue(Authentication((), "x"), "auth/front/login/x")
-    assert entry.expires is not None
-    with pytest.raises(ApiError, match="cannot create root tokens"):
-        await tokens.issue(Authentication(("Root",), "x"), "auth/front/login/x")
+async def test_a_token_without_an_expiry_or_with_root_is_not_issued(door: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+    await door.call("POST", "auth/front/word/ann", {"word": "open"})
+    monkeypatch.setattr(Door, "gives", Authentication(()))
+    _, body = await door.call("POST", "auth/front/login/ann", {"word": "open"}, token="")
+    assert body["auth"]["lease_duration"] == 768 * 3600
+    monkeypatch.setattr(Door, "gives", Authentication(("Root",)))
+    status, body = await door.call("POST", "auth/front/login/ann", {"word": "open"}, token="")
+    assert (status, body["errors"]) == (400, ["auth methods cannot create root tokens"])
 
 
 async def test_a_standby_that_becomes_the_leader_meanwhile_asks_for_the_token(
     leader: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     # A standby leaves the question to the leader. When it leads itself by the time that the body is there, it is the leader.
-    monkeypatch.setitem(AUTH, "door", DoorKind())
+    monkeypatch.setitem(AUTH, "door", Door)
     assert (await leader.call("POST", "sys/auth/front", {"type": "door"}))[0] == 204
     for path, status in (("auth/front/word/eve", 403), ("auth/front/login/eve", 400)):
         request = Request(Operation.UPDATE, path, {"word": "mine"})
@@ -153,28 +150,32 @@ async def test_a_standby_that_becomes_the_leader_meanwhile_asks_for_the_token(
 
 
 class Kiosk(Door):
-    """A door without logins."""
+    """A door where the path of the login sets the word."""
 
-    def is_login(self, path: str) -> bool:
-        return False
+    kind = "kiosk"
+    routes = Routes(MountRoute("login/:name", {READ: Door._is_set, UPDATE: Door._set}, "The word of a name."))
 
 
-@pytest.mark.parametrize("late", [False, True])
-async def test_a_path_that_is_no_login_any_more_needs_a_token(door: Any, late: bool) -> None:
-    mount = door.core.unsealed().mounts.auth["front/"]
+@pytest.mark.parametrize(("late", "status"), [(False, 403), (True, 409)])
+async def test_a_path_that_is_no_login_any_more_needs_a_token(
+    door: Any, late: bool, status: int, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setitem(AUTH, "kiosk", Kiosk)
     request = Request(Operation.UPDATE, "auth/front/login/eve", {"word": "mine"})
 
-    async def replace(*_: Any) -> None:
-        mount.method = Kiosk(mount.method._view)
+    async def change(*_: Any) -> None:
+        door.pipeline.audit.devices.clear()
+        assert (await door.call("DELETE", "sys/auth/front"))[0] == 204
+        assert (await door.call("POST", "sys/auth/front", {"type": "kiosk"}))[0] == 204
 
     await door.pipeline.head(request)
     if late:  # after the token was asked for, too
-        door.pipeline.audit.devices.append(SimpleNamespace(request=replace, response=_nothing))
+        door.pipeline.audit.devices.append(SimpleNamespace(request=change, response=_nothing))
     else:
-        await replace()
+        await change()
     with pytest.raises(ApiError) as refused:
         await door.pipeline.run(request)
-    assert refused.value.status == 403
+    assert refused.value.status == status
     assert (await door.call("GET", "auth/front/login/eve"))[0] == 404
 
 

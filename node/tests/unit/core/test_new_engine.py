@@ -3,55 +3,76 @@
 
 from __future__ import annotations
 
+import asyncio
 from collections.abc import Mapping
 from typing import Any
 
 import pytest
 
+from holdfast.core import unsealed
+from holdfast.core.request import Request
 from holdfast.engines.registry import ENGINES
-from holdfast.engines.types import Engine, View
 from holdfast.logical.answer import Answer, ApiError, Operation
-from holdfast.logical.request import MountRequest
+from holdfast.logical.lease import Limits
+from holdfast.logical.row import Parameter
+from holdfast.mount.kind import MountKind
+from holdfast.mount.routes import DELETE, READ, UPDATE, MountRequest, MountRoute, Routes
+from holdfast.mount.view import View
 from holdfast.storage.types import ABSENT
 
 
-class Counter:
-    """Counts the updates of each path."""
+class Counter(MountKind):
+    """Counts the updates of each name, and forgets them in the background."""
 
-    def __init__(self, view: View, step: int) -> None:
-        self._view = view
-        self._step = step
-
-    async def exists(self, request: MountRequest) -> bool | None:
-        return await self._view.get(request.path) is not None
-
-    async def handle(self, request: MountRequest) -> Answer | None:
-        item = await self._view.get(request.path)
-        if request.operation is Operation.READ:
-            return None if item is None else Answer({"count": int(item.value)})
-        if request.operation is not Operation.UPDATE:
-            raise ApiError(405)
-        count = (int(item.value) if item else 0) + self._step
-        version = item.version if item else ABSENT
-        await self._view.transaction({request.path: version}, {request.path: str(count).encode()})
-        return Answer({"count": count})
-
-
-class CounterKind:
     kind = "counter"
-    mountable = True
+    step = 1
 
-    def parse(self, name: str, options: Mapping[str, str]) -> dict[str, str]:
+    @classmethod
+    def parse(cls, name: str, options: Mapping[str, str]) -> dict[str, str]:
         if not options.get("step", "1").isdigit():
             raise ApiError(400, "step must be a number")
         return dict(options)
 
-    def open(self, options: Mapping[str, str], view: View) -> Engine:
-        return Counter(view, int(options.get("step", "1")))
+    @classmethod
+    def open(cls, options: Mapping[str, str], view: View, limits: Limits) -> MountKind:
+        counter = cls(view, limits)
+        counter.step = int(options.get("step", "1"))
+        return counter
+
+    async def tend(self) -> None:
+        await self._view.transaction({}, {}, await self._view.list(""))
+
+    async def _exists(self, request: MountRequest) -> bool:
+        return await self._view.get(request.params["name"]) is not None
+
+    async def _read(self, request: MountRequest) -> Answer | None:
+        item = await self._view.get(request.params["name"])
+        return None if item is None else Answer({"count": int(item.value)})
+
+    async def _count(self, request: MountRequest) -> Answer:
+        name = request.params["name"]
+        item = await self._view.get(name)
+        count = (int(item.value) if item else 0) + self.step
+        await self._view.transaction({name: item.version if item else ABSENT}, {name: str(count).encode()})
+        return Answer({"count": count})
+
+    async def _forget(self, request: MountRequest) -> None:
+        await self._view.transaction({}, {}, [request.params["name"]])
+
+    routes = Routes(
+        MountRoute(
+            ":name",
+            {READ: _read, UPDATE: _count, DELETE: _forget},
+            "A counter.",
+            exists=_exists,
+            sudo=frozenset({DELETE}),
+            parameters=(Parameter("why", help="A reason.", longest=10),),
+        )
+    )
 
 
 async def test_one_file_and_one_line_make_an_engine(dev: Any, restart: Any, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setitem(ENGINES, "counter", CounterKind())
+    monkeypatch.setitem(ENGINES, "counter", Counter)
     status, body = await dev.call("POST", "sys/mounts/hits", {"type": "counter", "options": {"step": "x"}})
     assert (status, body["errors"]) == (400, ["step must be a number"])
     assert (await dev.call("POST", "sys/mounts/hits", {"type": "counter", "options": {"step": "2"}}))[0] == 204
@@ -69,3 +90,37 @@ async def test_one_file_and_one_line_make_an_engine(dev: Any, restart: Any, monk
     await again.core.shutdown()
     status, body = await dev.call("POST", "sys/mounts/y", {"type": "nothing"})
     assert body["errors"] == ["plugin not found in the catalog: nothing; this server has: counter, kv"]
+
+
+@pytest.fixture
+async def hits(dev: Any, monkeypatch: pytest.MonkeyPatch) -> Any:
+    monkeypatch.setitem(ENGINES, "counter", Counter)
+    assert (await dev.call("POST", "sys/mounts/hits", {"type": "counter"}))[0] == 204
+    return dev
+
+
+async def test_what_follows_from_its_row(hits: Any) -> None:
+    assert (await hits.call("POST", "hits/a", {"why": "x", "how": 1}))[1]["warnings"] == [
+        "Endpoint ignored these unrecognized parameters: [how]"
+    ]
+    status, body = await hits.call("POST", "hits/a", {"why": "x" * 40_000})
+    assert (status, body["errors"]) == (400, ["why is too long: it may have 10 characters"])
+    assert (await hits.call("PATCH", "hits/a"))[0] == 405
+    assert (await hits.call("GET", "hits/a/b"))[0] == 404
+    answer = await hits.pipeline.run(Request(Operation.HELP, "hits/a", token=hits.token))
+    assert answer.data["help"] == (
+        "hits/:name\n\nA counter.\n\nOperations: delete, read, update\nNeeds sudo: delete\n\nParameters:\n  why (string): A reason.\n"
+    )
+    for capabilities, status in (('"delete"', 403), ('"delete", "sudo"', 204)):
+        await hits.call("PUT", "sys/policies/acl/p", {"policy": f'path "hits/*" {{ capabilities = [{capabilities}] }}'})
+        _, body = await hits.call("POST", "auth/token/create", {"policies": ["p"]})
+        assert (await hits.call("DELETE", "hits/a", token=body["auth"]["client_token"]))[0] == status
+
+
+async def test_the_leader_has_it_do_its_background_work(hits: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+    await hits.call("POST", "hits/a", {})
+    monkeypatch.setattr(unsealed, "_AGAIN", 0)
+    hits.core.unsealed().start()
+    async with asyncio.timeout(10):
+        while (await hits.call("GET", "hits/a"))[0] != 404:
+            await asyncio.sleep(0.01)

@@ -12,8 +12,9 @@ from holdfast.api.table import router
 from holdfast.core import pipeline
 from holdfast.core.audit import Outcome
 from holdfast.core.request import Request
-from holdfast.core.route import Form, Parameter, Route, Router, Token, Where
+from holdfast.core.route import Form, Route, Router, Token, Where
 from holdfast.logical.answer import Answer, ApiError, Operation, StandbyError
+from holdfast.logical.row import Parameter
 from holdfast.storage.types import Unavailable
 
 
@@ -182,10 +183,10 @@ async def test_a_standby_waits_for_a_state_that_is_being_replaced(
     known = tokens.use
     replacing = Unavailable("the data is being replaced by a snapshot: try again in a moment")
 
-    async def use(token: str, *, count: bool = True) -> Any:
+    async def use(token: str, address: str, *, count: bool = True) -> Any:
         if left or not rounds:
             raise replacing
-        return await known(token, count=count)
+        return await known(token, address, count=count)
 
     async def barrier() -> None:
         nonlocal left, rounds

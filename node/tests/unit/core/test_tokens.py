@@ -137,7 +137,7 @@ async def test_revoke_orphan_spares_the_children(dev: Any) -> None:
 
 
 async def test_a_family_larger_than_one_batch(dev: Any, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(tokens, "_MAX_BATCH", 400)
+    monkeypatch.setattr("holdfast.storage.batches._MAX_BATCH", 400)
     policy = 'path "auth/token/*" { capabilities = ["create", "update"] }'
     await dev.call("PUT", "sys/policies/acl/maker", {"policy": policy})
     parent = (await create(dev, {"policies": ["maker"]}))["client_token"]

@@ -11,7 +11,7 @@ from typing import Any
 
 import pytest
 
-from holdfast.core.mounts import DATA_PREFIX, MOUNT_PREFIX, UNMOUNTED_PREFIX
+from holdfast.core.mount_entry import DATA_PREFIX, MOUNT_PREFIX, UNMOUNTED_PREFIX
 from holdfast.storage.inmem import InmemStorage
 from holdfast.storage.types import NoSpace, OutcomeUnknown
 from tests.stores import Slow, keys_of, value_of, values_of
@@ -46,7 +46,9 @@ async def leads_again(node: Any) -> None:
     await node.followed()
     for task in list(node.core._opened._tasks):
         frame = task.get_coro().cr_frame
-        if frame is not None and not any(word in repr(frame.f_locals) for word in ("sweep", "Rotation", "DataKeys")):
+        if frame is not None and not any(
+            word in repr(frame.f_locals) for word in ("sweep", "Rotation", "DataKeys", "_tend")
+        ):
             await task
 
 

@@ -11,9 +11,9 @@ import pytest
 from holdfast.engines.kv1 import Kv1
 from holdfast.engines.kv2 import Kv2
 from holdfast.logical.answer import ApiError, Operation
-from holdfast.logical.request import MountRequest
 from holdfast.storage.inmem import InmemStorage
 from holdfast.storage.types import Storage
+from tests.mounts import request_for
 from tests.stores import Slow, view_of
 
 Caller = Callable[..., Awaitable[tuple[int, Any]]]
@@ -24,7 +24,7 @@ def caller(engine: Any) -> Caller:
 
     async def call(operation: str, path: str, /, **data: Any) -> tuple[int, Any]:
         try:
-            answer = await engine.handle(MountRequest(Operation(operation), path, data, "owner"))
+            answer = await engine.handle(request_for(type(engine), Operation(operation), path, data, "owner"))
         except ApiError as error:
             return error.status, error.errors
         if answer is None:

@@ -10,8 +10,8 @@ import pytest
 from holdfast.engines.cubbyhole import Cubbyhole
 from holdfast.engines.kv1 import Kv1
 from holdfast.logical.answer import ApiError, Operation
-from holdfast.logical.request import MountRequest
 from holdfast.storage.types import Storage
+from tests.mounts import request_for
 from tests.stores import view_of
 
 
@@ -53,25 +53,26 @@ async def test_listing_and_paging(kv1: Any) -> None:
 )
 async def test_lease(storage: Storage, data: dict[str, Any], lease: int) -> None:
     engine = Kv1(view_of(storage))
-    await engine.handle(MountRequest(Operation.UPDATE, "a", data))
-    answer = await engine.handle(MountRequest(Operation.READ, "a"))
+    await engine.handle(request_for(Kv1, Operation.UPDATE, "a", data))
+    answer = await engine.handle(request_for(Kv1, Operation.READ, "a"))
     assert answer is not None
     assert answer.lease_duration == lease
 
 
 async def test_cubbyholes_are_private(storage: Storage) -> None:
-    engine = Cubbyhole(view_of(storage))
-    await engine.handle(MountRequest(Operation.UPDATE, "x/y", {"v": 1}, "alice"))
-    answer = await engine.handle(MountRequest(Operation.READ, "x/y", {}, "alice"))
+    engine, exists = Cubbyhole(view_of(storage)), Cubbyhole.routes.rows[0].exists
+    assert exists is not None
+    await engine.handle(request_for(Cubbyhole, Operation.UPDATE, "x/y", {"v": 1}, "alice"))
+    answer = await engine.handle(request_for(Cubbyhole, Operation.READ, "x/y", {}, "alice"))
     assert answer is not None
     assert (answer.data, answer.lease_duration) == ({"v": 1}, 0)
-    assert await engine.handle(MountRequest(Operation.READ, "x/y", {}, "bob")) is None
-    assert await engine.exists(MountRequest(Operation.UPDATE, "x/y", {}, "alice"))
-    assert not await engine.exists(MountRequest(Operation.UPDATE, "x/y", {}, "bob"))
+    assert await engine.handle(request_for(Cubbyhole, Operation.READ, "x/y", {}, "bob")) is None
+    assert await exists(engine, request_for(Cubbyhole, Operation.UPDATE, "x/y", {}, "alice"))
+    assert not await exists(engine, request_for(Cubbyhole, Operation.UPDATE, "x/y", {}, "bob"))
     with pytest.raises(ApiError):
-        await engine.handle(MountRequest(Operation.LIST, "", {}, "bob"))
+        await engine.handle(request_for(Cubbyhole, Operation.LIST, "", {}, "bob"))
     assert await engine.keys_of("alice") == ["alice/x/y"]
-    await engine.handle(MountRequest(Operation.DELETE, "x/y", {}, "alice"))
+    await engine.handle(request_for(Cubbyhole, Operation.DELETE, "x/y", {}, "alice"))
     assert await engine.keys_of("alice") == []
 
 

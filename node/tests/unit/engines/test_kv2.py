@@ -16,9 +16,10 @@ from hypothesis import strategies as st
 from holdfast.engines import kv2, kv2_model
 from holdfast.engines.kv2 import Kv2
 from holdfast.logical.answer import ApiError, Operation
-from holdfast.logical.request import MountRequest
+from holdfast.mount.routes import MountRequest
 from holdfast.storage.inmem import InmemStorage
 from holdfast.storage.types import Item, PreconditionFailed, Storage, Version
+from tests.mounts import request_for
 from tests.stores import keys_of, view_of
 
 
@@ -59,7 +60,7 @@ async def test_as_recorded(kv2: Any) -> None:
 
 
 async def test_version_one_paths_get_a_hint(storage: Storage) -> None:
-    answer = await Kv2(view_of(storage)).handle(MountRequest(Operation.READ, "a"))
+    answer = await Kv2(view_of(storage)).handle(request_for(Kv2, Operation.READ, "a"))
     assert answer is not None
     assert (answer.status, answer.data) == (404, None)
     assert answer.warnings == [
@@ -306,7 +307,7 @@ class Contended(InmemStorage):
         if self.times:
             self.times, times = 0, self.times
             other = Kv2(view_of(self))
-            await other.handle(MountRequest(Operation.UPDATE, "data/a", {"data": {"by": "other"}}))
+            await other.handle(request_for(Kv2, Operation.UPDATE, "data/a", {"data": {"by": "other"}}))
             self.times = times - 1
         self.keys.append([*puts, *deletes])
         return await super().transaction(preconditions, puts, deletes)
@@ -332,7 +333,7 @@ class Deposed(InmemStorage):
 
 
 def request_of(operation: str, path: str, data: dict[str, Any]) -> MountRequest:
-    return MountRequest(Operation(operation), path, data)
+    return request_for(Kv2, Operation(operation), path, data)
 
 
 @pytest.mark.parametrize(
@@ -351,22 +352,24 @@ async def test_a_leader_that_was_deposed_neither_refuses_nor_leaves_undone_what_
     asked: tuple[str, str, dict[str, Any]], unseen: tuple[str, str, dict[str, Any]]
 ) -> None:
     storage = Deposed(request_of(*unseen))
-    await Kv2(view_of(storage)).handle(MountRequest(Operation.UPDATE, "data/a", {"data": {"x": 1}}))
+    await Kv2(view_of(storage)).handle(request_for(Kv2, Operation.UPDATE, "data/a", {"data": {"x": 1}}))
     written = storage.written
     await Kv2(view_of(storage)).handle(request_of(*asked))
     assert storage.written == written + 2, "the request was not carried out"
 
 
 async def test_a_write_that_commits_asks_nobody() -> None:
-    storage = Deposed(MountRequest(Operation.UPDATE, "data/a", {"data": {"x": 1}}))
-    await Kv2(view_of(storage)).handle(MountRequest(Operation.UPDATE, "data/a", {"data": {}, "options": {"cas": 0}}))
+    storage = Deposed(request_for(Kv2, Operation.UPDATE, "data/a", {"data": {"x": 1}}))
+    await Kv2(view_of(storage)).handle(
+        request_for(Kv2, Operation.UPDATE, "data/a", {"data": {}, "options": {"cas": 0}})
+    )
     assert await storage.get("versions/a/1") is not None
     assert await storage.get("versions/a/2") is None
 
 
 async def test_an_overtaken_write_is_made_again() -> None:
     storage = Contended(2)
-    answer = await Kv2(view_of(storage)).handle(MountRequest(Operation.UPDATE, "data/a", {"data": {"by": "us"}}))
+    answer = await Kv2(view_of(storage)).handle(request_for(Kv2, Operation.UPDATE, "data/a", {"data": {"by": "us"}}))
     assert answer is not None
     assert answer.data is not None
     assert answer.data["version"] == 3
@@ -385,9 +388,11 @@ class Rewritten(InmemStorage):
         if key.startswith("versions/") and self.times:
             times, self.times = self.times, 0
             other = Kv2(view_of(self))
-            await other.handle(MountRequest(Operation.DELETE, "metadata/a", {}))
-            await other.handle(MountRequest(Operation.UPDATE, "metadata/a", {"custom_metadata": {"of": str(times)}}))
-            await other.handle(MountRequest(Operation.UPDATE, "data/a", {"data": {"of": str(times)}}))
+            await other.handle(request_for(Kv2, Operation.DELETE, "metadata/a", {}))
+            await other.handle(
+                request_for(Kv2, Operation.UPDATE, "metadata/a", {"custom_metadata": {"of": str(times)}})
+            )
+            await other.handle(request_for(Kv2, Operation.UPDATE, "data/a", {"data": {"of": str(times)}}))
             self.times = times - 1
         return await super().get(key)
 
@@ -395,17 +400,17 @@ class Rewritten(InmemStorage):
 async def test_a_secret_is_read_with_its_own_metadata() -> None:
     storage = Rewritten(0)
     engine = Kv2(view_of(storage))
-    await engine.handle(MountRequest(Operation.UPDATE, "data/a", {"data": {"of": "nobody"}}))
+    await engine.handle(request_for(Kv2, Operation.UPDATE, "data/a", {"data": {"of": "nobody"}}))
     storage.times = 3
     for family in ("data", "subkeys"):
-        answer = await engine.handle(MountRequest(Operation.READ, f"{family}/a", {}))
+        answer = await engine.handle(request_for(Kv2, Operation.READ, f"{family}/a", {}))
         assert answer is not None
         assert answer.data is not None
         last = answer.data["metadata"]
     assert last["custom_metadata"] == {"of": "1"}
     storage.times = 99
     with pytest.raises(ApiError, match="kept changing while it was being read") as error:
-        await engine.handle(MountRequest(Operation.READ, "data/a", {}))
+        await engine.handle(request_for(Kv2, Operation.READ, "data/a", {}))
     assert error.value.status == 503
 
 
@@ -420,11 +425,11 @@ async def test_a_write_is_judged_by_the_configuration_that_holds_when_it_is_stor
         ) -> Version:
             if not self.done:
                 self.done = True
-                await Kv2(view_of(self)).handle(MountRequest(Operation.UPDATE, "config", {"cas_required": True}))
+                await Kv2(view_of(self)).handle(request_for(Kv2, Operation.UPDATE, "config", {"cas_required": True}))
             return await super().transaction(preconditions, puts, deletes)
 
     with pytest.raises(ApiError, match="check-and-set parameter required"):
-        await Kv2(view_of(Reconfigured())).handle(MountRequest(Operation.UPDATE, "data/a", {"data": {"x": 1}}))
+        await Kv2(view_of(Reconfigured())).handle(request_for(Kv2, Operation.UPDATE, "data/a", {"data": {"x": 1}}))
 
 
 async def test_settings_that_are_written_at_once_are_all_kept(kv2: Any) -> None:
@@ -439,19 +444,19 @@ async def test_settings_that_are_written_at_once_are_all_kept(kv2: Any) -> None:
 async def test_an_overtaken_check_and_set_fails() -> None:
     with pytest.raises(ApiError, match="did not match the current version"):
         await Kv2(view_of(Contended(1))).handle(
-            MountRequest(Operation.UPDATE, "data/a", {"data": {}, "options": {"cas": 0}})
+            request_for(Kv2, Operation.UPDATE, "data/a", {"data": {}, "options": {"cas": 0}})
         )
 
 
 async def test_endless_contention_ends_in_a_clear_error() -> None:
     with pytest.raises(ApiError, match="kept changing") as error:
-        await Kv2(view_of(Contended(99))).handle(MountRequest(Operation.UPDATE, "data/a", {"data": {}}))
+        await Kv2(view_of(Contended(99))).handle(request_for(Kv2, Operation.UPDATE, "data/a", {"data": {}}))
     assert error.value.status == 409
 
 
 async def test_one_write_is_one_transaction() -> None:
     storage = Contended(0)
-    await Kv2(view_of(storage)).handle(MountRequest(Operation.UPDATE, "data/a", {"data": {}}))
+    await Kv2(view_of(storage)).handle(request_for(Kv2, Operation.UPDATE, "data/a", {"data": {}}))
     assert storage.keys == [["metadata/a", "versions/a/1"]]
 
 

@@ -13,10 +13,10 @@ import pytest
 from holdfast.engines.kv2 import Kv2
 from holdfast.logical.answer import ApiError
 from holdfast.logical.answer import Operation as Verb
-from holdfast.logical.request import MountRequest
 from holdfast.storage.database import Database
 from holdfast.storage.types import Storage, StorageError
 from tests.linear import Operation, Versioned, check
+from tests.mounts import request_for
 from tests.stores import Slow, SlowTable, view_of
 
 CLIENTS, CALLS, KEYS = 8, 50, ("a", "b", "c")
@@ -25,18 +25,18 @@ CLIENTS, CALLS, KEYS = 8, 50, ("a", "b", "c")
 async def _operate(engine: Kv2, kind: str, key: str, argument: Any) -> Any:
     """The result of one operation as the model has it. Raises ApiError or StorageError when nothing was done."""
     if kind == "read":
-        answer = await engine.handle(MountRequest(Verb.READ, f"data/{key}", {}))
+        answer = await engine.handle(request_for(Kv2, Verb.READ, f"data/{key}", {}))
         if answer is None or answer.data is None:
             return 0, None
         secret = answer.data["data"]
         return answer.data["metadata"]["version"], None if secret is None else secret["v"]
     if kind == "delete":
-        await engine.handle(MountRequest(Verb.DELETE, f"data/{key}", {}))
+        await engine.handle(request_for(Kv2, Verb.DELETE, f"data/{key}", {}))
         return None
     expected, value = argument if kind == "cas" else (None, argument)
     options = {"options": {"cas": expected}} if kind == "cas" else {}
     try:
-        answer = await engine.handle(MountRequest(Verb.UPDATE, f"data/{key}", {"data": {"v": value}, **options}))
+        answer = await engine.handle(request_for(Kv2, Verb.UPDATE, f"data/{key}", {"data": {"v": value}, **options}))
     except ApiError as error:
         if kind == "cas" and error.status == 400:
             return None

@@ -6,7 +6,7 @@ from __future__ import annotations
 import random
 import tracemalloc
 
-from holdfast.engines.types import _by_folder
+from holdfast.mount.pages import _by_folder
 
 
 def walked(keys: list[str]) -> list[str]:

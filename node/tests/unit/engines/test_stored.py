@@ -18,9 +18,9 @@ from holdfast.engines.kv2 import Kv2
 from holdfast.engines.kv2_model import Config, Metadata, find_version
 from holdfast.logical import numbers
 from holdfast.logical.answer import ApiError, Operation
-from holdfast.logical.request import MountRequest
 from holdfast.storage.inmem import InmemStorage
 from holdfast.storage.types import Version
+from tests.mounts import request_for
 from tests.stores import view_of
 
 _LEAVES = st.none() | st.booleans() | st.integers() | st.floats(allow_nan=False, allow_infinity=False) | st.text()
@@ -89,7 +89,7 @@ async def test_writers_of_a_path_queue_up_and_leave_nothing_behind() -> None:
     engine = Kv2(view_of(SlowStorage()))
     wrong = {"options": {"cas": 99}}
     calls = [
-        MountRequest(Operation.UPDATE, f"data/{n % 3}", {"data": {"n": n}, **({} if n % 5 else wrong)})
+        request_for(Kv2, Operation.UPDATE, f"data/{n % 3}", {"data": {"n": n}, **({} if n % 5 else wrong)})
         for n in range(60)
     ]
     jobs = [asyncio.ensure_future(engine.handle(call)) for call in calls]
@@ -99,7 +99,7 @@ async def test_writers_of_a_path_queue_up_and_leave_nothing_behind() -> None:
     failed = [number for number, result in enumerate(results) if isinstance(result, BaseException)]
     assert failed == sorted({*range(0, 60, 5), 9})
     assert all(isinstance(results[number], ApiError) for number in failed if number != 9)
-    answer = await engine.handle(MountRequest(Operation.READ, "data/0"))
+    answer = await engine.handle(request_for(Kv2, Operation.READ, "data/0"))
     assert answer is not None
     assert answer.data is not None
     assert answer.data["metadata"]["version"] == 15

@@ -13,7 +13,7 @@ from typing import Any
 import pytest
 
 from holdfast.api.table import router
-from holdfast.core.errors import denied, translate
+from holdfast.core.errors import translate
 from holdfast.core.pipeline import Decode, Pipeline
 from holdfast.core.request import Request
 from holdfast.core.route import Form, Where
@@ -21,7 +21,7 @@ from holdfast.http.app import Application
 from holdfast.http.context import Context
 from holdfast.http.listener import Listener
 from holdfast.http.server import HttpServer
-from holdfast.logical.answer import Answer, ApiError
+from holdfast.logical.answer import Answer, ApiError, denied
 
 
 class FakeStatus:

@@ -10,10 +10,9 @@ from typing import Any
 import pytest
 
 from holdfast.core.audit import Outcome
-from holdfast.core.errors import denied
 from holdfast.core.request import Request
 from holdfast.http.budget import BODIES_LIMIT
-from holdfast.logical.answer import Answer
+from holdfast.logical.answer import Answer, denied
 
 _MIB = 1_048_576
 

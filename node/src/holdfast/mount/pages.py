@@ -1,92 +1,35 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What the core and an engine say to each other."""
+"""The answers of LIST and SCAN, page by page."""
 
 from __future__ import annotations
 
-from bisect import bisect_left
-from collections.abc import AsyncIterator, Collection, Mapping
-from typing import Any, Protocol, runtime_checkable
+from bisect import bisect_left, bisect_right
+from collections.abc import Mapping
+from typing import Any
 
 from holdfast.eventloop.turns import Turns
 from holdfast.logical import fields
-from holdfast.logical.answer import Answer, ApiError, Operation
-from holdfast.logical.request import MountRequest
-from holdfast.storage.types import Item, Version
+from holdfast.logical.answer import Answer, ApiError
+from holdfast.logical.row import Parameter
+from holdfast.mount.view import View
 
-READ, UPDATE, PATCH = Operation.READ, Operation.UPDATE, Operation.PATCH
-DELETE, LIST, SCAN = Operation.DELETE, Operation.LIST, Operation.SCAN
+PAGE = (
+    Parameter("after", help="List what comes after this key."),
+    Parameter("limit", "int", "List no more than so many keys."),
+)
 _AFTER_SLASH = "0"  # the next character: what begins with it comes behind a folder
-
-
-class View(Protocol):
-    """The plaintext storage of one mount; keys are relative to it. As storage.types.Storage, whose rules hold: what is decided on
-    what was read goes into the preconditions, and what belongs together is looked at again after it was read."""
-
-    @property
-    def steady(self) -> bool: ...
-
-    async def get(self, key: str) -> Item | None: ...
-
-    async def version(self, key: str) -> Version:
-        """The version of `key`, ABSENT when there is none."""
-
-    def scan(self, prefix: str, after: str = "") -> AsyncIterator[list[str]]: ...
-
-    async def list(self, prefix: str, after: str = "", limit: int = 0) -> list[str]: ...
-
-    async def transaction(
-        self, preconditions: Mapping[str, Version], puts: Mapping[str, bytes], deletes: Collection[str] = ()
-    ) -> Version: ...
-
-    async def read_barrier(self) -> None:
-        """What `get` shows afterwards is current. A write that commits nothing has to ask, before it says so or refuses."""
-
-    def view(self, prefix: str) -> View:
-        """The part of this view below `prefix`."""
-
-
-def unsupported_operation() -> ApiError:
-    """405: the path has no such operation."""
-    return ApiError(405, "1 error occurred:\n\t* unsupported operation\n\n")
-
-
-class Engine(Protocol):
-    """A secret engine on one mount."""
-
-    async def handle(self, request: MountRequest) -> Answer | None:
-        """Answer a request; None is 204 for a write and 404 for a read. Raises ApiError and StorageError."""
-
-    async def exists(self, request: MountRequest) -> bool | None:
-        """Whether an UPDATE of this path meets something: False makes it a "create" for the ACL.
-
-        None: the engine does not tell them apart, it is always an update.
-        """
-
-
-@runtime_checkable
-class Leasing(Protocol):
-    """An engine whose answers have a lease duration. `lease`: the default of its mount in seconds, which the core keeps."""
-
-    lease: int
-
-
-class EngineKind(Protocol):
-    """What a file in `engines` defines. `kind` is the stored type; `mountable`: clients may mount it."""
-
-    kind: str
-    mountable: bool
-
-    def parse(self, name: str, options: Mapping[str, str]) -> dict[str, str]:
-        """The options to store of a new mount whose type was given as `name`. Raises ApiError 400."""
-
-    def open(self, options: Mapping[str, str], view: View) -> Engine:
-        """The running engine."""
 
 
 async def list_page(view: View, prefix: str, data: Mapping[str, Any]) -> Answer:
     """The answer of a LIST, cut by the parameters `after` and `limit`. Raises ApiError 404 without keys."""
     after, limit = _cut(data)
     return _keys(await view.list(prefix, after, limit))
+
+
+def page_of(keys: list[str], data: Mapping[str, Any]) -> Answer:
+    """As `list_page`, of sorted keys that are not those of the storage."""
+    after, limit = _cut(data)
+    return _keys(keys[bisect_right(keys, after) :][: limit or None])
 
 
 async def scan_page(view: View, prefix: str, data: Mapping[str, Any]) -> Answer:

@@ -1,0 +1,148 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The settings of a mount, of a secret engine or of an auth method (reference/api.md: Mounts)."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import replace
+from typing import Any
+
+from holdfast.core.core import HoldfastCore
+from holdfast.core.formats import SAFEGUARDS, needs_format
+from holdfast.core.mount_entry import AUTH_PATH, PROTECTED, MountEntry
+from holdfast.core.mounts import Mount
+from holdfast.core.request import Request
+from holdfast.core.route import Route
+from holdfast.logical import fields
+from holdfast.logical.answer import Answer, ApiError, Operation
+from holdfast.logical.lease import Limits
+from holdfast.logical.row import Parameter
+
+_LISTS = {
+    "audit_non_hmac_request_keys": "Fields of requests that the audit log shows as they are.",
+    "audit_non_hmac_response_keys": "Fields of answers that the audit log shows as they are.",
+    "passthrough_request_headers": "Kept and shown, without effect.",
+    "allowed_response_headers": "Kept and shown, without effect.",
+}
+
+
+def _mount(core: HoldfastCore, request: Request, missing: str) -> Mount:
+    """`sys/mounts/auth/x/tune` is `sys/auth/x/tune`."""
+    path = (AUTH_PATH if request.path.startswith("sys/auth/") else "") + request.params["path"].rstrip("/") + "/"
+    mount = core.unsealed().mounts.locate(path)[0]
+    if mount is None or mount.entry.prefix != path:
+        raise ApiError(400, missing.format(path))
+    return mount
+
+
+async def _read(core: HoldfastCore, request: Request) -> Answer:
+    mount = _mount(core, request, 'cannot fetch sysview for path "{}"')
+    entry = mount.entry
+    return Answer(
+        {
+            **entry.info()["config"],
+            "default_lease_ttl": int(mount.limits.default),
+            "description": entry.description,
+            "max_lease_ttl": int(mount.limits.longest),
+            **({"options": entry.options} if entry.options else {}),
+        },
+        top_level=True,
+    )
+
+
+async def _tune(core: HoldfastCore, request: Request) -> None:
+    entry, data = _mount(core, request, 'tune of path "{}" failed: no mount entry found').entry, request.data
+    if entry.prefix in PROTECTED:
+        for item in _TUNE:
+            if item.name in data and not item.name.startswith("audit_non_hmac_"):
+                raise ApiError(400, f"cannot tune parameter {item.name} of {entry.path}")
+    if entry.table == "auth":
+        needs_format(core.cluster, SAFEGUARDS, "tuning an auth method")
+    options = fields.pairs(data, "options")
+    version = (entry.options or {}).get("version", "1")
+    if options is not None and options.get("version", version) != version:
+        raise ApiError(400, "the version of a kv mount cannot be changed; enable a new mount and copy the secrets over")
+
+    def change(entry: MountEntry) -> MountEntry:
+        return replace(
+            entry,
+            description=fields.string(data, "description", entry.description),
+            options=_merged(entry.options, options) if options is not None else entry.options,
+            config=config_of(entry, data),
+        )
+
+    await core.unsealed().mounts.change(entry, change)
+
+
+def _merged(options: Mapping[str, str] | None, changes: Mapping[str, str]) -> dict[str, str]:
+    """`changes` laid over; an empty value removes an option."""
+    return {name: value for name, value in {**(options or {}), **changes}.items() if value}
+
+
+def config_of(entry: MountEntry, data: dict[str, Any], limits: Limits | None = None) -> dict[str, Any]:
+    """The mount's settings with those in `data` laid over. Raises ApiError 400 before anything changes.
+
+    `limits`: of the server, which OpenBao asks for a new mount only.
+    """
+    config = dict(entry.config)
+    for name in ("default_lease_ttl", "max_lease_ttl"):
+        if data.get(name) == "system":
+            config[name] = 0
+        elif data.get(name) not in (None, ""):
+            seconds = int(fields.plain_duration(data, name))
+            if seconds < 0:
+                raise ApiError(400, f"{name} must not be negative")
+            config[name] = seconds
+    default, longest = config.get("default_lease_ttl", 0), config.get("max_lease_ttl", 0)
+    if longest and default > longest:
+        if limits:
+            raise ApiError(400, "given default lease TTL greater than given max lease TTL")
+        raise ApiError(
+            400, f"backend max lease TTL of {longest} would be less than backend default lease TTL of {default}"
+        )
+    if limits and not longest and default > limits.longest:
+        raise ApiError(400, f"given default lease TTL greater than system max lease TTL of {limits.longest:.0f}")
+    visibility = fields.string(data, "listing_visibility", config.get("listing_visibility", ""))
+    if visibility not in ("", "hidden", "unauth"):
+        raise ApiError(400, f'invalid listing_visibility "{visibility}"; it must be hidden or unauth')
+    config["listing_visibility"] = visibility
+    for name in _LISTS:
+        if name in data:
+            config[name] = fields.strings(data, name)
+    if "force_no_cache" in data:
+        config["force_no_cache"] = fields.boolean(data, "force_no_cache")
+    if "token_type" in data and entry.table == "auth":
+        config["token_type"] = _token_type(entry, fields.string(data, "token_type"))
+    for name in ("listing_visibility", *_LISTS):
+        if not config.get(name):
+            config.pop(name, None)
+    return config
+
+
+def _token_type(entry: MountEntry, name: str) -> str:
+    if entry.type == "token":
+        raise ApiError(400, "'token_type' cannot be set for 'token' or 'ns_token' auth mounts")
+    if name in ("batch", "default-batch"):
+        raise ApiError(400, "batch tokens are not supported; leave token_type out, or make it service")
+    if name not in ("", "service", "default-service"):
+        raise ApiError(400, "invalid value for 'token_type'")
+    return name or "default-service"
+
+
+_TUNE = (
+    Parameter("description", help="A text for people."),
+    Parameter("default_lease_ttl", "duration", "Default time to live of leases and tokens."),
+    Parameter("max_lease_ttl", "duration", "Longest time to live of leases and tokens."),
+    Parameter("listing_visibility", help="hidden or unauth."),
+    *(Parameter(name, "[]string", text) for name, text in _LISTS.items()),
+    Parameter("options", "map", "Options of the engine; the version of kv cannot be changed."),
+    Parameter("token_type", help="Of an auth method: service or default-service."),
+)
+_ROW = Route(
+    "sys/mounts/*path/tune",
+    {Operation.READ: _read, Operation.UPDATE: _tune},
+    "Read or change the settings of a mount.",
+    parameters=_TUNE,
+)
+
+ROUTES = (_ROW, replace(_ROW, path="sys/auth/*path/tune", sudo=frozenset(Operation)))

@@ -1,0 +1,302 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The mount of AppRole (reference/api.md: AppRole)."""
+
+from __future__ import annotations
+
+import logging
+import time
+import uuid
+from collections.abc import Mapping
+from dataclasses import replace
+from typing import Any
+
+from holdfast.auth import networks, settings
+from holdfast.auth.approle import roles, secret_ids
+from holdfast.auth.approle.store import ROLES, Role, SecretId, Store
+from holdfast.auth.entry import TokenEntry
+from holdfast.auth.expiries import WallClock
+from holdfast.auth.records import Record, seconds, texts
+from holdfast.auth.types import AuthMethod, AuthRequest, Lifetime, LoggedIn, WrongCredentials
+from holdfast.logical import fields
+from holdfast.logical.answer import Answer, ApiError, Operation, unsupported_path
+from holdfast.logical.lease import Limits
+from holdfast.logical.row import Parameter
+from holdfast.mount.pages import PAGE, list_page, page_of
+from holdfast.mount.routes import DELETE, LIST, READ, UPDATE, Exists, Handler, MountRoute, Routes
+from holdfast.mount.view import View, repeated
+
+_LOGGER = logging.getLogger("holdfast.core")
+_INVALID = "invalid role or secret ID"
+_TIDIED = (
+    "Tidy operation successfully started. Any information from the operation will be printed to the server's logs."
+)
+_DEPRECATED = (
+    'The "bound_cidr_list" field is deprecated and will be removed. Please use "secret_id_bound_cidrs" instead.'
+)
+_ROLE_ID = Parameter("role_id", help="The id of the role.")
+_SECRET_ID = Parameter("secret_id", help="The secret id.")
+_ACCESSOR = Parameter("secret_id_accessor", help="The accessor of the secret id.")
+
+
+def _of_role(
+    path: str, handlers: Mapping[Operation, Handler], summary: str, *parameters: Parameter, exists: Exists | None = None
+) -> MountRoute:
+    return MountRoute(
+        "role/:role_name" + path,
+        handlers,
+        summary,
+        parameters=parameters,
+        caseless=frozenset({"role_name"}),
+        exists=exists,
+    )
+
+
+def _of_parts(handlers: Mapping[Operation, Handler]) -> list[MountRoute]:
+    return [
+        _of_role(
+            "/" + path,
+            handlers,
+            f"The setting {part.names[0]} of a role; delete gives it its default.",
+            *(item for item in roles.PARAMETERS if item.name in part.names),
+        )
+        for path, part in roles.PARTS.items()
+    ]
+
+
+class AppRole(AuthMethod):
+    """Roles, their secret ids, and the login with both."""
+
+    kind = "approle"
+
+    def __init__(self, view: View, limits: Limits | None = None) -> None:
+        super().__init__(view, limits)
+        self._store = Store(view)
+        self._clock = WallClock()
+
+    # -- login
+
+    def alias(self, request: AuthRequest) -> str:
+        """As in OpenBao it is the role that is locked out."""
+        return fields.string(request.data, "role_id").strip()
+
+    async def _login(self, request: AuthRequest) -> Answer:
+        role = await self._store.role_with(_required(request, "role_id"))
+        if role is None:
+            raise ApiError(400, _INVALID)
+        secret = None
+        if role.record["bind_secret_id"]:
+            secret = await self._store.secret_id(role, _required(request, "secret_id"))
+            if secret is None:
+                raise WrongCredentials(_INVALID)
+        record = secret.record if secret is not None else {}
+        secret_ids.check_address(role.record, record, request.address)
+        metadata = {**(record.get("metadata") or {}), "role_name": role.name}
+        who = roles.SETTINGS.authentication(role.record, request.address, "", metadata)
+        if own := record.get("token_cidr_list"):
+            who = replace(who, bound_cidrs=tuple(networks.checked(own, "token_bound_cidrs", masked=False)))
+        if secret is not None and not await self._store.use(secret):  # last: a refusal costs no use
+            raise ApiError(400, _INVALID)
+        return LoggedIn(who=who)
+
+    async def renewal(self, token: TokenEntry) -> Lifetime:
+        """The times of the role as it is now."""
+        name = (token.meta or {}).get("role_name", "")
+        role = await self._store.role(name)
+        if role is None:
+            raise ApiError(400, f'failed to renew entry: role "{name}" does not exist during renewal')
+        return roles.SETTINGS.lifetime(role.record)
+
+    # -- roles
+
+    async def _role(self, request: AuthRequest, status: int) -> Role:
+        role = await self._store.role(request.params["role_name"])
+        if role is None:
+            raise ApiError(status, f'role "{request.params["role_name"]}" does not exist')
+        return role
+
+    async def _exists(self, request: AuthRequest) -> bool:
+        return await self._store.role(request.params["role_name"]) is not None
+
+    async def _list(self, request: AuthRequest) -> Answer:
+        return await list_page(self._view, ROLES, request.data)
+
+    async def _read(self, request: AuthRequest) -> Answer | None:
+        role = await self._store.role(request.params["role_name"])
+        return None if role is None else Answer(roles.shown(role.record))
+
+    async def _write(self, request: AuthRequest) -> Answer | None:
+        warnings: list[str] = []
+
+        def change(role: Record | None) -> Record:
+            role, warnings[:] = roles.changed(role or roles.new(request.data), request.data, self.limits)
+            return role
+
+        await self._store.change_role(roles.usable(request.params["role_name"], "role_name"), change)
+        return Answer(warnings=warnings) if warnings else None
+
+    async def _delete(self, request: AuthRequest) -> None:
+        await self._store.remove_role(request.params["role_name"])
+
+    async def _set(self, request: AuthRequest, data: Mapping[str, Any]) -> None:
+        """Change a role that is there; a deletion in one that is not is no error."""
+
+        def change(role: Record | None) -> Record | None:
+            if role is None and request.operation is UPDATE:
+                raise unsupported_path()
+            return role and roles.changed(role, data, self.limits)[0]
+
+        await self._store.change_role(request.params["role_name"], change)
+
+    async def _read_part(self, request: AuthRequest) -> Answer | None:
+        role = await self._store.role(request.params["role_name"])
+        if role is None:
+            return None
+        shown, names = roles.shown(role.record), _part(request).names
+        if names == ("bound_cidr_list",):
+            return Answer({"bound_cidr_list": shown["secret_id_bound_cidrs"]}, warnings=[_DEPRECATED])
+        shown["token_bound_cidrs"] = shown["token_bound_cidrs"] or None
+        return Answer({name: shown[name] for name in names if name in shown})
+
+    async def _write_part(self, request: AuthRequest) -> None:
+        part = _part(request)
+        data = {name: request.data[name] for name in part.names if request.data.get(name) is not None}
+        if not data or any(
+            name in data and not texts(data, name) for name in ("bound_cidr_list", "secret_id_bound_cidrs")
+        ):
+            raise ApiError(400, part.missing or f"missing {part.names[0]}")
+        if "token_policies" in data:
+            data["token_policies"] = settings.policy_names(texts(data, "token_policies"))
+        try:
+            await self._set(request, data)
+        except ApiError as error:
+            if part.conflict and error.errors == [settings.TTL_ABOVE_MAX]:
+                raise ApiError(400, part.conflict) from None
+            raise
+
+    async def _delete_part(self, request: AuthRequest) -> None:
+        part = _part(request)
+        await self._set(request, {part.names[0]: part.reset})
+
+    async def _read_role_id(self, request: AuthRequest) -> Answer | None:
+        role = await self._store.role(request.params["role_name"])
+        return None if role is None else Answer({"role_id": role.record["role_id"]})
+
+    async def _write_role_id(self, request: AuthRequest) -> None:
+        await self._set(request, {"role_id": _required(request, "role_id")})
+
+    async def _read_local(self, request: AuthRequest) -> Answer | None:
+        role = await self._store.role(request.params["role_name"])
+        return None if role is None else Answer({"local_secret_ids": roles.is_local(role.record)})
+
+    # -- secret ids
+
+    async def _generate(self, request: AuthRequest) -> Answer:
+        return await self._add(request, str(uuid.uuid4()))
+
+    async def _custom(self, request: AuthRequest) -> Answer:
+        return await self._add(request, _required(request, "secret_id"))
+
+    async def _add(self, request: AuthRequest, secret_id: str) -> Answer:
+        async def add() -> Record:
+            role = await self._role(request, 404)
+            record = secret_ids.new(role.record, request.data, self.limits, time.time())
+            await self._store.add(role, secret_id, record)
+            return record
+
+        record = await repeated("the role", add)
+        return Answer(
+            {
+                "secret_id": secret_id,
+                "secret_id_accessor": record["secret_id_accessor"],
+                "secret_id_num_uses": record["secret_id_num_uses"],
+                "secret_id_ttl": min(seconds(record, "secret_id_ttl"), int(self.limits.longest)),
+            },
+            accessor=record["secret_id_accessor"],
+        )
+
+    async def _accessors(self, request: AuthRequest) -> Answer:
+        return page_of(await self._store.accessors(await self._role(request, 400)), request.data)
+
+    async def _named(self, request: AuthRequest) -> SecretId | None:
+        secret_id = _required(request, "secret_id")
+        return await self._store.secret_id(await self._role(request, 400), secret_id)
+
+    async def _lookup(self, request: AuthRequest) -> Answer | None:
+        secret = await self._named(request)
+        return None if secret is None else Answer(secret_ids.shown(secret.record))
+
+    async def _destroy(self, request: AuthRequest) -> None:
+        if (secret := await self._named(request)) is not None:
+            await self._store.destroy(secret)
+
+    async def _behind(self, request: AuthRequest) -> SecretId:
+        accessor = _required(request, "secret_id_accessor")
+        secret = await self._store.secret_id_behind(await self._role(request, 400), accessor)
+        if secret is None:
+            text = f'failed to find accessor entry for secret_id_accessor: "{accessor}"'
+            raise ApiError(404, data={"error": text}) if request.path.endswith("/lookup") else ApiError(400, text)
+        return secret
+
+    async def _lookup_accessor(self, request: AuthRequest) -> Answer:
+        return Answer(secret_ids.shown((await self._behind(request)).record))
+
+    async def _destroy_accessor(self, request: AuthRequest) -> None:
+        await self._store.destroy(await self._behind(request))
+
+    async def tend(self) -> None:
+        """Remove the secret ids that have ended; no login waits for that. A clock that has leapt ahead is not believed at once."""
+        removed = await self._store.tidy(time.time() if self._clock.steady() else 0.0)
+        if removed:
+            _LOGGER.info("secret ids that have ended were removed", extra={"fields": {"count": removed}})
+
+    async def _tidy(self, _: AuthRequest) -> Answer:
+        await self.tend()
+        return Answer(warnings=[_TIDIED], status=202)
+
+    routes = Routes(
+        MountRoute("login", {UPDATE: _login}, "Log in.", parameters=(_ROLE_ID, _SECRET_ID), login=True),
+        MountRoute("role", {LIST: _list}, "List the roles.", parameters=PAGE),
+        _of_role(
+            "",
+            {READ: _read, UPDATE: _write, DELETE: _delete},
+            "Write a role, read it, or remove it with its secret ids.",
+            *roles.PARAMETERS,
+            exists=_exists,
+        ),
+        _of_role("/role-id", {READ: _read_role_id, UPDATE: _write_role_id}, "The id of a role.", _ROLE_ID),
+        _of_role(
+            "/secret-id",
+            {UPDATE: _generate, LIST: _accessors},
+            "Make a secret id, or list the accessors of those that are valid.",
+            *secret_ids.PARAMETERS,
+            *PAGE,
+        ),
+        _of_role(
+            "/custom-secret-id", {UPDATE: _custom}, "Store a secret id of your own.", _SECRET_ID, *secret_ids.PARAMETERS
+        ),
+        _of_role("/secret-id/lookup", {UPDATE: _lookup}, "What is known of a secret id.", _SECRET_ID),
+        _of_role("/secret-id/destroy", {UPDATE: _destroy, DELETE: _destroy}, "Remove a secret id.", _SECRET_ID),
+        _of_role(
+            "/secret-id-accessor/lookup", {UPDATE: _lookup_accessor}, "The secret id behind an accessor.", _ACCESSOR
+        ),
+        _of_role(
+            "/secret-id-accessor/destroy",
+            {UPDATE: _destroy_accessor, DELETE: _destroy_accessor},
+            "Remove the secret id behind an accessor.",
+            _ACCESSOR,
+        ),
+        _of_role("/local-secret-ids", {READ: _read_local}, "The setting local_secret_ids of a role."),
+        *_of_parts({READ: _read_part, UPDATE: _write_part, DELETE: _delete_part}),
+        MountRoute("tidy/secret-id", {UPDATE: _tidy}, "Remove the secret ids that have ended now, not within minutes."),
+    )
+
+
+def _required(request: AuthRequest, name: str) -> str:
+    text = roles.usable(fields.string(request.data, name), name)
+    if not text:
+        raise ApiError(400, f"missing {name}")
+    return text
+
+
+def _part(request: AuthRequest) -> roles.Part:
+    return roles.PARTS[request.path.rpartition("/")[2]]

@@ -1,0 +1,142 @@
+# SPDX-License-Identifier: Apache-2.0
+"""What a role is, and how a request changes it. Pure."""
+
+from __future__ import annotations
+
+import uuid
+from collections.abc import Mapping
+from dataclasses import dataclass
+from typing import Any
+
+from holdfast.auth import networks
+from holdfast.auth.records import SECOND, Record, given, nanoseconds, seconds, texts
+from holdfast.auth.settings import Settings
+from holdfast.logical import fields
+from holdfast.logical.answer import ApiError
+from holdfast.logical.lease import Limits
+from holdfast.logical.row import Parameter
+
+SECRET_IDS, LOCAL_SECRET_IDS = "secret_id/", "secret_id_local/"
+LONGEST = 4096  # bytes of a role's name, its id and a secret id
+SETTINGS = Settings(policies="policies", period="period")
+PARAMETERS = (
+    Parameter("role_id", help="What a login names the role by; a UUID by default."),
+    Parameter("bind_secret_id", "bool", "Whether a login needs a secret id; so it is by default."),
+    Parameter("secret_id_bound_cidrs", "[]string", "Networks from which alone a login is possible."),
+    Parameter("bound_cidr_list", "[]string", "The same as secret_id_bound_cidrs, by its older name."),
+    Parameter("secret_id_num_uses", "int", "How many logins a secret id allows; 0: without limit."),
+    Parameter("secret_id_ttl", "duration", "Time to live of a secret id; 0: without limit."),
+    Parameter("local_secret_ids", "bool", "Of a new role; stored, without effect."),
+    *SETTINGS.parameters,
+)
+
+
+@dataclass(frozen=True, slots=True)
+class Part:
+    """A setting that has a path of its own below its role, so that a policy can allow it alone.
+
+    `names`: its fields; a deletion sets the first to `reset`. `missing`: the refusal of a write without any. `conflict`: that of
+    a time to live above the longest.
+    """
+
+    names: tuple[str, ...]
+    reset: Any
+    missing: str = ""
+    conflict: str = ""
+
+
+PARTS = {
+    "policies": Part(("token_policies", "policies"), []),
+    "secret-id-bound-cidrs": Part(("secret_id_bound_cidrs",), None, "missing bound_cidr_list"),
+    "bound-cidr-list": Part(("bound_cidr_list",), None),
+    "token-bound-cidrs": Part(("token_bound_cidrs",), None),
+    "bind-secret-id": Part(("bind_secret_id",), True),
+    "secret-id-num-uses": Part(("secret_id_num_uses",), 0),
+    "secret-id-ttl": Part(("secret_id_ttl",), 0),
+    "period": Part(("token_period", "period"), 0, "missing period"),
+    "token-num-uses": Part(("token_num_uses",), 0),
+    "token-ttl": Part(("token_ttl",), 0, conflict="token_ttl should not be greater than token_max_ttl"),
+    "token-max-ttl": Part(("token_max_ttl",), 0, conflict="token_max_ttl should be greater than or equal to token_ttl"),
+}
+
+
+def new(data: Mapping[str, Any]) -> Record:
+    """A role in which nothing is set but what cannot be changed."""
+    return {
+        **SETTINGS.new(),
+        "role_id": str(uuid.uuid4()),
+        "hmac_key": str(uuid.uuid4()),
+        "secret_id_num_uses": 0,
+        "secret_id_ttl": 0,
+        "bind_secret_id": True,
+        "bound_cidr_list_list": None,
+        "secret_id_bound_cidrs": None,
+        "lower_case_role_name": True,
+        "secret_id_prefix": LOCAL_SECRET_IDS if fields.boolean(data, "local_secret_ids") else SECRET_IDS,
+    }
+
+
+def changed(role: Record, data: Mapping[str, Any], limits: Limits) -> tuple[Record, list[str]]:
+    """`role` with the fields of a request laid over, and warnings. Raises ApiError 400."""
+    role, warnings = dict(role), []
+    if data.get("token_type") == "default-service":
+        data = {**data, "token_type": "service"}
+        warnings.append("default-service has no useful meaning; adjusting to service")
+    SETTINGS.apply(role, data)
+    if "local_secret_ids" in data and fields.boolean(data, "local_secret_ids") != is_local(role):
+        raise ApiError(400, "local_secret_ids can only be modified during role creation")
+    if "role_id" in data:
+        role["role_id"] = usable(fields.string(data, "role_id"), "role_id")
+        if not role["role_id"]:
+            raise ApiError(400, "invalid role_id supplied, or failed to generate a role_id")
+    if "bind_secret_id" in data:
+        role["bind_secret_id"] = fields.boolean(data, "bind_secret_id")
+    for name in ("bound_cidr_list", "secret_id_bound_cidrs"):
+        if name in data:
+            bound = None if data[name] is None else networks.checked(texts(data, name), name, masked=True)
+            role |= {"secret_id_bound_cidrs": bound, "bound_cidr_list_list": None}
+    if "secret_id_num_uses" in data:
+        role["secret_id_num_uses"] = fields.integer(data, "secret_id_num_uses")
+        if role["secret_id_num_uses"] < 0:
+            raise ApiError(400, "secret_id_num_uses cannot be negative")
+    if given(data, "secret_id_ttl", "duration"):
+        role["secret_id_ttl"] = nanoseconds(data, "secret_id_ttl")
+    if "period" in data and seconds(role, "period") > limits.longest:
+        period, longest = fields.format_duration(seconds(role, "period")), fields.format_duration(limits.longest)
+        raise ApiError(400, f'period of "{period}" is greater than the backend\'s maximum lease TTL of "{longest}"')
+    if role["token_max_ttl"] > limits.longest * SECOND:
+        warnings.append(
+            "token_max_ttl is greater than the backend mount's maximum TTL value; issued tokens' max TTL value will be truncated"
+        )
+    if not (role["bind_secret_id"] or bound_cidrs(role) or role["token_bound_cidrs"]):
+        raise ApiError(400, "at least one constraint should be enabled on the role")
+    return role, warnings
+
+
+def usable(text: str, name: str) -> str:
+    """The id of a role, or a secret id, as a login reads it: without the line break that a file ends with. Raises ApiError 400."""
+    if len(text.encode()) > LONGEST:
+        raise ApiError(400, f"{name} is longer than maximum of {LONGEST} bytes")
+    return text.strip()
+
+
+def is_local(role: Record) -> bool:
+    """Whether OpenBao would keep its secret ids from other clusters."""
+    return role.get("secret_id_prefix") == LOCAL_SECRET_IDS
+
+
+def bound_cidrs(role: Record) -> list[str]:
+    """From where a login is possible; empty: from anywhere."""
+    return list(role.get("bound_cidr_list_list") or role.get("secret_id_bound_cidrs") or ())
+
+
+def shown(role: Record) -> dict[str, Any]:
+    """The answer to a read."""
+    return {
+        "bind_secret_id": role["bind_secret_id"],
+        "local_secret_ids": is_local(role),
+        "secret_id_bound_cidrs": bound_cidrs(role) or role.get("secret_id_bound_cidrs"),
+        "secret_id_num_uses": role["secret_id_num_uses"],
+        "secret_id_ttl": seconds(role, "secret_id_ttl"),
+        **SETTINGS.shown(role),
+    }

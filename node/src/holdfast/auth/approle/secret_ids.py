@@ -1,0 +1,126 @@
+# SPDX-License-Identifier: Apache-2.0
+"""What is stored of a secret id, and where it may be used. Pure."""
+
+from __future__ import annotations
+
+import base64
+import contextlib
+import uuid
+from collections.abc import Mapping
+from datetime import datetime
+from typing import Any
+
+from holdfast.auth import networks
+from holdfast.auth.approle import roles
+from holdfast.auth.records import SECOND, Record, given, nanoseconds, seconds, texts
+from holdfast.logical import fields, numbers
+from holdfast.logical.answer import ApiError
+from holdfast.logical.lease import Limits
+from holdfast.logical.row import Parameter
+
+_NEVER = "0001-01-01T00:00:00Z"
+PARAMETERS = (
+    Parameter("metadata", help="Texts that its tokens show: a JSON object in a text, or a=b,c=d."),
+    Parameter("cidr_list", "[]string", "Networks from which alone it can be used; within those of the role."),
+    Parameter(
+        "token_bound_cidrs", "[]string", "Networks from which alone its tokens can be used; within those of the role."
+    ),
+    Parameter("num_uses", "int", "How many logins it allows; no more than the role says."),
+    Parameter("ttl", "duration", "Time to live; no longer than the role says."),
+)
+
+
+def new(role: Record, data: Mapping[str, Any], limits: Limits, now: float) -> Record:
+    """The record of a secret id that a request asks for. Raises ApiError 400."""
+    if not role["bind_secret_id"]:
+        raise ApiError(400, "bind_secret_id is not set on the role")
+    bound = networks.checked(texts(data, "cidr_list"), "cidr_list", masked=True)
+    _check_within(bound, roles.bound_cidrs(role))
+    tokens_bound = networks.checked(texts(data, "token_bound_cidrs"), "token_bound_cidrs", masked=True)
+    _check_within(tokens_bound, role["token_bound_cidrs"] or [])
+    most, longest = role["secret_id_num_uses"], role["secret_id_ttl"]
+    uses = fields.integer(data, "num_uses") if "num_uses" in data else most
+    if uses < 0:
+        raise ApiError(400, "num_uses cannot be negative")
+    if most and not 0 < uses <= most:
+        raise ApiError(400, "num_uses cannot be higher than the role's secret_id_num_uses")
+    ttl = nanoseconds(data, "ttl") if given(data, "ttl", "duration") else longest
+    if longest and not 0 < ttl <= longest:
+        raise ApiError(400, "ttl cannot be longer than the role's secret_id_ttl")
+    return {
+        "secret_id_accessor": str(uuid.uuid4()),
+        "secret_id_num_uses": uses,
+        "secret_id_ttl": ttl,
+        "creation_time": fields.format_time(now),
+        "expiration_time": fields.format_time(now + min(ttl / SECOND, limits.longest)) if ttl else _NEVER,
+        "last_updated_time": fields.format_time(now),
+        "metadata": metadata_of(fields.string(data, "metadata")),
+        "cidr_list": bound,
+        "token_cidr_list": tokens_bound,
+        "SecretIDNumUses": 0,
+    }
+
+
+def _check_within(own: list[str], of_role: list[str]) -> None:
+    if not networks.within(own, of_role):
+        raise ApiError(
+            400,
+            f"failed to verify subset relationship between CIDR blocks on the role {_listed(of_role)} and CIDR blocks on "
+            f"the secret ID {_listed(own)}",
+        )
+
+
+def _listed(blocks: list[str]) -> str:
+    return "[" + " ".join(f'"{block}"' for block in blocks) + "]"
+
+
+def check_address(role: Record, secret: Record | None, address: str) -> None:
+    """Raises ApiError 400 unless a login may come from `address`. The role counts as it is now."""
+    for bound, what in (((secret or {}).get("cidr_list"), "secret ID"), (roles.bound_cidrs(role), "role")):
+        if bound and not networks.holds(bound, address):
+            raise ApiError(
+                400, f'source address "{networks.plain(address)}" unauthorized by CIDR restrictions on the {what}'
+            )
+
+
+def metadata_of(text: str) -> dict[str, str]:
+    """A JSON object of texts, or pairs with commas between them, which lose their case; either may be in base64."""
+    text = text.strip()
+    with contextlib.suppress(ValueError):
+        text = base64.b64decode(text, validate=True).decode()
+    try:
+        found = numbers.decode(text.encode()) or {}
+    except (ValueError, RecursionError):
+        pairs = [part.lower().split("=") for part in fields.parts(text, "metadata")]
+        found = {pair[0].strip(): pair[1].strip() for pair in pairs} if all(len(pair) == 2 for pair in pairs) else None
+    if not isinstance(found, dict) or not all(
+        name and value and isinstance(value, str) for name, value in found.items()
+    ):
+        raise ApiError(
+            400, 'failed to parse metadata: write it as {"a": "b"} or as a=b,c=d, with texts that are not empty'
+        )
+    return found
+
+
+def expired(secret: Record, now: float) -> bool:
+    """Whether its time is over."""
+    end = secret.get("expiration_time") or _NEVER
+    return end != _NEVER and datetime.fromisoformat(end).timestamp() <= now
+
+
+def shown(secret: Record) -> dict[str, Any]:
+    """The answer to a lookup."""
+    same = (
+        "cidr_list",
+        "creation_time",
+        "expiration_time",
+        "last_updated_time",
+        "metadata",
+        "secret_id_accessor",
+        "secret_id_num_uses",
+    )
+    return {
+        **{name: secret.get(name) for name in same},
+        "secret_id_ttl": seconds(secret, "secret_id_ttl"),
+        "token_bound_cidrs": secret.get("token_cidr_list") or [],
+    }

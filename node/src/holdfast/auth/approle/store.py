@@ -1,0 +1,267 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Roles and secret ids below the mount, at OpenBao's keys (reference/formats.md: Auth methods). A secret id is stored nowhere.
+
+What belongs together is one transaction: a role with the key that its id finds it by, a secret id with that of its accessor.
+"""
+
+from __future__ import annotations
+
+import hashlib
+import hmac
+import time
+import uuid
+from collections.abc import AsyncIterator, Callable
+from dataclasses import dataclass, field
+
+from holdfast.auth.approle import roles, secret_ids
+from holdfast.auth.records import Record, encode, load
+from holdfast.eventloop.queues import Queues
+from holdfast.eventloop.turns import Turns
+from holdfast.logical import fields
+from holdfast.logical.answer import ApiError
+from holdfast.mount.view import View, repeated
+from holdfast.storage.room import makes_room
+from holdfast.storage.types import ABSENT, PreconditionFailed, Version
+
+ROLES = "role/"
+_SALT = "salt"
+_AT_ONCE = 200  # secret ids that one transaction removes
+
+
+@dataclass(frozen=True, slots=True)
+class Role:
+    """A role as it was read."""
+
+    name: str
+    record: Record = field(repr=False)
+    version: Version
+
+    def hashed(self, text: str) -> str:
+        """What stands for `text` in a key."""
+        return hmac.digest(self.record["hmac_key"].encode(), text.encode(), "sha256").hex()
+
+    @property
+    def folder(self) -> str:
+        """Where its secret ids are."""
+        return f"{self.record.get('secret_id_prefix') or roles.SECRET_IDS}{self.hashed(self.name)}/"
+
+
+@dataclass(frozen=True, slots=True)
+class SecretId:
+    """The record of a secret id as it was read."""
+
+    key: str
+    record: Record
+    version: Version
+
+
+class Store:
+    """Of one mount. Its methods raise StorageError."""
+
+    def __init__(self, view: View) -> None:
+        self._view = view
+        self._queues = Queues()  # of those who change a role or use a secret id, by key
+
+    async def _salt(self) -> bytes:
+        """Empty before the first role."""
+        item = await self._view.get(_SALT)
+        return b"" if item is None else item.value
+
+    # -- roles
+
+    async def role(self, name: str) -> Role | None:
+        """The role of this name, which is in lower case."""
+        record, version = await load(self._view, ROLES + name)
+        return None if record is None else Role(name, record, version)
+
+    async def role_with(self, role_id: str) -> Role | None:
+        """The role that has this id."""
+        index, _ = await load(self._view, _role_id_key(await self._salt(), role_id))
+        role = None if index is None else await self.role(index["name"].lower())
+        return role if role is not None and role.record["role_id"] == role_id else None
+
+    async def change_role(self, name: str, change: Callable[[Record | None], Record | None]) -> None:
+        """Store what `change` makes of a role, or of None where there is none. Raises what that raises, and ApiError 400."""
+
+        async def write() -> None:
+            before, version = await load(self._view, ROLES + name)
+            role = change(before)
+            if role is None:
+                return
+            expected, puts, deletes = {ROLES + name: version}, {ROLES + name: encode(role)}, []
+            if before is None or before["role_id"] != role["role_id"]:
+                salt = await self._salt()
+                if not salt:
+                    salt = puts[_SALT] = str(uuid.uuid4()).encode()
+                    expected[_SALT] = ABSENT
+                index = _role_id_key(salt, role["role_id"])
+                if await self._view.version(index) != ABSENT:
+                    raise ApiError(400, "role_id already in use")
+                expected[index], puts[index] = ABSENT, encode({"name": name})
+                deletes = [_role_id_key(salt, before["role_id"])] if before else []
+            await self._view.transaction(expected, puts, deletes)
+
+        async with self._queues.turn(ROLES + name):
+            await repeated("the role", write)
+
+    async def remove_role(self, name: str) -> None:
+        """The role goes first, and nobody logs in from then on; what an interruption leaves of its secret ids, `tidy` removes."""
+
+        async def remove() -> Role | None:
+            role = await self.role(name)
+            if role is not None:
+                index = _role_id_key(await self._salt(), role.record["role_id"])
+                await self._view.transaction({ROLES + name: role.version}, {}, (ROLES + name, index))
+            return role
+
+        state = await self._view.version(_SALT)
+        async with self._queues.turn(ROLES + name):
+            role = await repeated("the role", remove)
+        if role is not None:
+            await self._remove_where(role.folder, lambda _: True, state)
+
+    # -- secret ids
+
+    async def secret_id(self, role: Role, secret_id: str) -> SecretId | None:
+        """What is stored of it while it is valid."""
+        return await self._valid(role.folder + role.hashed(secret_id))
+
+    async def secret_id_behind(self, role: Role, accessor: str) -> SecretId | None:
+        """The same by its accessor."""
+        index, _ = await load(self._view, _accessor_key(await self._salt(), role.folder, accessor))
+        return None if index is None else await self._valid(role.folder + index["secret_id_hmac"])
+
+    async def _valid(self, key: str) -> SecretId | None:
+        record, version = await load(self._view, key)
+        return None if record is None or secret_ids.expired(record, time.time()) else SecretId(key, record, version)
+
+    async def accessors(self, role: Role) -> list[str]:
+        """Those of the valid secret ids of a role, sorted."""
+        now = time.time()
+        found = [
+            item.record["secret_id_accessor"]
+            async for item in self._all(role.folder)
+            if not secret_ids.expired(item.record, now)
+        ]
+        return sorted(found)
+
+    async def _all(self, folder: str) -> AsyncIterator[SecretId]:
+        with Turns() as rest:
+            async for page in self._view.scan(folder):
+                for key in page:
+                    await rest()
+                    record, version = await load(self._view, key)
+                    if record is not None:
+                        yield SecretId(key, record, version)
+
+    async def add(self, role: Role, secret_id: str, record: Record) -> None:
+        """Store a new secret id. Raises ApiError 400 when it is there, and PreconditionFailed when it or its role has changed."""
+        hashed, salt = role.hashed(secret_id), await self._salt()
+        key = role.folder + hashed
+        before, version = await load(self._view, key)
+        if before is not None and not secret_ids.expired(before, time.time()):
+            raise ApiError(400, "failed to store secret_id: SecretID is already registered")
+        await self._view.transaction(
+            {key: version, ROLES + role.name: role.version},
+            {
+                key: encode(record),
+                _accessor_key(salt, key, record["secret_id_accessor"]): encode({"secret_id_hmac": hashed}),
+            },
+            [_accessor_key(salt, key, before["secret_id_accessor"])] if before else [],
+        )
+
+    @makes_room
+    async def use(self, secret: SecretId) -> bool:
+        """Count a login, where they are counted; the last one removes it. False when there was none left."""
+
+        async def count() -> bool:
+            now = await self._valid(secret.key)
+            if now is None or now.record["secret_id_accessor"] != secret.record["secret_id_accessor"]:
+                return False
+            if left := now.record["secret_id_num_uses"] - 1:
+                record = {
+                    **now.record,
+                    "secret_id_num_uses": left,
+                    "last_updated_time": fields.format_time(time.time()),
+                }
+                await self._view.transaction({now.key: now.version}, {now.key: encode(record)})
+            else:
+                await self.remove([now])
+            return True
+
+        if not secret.record["secret_id_num_uses"]:
+            return True
+        async with self._queues.turn(secret.key):
+            return await repeated("the secret id", count)
+
+    async def destroy(self, secret: SecretId) -> None:
+        """Remove it, however often it has been used since it was read."""
+
+        async def remove() -> None:
+            if (now := await self._valid(secret.key)) is not None:
+                await self.remove([now])
+
+        async with self._queues.turn(secret.key):
+            await repeated("the secret id", remove)
+
+    @makes_room
+    async def remove(self, secrets: list[SecretId], state: Version | None = None) -> None:
+        """Raises PreconditionFailed when one of them has changed, or the salt has another version than `state`."""
+        salt = await self._salt()
+        expected = {item.key: item.version for item in secrets} | ({} if state is None else {_SALT: state})
+        accessors = [_accessor_key(salt, item.key, item.record["secret_id_accessor"]) for item in secrets]
+        await self._view.transaction(expected, {}, [*(item.key for item in secrets), *accessors])
+
+    async def _remove_where(self, folder: str, ended: Callable[[SecretId], bool], state: Version) -> int:
+        """How many were removed. What changes meanwhile is left for the next time; a restore, which gives the salt another
+        version than `state`, may have brought their role back."""
+        batch: list[SecretId] = []
+        removed = 0
+
+        async def flush() -> None:
+            nonlocal batch, removed
+            taken, batch = batch, []
+            try:
+                await self.remove(taken, state)
+            except PreconditionFailed:
+                return
+            removed += len(taken)
+
+        async for item in self._all(folder):
+            if ended(item):
+                batch.append(item)
+                if len(batch) == _AT_ONCE:
+                    await flush()
+        if batch:
+            await flush()
+        return removed
+
+    async def tidy(self, now: float) -> int:
+        """Remove the secret ids that had expired by `now`, and those whose role is gone; how many they were."""
+        state, removed = await self._view.version(_SALT), 0
+        # Folders before roles: a role is older than its folder, so one that is not found then is gone for good.
+        prefixes = (roles.SECRET_IDS, roles.LOCAL_SECRET_IDS)
+        folders = [prefix + name for prefix in prefixes for name in await self._view.list(prefix)]
+        used = set()
+        with Turns() as rest:
+            for name in await self._view.list(ROLES) if folders else ():
+                await rest()
+                if (role := await self.role(name)) is not None:
+                    used.add(role.folder)
+            for folder in folders:
+                await rest()
+                ended = (lambda item: secret_ids.expired(item.record, now)) if folder in used else (lambda _: True)
+                removed += await self._remove_where(folder, ended, state)
+        return removed
+
+
+def _salted(salt: bytes, text: str) -> str:
+    return hashlib.sha256(salt + text.encode()).hexdigest()
+
+
+def _role_id_key(salt: bytes, role_id: str) -> str:
+    return "role_id/" + _salted(salt, role_id)
+
+
+def _accessor_key(salt: bytes, folder: str, accessor: str) -> str:
+    return ("accessor_local/" if folder.startswith(roles.LOCAL_SECRET_IDS) else "accessor/") + _salted(salt, accessor)

@@ -1,0 +1,135 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The `token_…` settings of a role or a user: what its tokens are to be. Pure.
+
+Some have an older name, such as `policies`. What is written by it is stored under both, and shown under both.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from typing import Any
+
+from holdfast.auth import networks
+from holdfast.auth.records import Record, given, nanoseconds, seconds, texts
+from holdfast.auth.types import Authentication, Lifetime
+from holdfast.logical import fields
+from holdfast.logical.answer import ApiError
+from holdfast.logical.row import Parameter
+
+PARAMETERS = (
+    Parameter("token_bound_cidrs", "[]string", "Networks from which alone the tokens can be used."),
+    Parameter("token_explicit_max_ttl", "duration", "Longest life of a token, also of one with a period."),
+    Parameter("token_max_ttl", "duration", "Longest life of a token without a period; 0: the mount's."),
+    Parameter("token_no_default_policy", "bool", "Leave the policy default out."),
+    Parameter("token_num_uses", "int", "How often a token may be used; 0: without limit."),
+    Parameter("token_period", "duration", "Each renewal gives this much time again."),
+    Parameter("token_policies", "[]string", "Policies of the tokens."),
+    Parameter("token_type", help="service or default."),
+    Parameter("token_ttl", "duration", "Time to live of a token; 0: the mount's."),
+    Parameter("token_strictly_bind_ip", "bool", "A token can be used only from the address of its login."),
+)
+TTL_ABOVE_MAX = "'token_ttl' cannot be greater than 'token_max_ttl'"
+_KINDS = {item.name: item.kind for item in PARAMETERS}
+_TYPES = ("default", "service", "batch")  # by the numbers that are stored
+_EMPTY = {"[]string": None, "bool": False, "duration": 0, "int": 0, "string": 0}
+
+
+class Settings:
+    """Of one auth method. `older`: for each older name, which is the newer one without "token_", the key that it is stored at."""
+
+    def __init__(self, **older: str) -> None:
+        self._older = older
+        self.parameters = (
+            *PARAMETERS,
+            *(
+                Parameter(name, _KINDS["token_" + name], f"The same as token_{name}, by its older name.")
+                for name in older
+            ),
+        )
+
+    def new(self) -> Record:
+        """A record in which nothing is set."""
+        older = {key: _EMPTY[_KINDS["token_" + name]] for name, key in self._older.items()}
+        return {name: _EMPTY[kind] for name, kind in _KINDS.items()} | older
+
+    def apply(self, record: Record, data: Mapping[str, Any]) -> None:
+        """Lay the settings of a request over `record`. Raises ApiError 400."""
+        for name, kind in _KINDS.items():
+            short = name.removeprefix("token_")
+            by_older = short in self._older and given(data, short, kind)
+            if given(data, name, kind):
+                record[name] = _read(data, name, kind)
+            elif by_older:
+                value = _read(data, short, kind)
+                record[name] = policy_names(value) if short == "policies" else value
+            else:
+                continue
+            if short in self._older:
+                record[self._older[short]] = record[name] if by_older else _EMPTY[kind]
+        if 0 < self._value(record, "token_max_ttl") < self._value(record, "token_ttl"):
+            raise ApiError(400, TTL_ABOVE_MAX)
+        if record.get("token_strictly_bind_ip") and self._value(record, "token_bound_cidrs"):
+            raise ApiError(400, "'token_strictly_bind_ip' conflicts with 'token_bound_cidrs'; set only one")
+
+    def _value(self, record: Record, name: str) -> Any:
+        """As the API shows it. In data of older versions of OpenBao only the older name has it."""
+        kind = _KINDS[name]
+        key = name if record.get(name) else self._older.get(name.removeprefix("token_"), name)
+        if kind == "duration":
+            return seconds(record, key)
+        if name == "token_type":
+            return _TYPES[record.get(name) or 0]
+        return record.get(key) or ([] if kind == "[]string" else _EMPTY[kind])
+
+    def shown(self, record: Record) -> dict[str, Any]:
+        """The settings in the answer to a read."""
+        found = {name: self._value(record, name) for name in _KINDS}
+        return found | {name: found["token_" + name] for name, key in self._older.items() if record.get(key)}
+
+    def lifetime(self, record: Record) -> Lifetime:
+        """How long its tokens live."""
+        return Lifetime(*(self._value(record, name) for name in ("token_ttl", "token_max_ttl", "token_period")))
+
+    def authentication(self, record: Record, address: str, name: str, metadata: Mapping[str, str]) -> Authentication:
+        """What a login from `address` gets. Raises ApiError 400 where it is to be bound to what is no address."""
+        shown = self.shown(record)
+        bound = shown["token_bound_cidrs"]
+        if shown["token_strictly_bind_ip"]:
+            bound = networks.checked([networks.plain(address)], "the address of the client", masked=False)
+        return Authentication(
+            tuple(shown["token_policies"]),
+            name,
+            self.lifetime(record),
+            explicit_max_ttl=shown["token_explicit_max_ttl"],
+            num_uses=shown["token_num_uses"],
+            no_default_policy=shown["token_no_default_policy"],
+            bound_cidrs=tuple(bound),
+            metadata=metadata,
+        )
+
+
+def policy_names(names: Iterable[str]) -> list[str]:
+    """In lower case, each once, sorted; "root" leaves no room for others."""
+    found = {name.strip().lower() for name in names if name.strip()}
+    return ["root"] if "root" in found else sorted(found)
+
+
+def _read(data: Mapping[str, Any], name: str, kind: str) -> Any:
+    if kind == "duration":
+        return nanoseconds(data, name)
+    if kind == "bool":
+        return fields.boolean(data, name)
+    if kind == "int":
+        if (number := fields.integer(data, name)) < 0:
+            raise ApiError(400, f"'{name}' cannot be negative")
+        return number
+    if name.endswith("bound_cidrs"):
+        return networks.checked(texts(data, name), name, masked=False) or None
+    if kind == "[]string":
+        return texts(data, name)
+    text = fields.string(data, name) or "default"
+    if text in ("batch", "default-batch"):
+        raise ApiError(400, "batch tokens are not supported; leave token_type out, or make it service")
+    if text not in _TYPES:
+        raise ApiError(400, f"invalid 'token_type' value \"{text}\"")
+    return _TYPES.index(text)

@@ -1,0 +1,77 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Between the auth methods and the tokens: a login becomes a token, and its method is asked again at each renewal."""
+
+from __future__ import annotations
+
+import time
+
+from holdfast.auth.entry import TokenEntry, auth_body, random_text
+from holdfast.auth.token import TokenStore
+from holdfast.auth.types import Authentication, AuthMethod, AuthRequest, Lifetime, LoggedIn
+from holdfast.core.mount_entry import MountEntry
+from holdfast.core.mounts import Mount, MountTable
+from holdfast.core.policies import WRAPPING
+from holdfast.logical.answer import Answer, ApiError
+from holdfast.logical.lease import Limits, time_to_live
+
+
+class Logins:
+    """Of one unsealed server."""
+
+    def __init__(self, mounts: MountTable, tokens: TokenStore) -> None:
+        self._mounts = mounts
+        self._tokens = tokens
+
+    async def login(self, mount: Mount, method: AuthMethod, request: AuthRequest) -> Answer | None:
+        """The answer of a path that needs no token, with a new one where the method has recognised somebody. Raises ApiError."""
+        answer = await method.handle(request)
+        if not isinstance(answer, LoggedIn):
+            return answer
+        entry, warnings = _token_for(answer.who, mount, request.path)
+        token = "s." + random_text()
+        await self._tokens.create(token, entry)
+        return Answer(auth=auth_body(token, entry), warnings=[*(answer.warnings or ()), *warnings] or None)
+
+    async def renewal(self, token: TokenEntry) -> tuple[Limits, Lifetime]:
+        """What the mount that has issued `token` allows it now. Raises ApiError 400 when it is not to be renewed."""
+        mount = self._mounts.match_auth(token.path)
+        if mount is None or not isinstance(mount.engine, AuthMethod) or not token.issued_by(mount.entry.accessor):
+            raise ApiError(400, "the auth method of this token has been disabled; log in again")
+        return mount.limits, await mount.engine.renewal(token)
+
+    async def retire(self, entry: MountEntry) -> None:
+        """An auth method has been disabled: end what it has left elsewhere."""
+        await self._tokens.revoke_issued_by(entry.prefix, entry.accessor)
+
+
+def _token_for(who: Authentication, mount: Mount, path: str) -> tuple[TokenEntry, list[str]]:
+    """The entry of a token without a parent, and what was shortened. Raises ApiError 400."""
+    names = {name.strip().lower() for name in who.policies if name.strip()}
+    if "root" in names:
+        raise ApiError(400, "auth methods cannot create root tokens")
+    if WRAPPING in names:
+        raise ApiError(400, f'cannot assign policy "{WRAPPING}"')
+    if not who.no_default_policy:
+        names.add("default")
+    life, now = who.lifetime, time.time()
+    ttl, warnings = time_to_live(
+        mount.limits, wanted=life.ttl, period=life.period, max_ttl=life.max_ttl, explicit_max=who.explicit_max_ttl
+    )
+    entry = TokenEntry(
+        accessor=random_text(),
+        parent="",
+        policies=sorted(names),
+        path=mount.entry.prefix + path,
+        display_name=(mount.entry.path.replace("/", "-") + who.name).removesuffix("-"),
+        creation_time=now,
+        ttl=ttl,
+        explicit_max_ttl=who.explicit_max_ttl,
+        period=life.period,
+        num_uses=who.num_uses,
+        renewable=True,
+        meta=dict(who.metadata) or None,
+        expires=now + ttl,
+        bound_cidrs=list(who.bound_cidrs) or None,
+        internal_meta={"mount_accessor": mount.entry.accessor},
+    )
+    return entry, warnings
