@@ -9,7 +9,7 @@ import socket
 from dataclasses import replace
 from typing import Any
 
-from holdfast.config import missing
+from holdfast.config import missing, telemetry
 from holdfast.hcl import values as v
 from holdfast.hcl.block import Block, as_blocks
 from holdfast.hcl.errors import ConfigError
@@ -64,8 +64,7 @@ def parse(label: str, block: Block, warnings: list[str], **defaults: Any) -> Lis
     known = {*_KEYS, *_PROXIES, "custom_response_headers", "telemetry"}
     block.fold([*known, *missing.LISTENER])
     missing.check(block, known, missing.LISTENER, 'listener "tcp"', warnings)
-    for telemetry in as_blocks(block, "telemetry"):
-        missing.check(telemetry, (), missing.LISTENER_TELEMETRY, "telemetry", warnings)
+    metrics = telemetry.of_listener(block, warnings)
     # 0 is the default of a number, as in OpenBao: never "nothing", and never "no limit".
     found = defaults | {key: value for key, value in scalars(block, _KEYS).items() if value or not _is_number(value)}
     if found.get("max_request_size", 0) < 0:
@@ -91,7 +90,7 @@ def parse(label: str, block: Block, warnings: list[str], **defaults: Any) -> Lis
     addresses["cluster_address"] = cluster_host, cluster_port
     return replace(
         Listener(),
-        **(found | addresses),
+        **(found | addresses | metrics),
         custom_response_headers=_custom_headers(block, warnings),
         proxies=_proxies(block),
     )

@@ -29,7 +29,7 @@ class Context:
     max_request_duration: float = 90.0
     read_timeout: float = 30.0
     election_wait: float = 1.0  # how long a request waits for a leader before it fails
-    without: frozenset[str] = frozenset()  # settings that take paths off this listener
+    without: frozenset[str] = frozenset()  # settings that take a path, or its need of a token, off this listener
     extra_headers: Headers = ()
     proxies: Proxies | None = None  # who may send X-Forwarded-For
     logger: logging.Logger = field(default_factory=lambda: logging.getLogger("holdfast.http"))

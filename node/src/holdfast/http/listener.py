@@ -13,6 +13,7 @@ JSON_STRINGS = 1_000
 # Settings that take paths off a listener. They are for whoever has lost every token, and could order no restart.
 _CLOSES = ("disable_unauthed_generate_root_endpoints", "disable_unauthed_rekey_endpoints")
 RELOADED = ("custom_response_headers", *_CLOSES)  # what a running server takes up (SIGHUP)
+_METRICS = ("disallow_metrics", "unauthenticated_metrics_access")
 
 
 @dataclass(frozen=True, slots=True)
@@ -42,6 +43,8 @@ class Listener:
     proxies: Proxies | None = None  # x_forwarded_for_*
     disable_unauthed_generate_root_endpoints: bool = True
     disable_unauthed_rekey_endpoints: bool | None = None  # as True
+    unauthenticated_metrics_access: bool = False  # these two in its block `telemetry`
+    disallow_metrics: bool = False
 
     @property
     def scheme(self) -> str:
@@ -54,5 +57,5 @@ class Listener:
 
     @property
     def without(self) -> frozenset[str]:
-        """The settings that take paths off this listener."""
-        return frozenset(name for name in _CLOSES if getattr(self, name) is not False)
+        """The settings that take a path off this listener, or the need of a token off a path."""
+        return frozenset(name for name in (*_CLOSES, *_METRICS) if getattr(self, name) is not False)

@@ -1,0 +1,96 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The `telemetry` blocks, of the top level and of a listener.
+
+A value that cannot be read is a warning and no error: versions without metrics start with it, and so must their successor.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping
+from typing import Any
+
+from holdfast.config import missing
+from holdfast.config.missing import Missing
+from holdfast.hcl import values as v
+from holdfast.hcl.block import Block, as_blocks
+from holdfast.hcl.errors import ConfigError
+from holdfast.hcl.read import Reader, scalars
+from holdfast.telemetry.metrics import Telemetry
+
+
+def _prefix(value: Any) -> str:
+    if not re.fullmatch(r"[A-Za-z_][A-Za-z0-9_.-]{0,99}", text := v.string(value)):
+        raise ValueError("a name of letters, digits and _ is expected")
+    return text
+
+
+def _period(value: Any) -> float:
+    return 0.0 if value == "none" else v.duration(value)
+
+
+KEYS: dict[str, Reader] = {
+    "metrics_prefix": _prefix,
+    "enable_hostname_label": v.boolean,
+    "prometheus_retention_time": v.duration,
+    "usage_gauge_period": _period,
+}
+LISTENER_KEYS: dict[str, Reader] = {"unauthenticated_metrics_access": v.boolean, "disallow_metrics": v.boolean}
+_ALIASES = {"UnauthenticatedMetricsAccess": "unauthenticated_metrics_access", "DisallowMetrics": "disallow_metrics"}
+_IN_DOUBT = {"disallow_metrics": True}  # what protects holds when its value cannot be read
+
+_SINKS = (
+    "statsite_address statsd_address dogstatsd_addr dogstatsd_tags stackdriver_project_id stackdriver_location "
+    "stackdriver_namespace stackdriver_debug_logs circonus_api_token circonus_api_app circonus_api_url "
+    "circonus_submission_interval circonus_submission_url circonus_check_id circonus_check_force_metric_activation "
+    "circonus_check_instance_id circonus_check_search_tag circonus_check_tags circonus_check_display_name "
+    "circonus_broker_id circonus_broker_select_tag"
+)
+_YES = (None, "", True, "true", "1")
+_UNFILTERED = "all series are served; drop some where they are scraped"
+_MISSING: Mapping[str, Missing] = {
+    **dict.fromkeys(_SINKS.split(), Missing(False, "metrics are sent nowhere; scrape sys/metrics")),
+    "disable_hostname": Missing(False, "the name of the host is never part of a metric's name", _YES),
+    "filter_default": Missing(False, _UNFILTERED, _YES),
+    "prefix_filter": Missing(False, _UNFILTERED),
+    "maximum_gauge_cardinality": Missing(False),
+    "lease_metrics_epsilon": Missing(False),
+    "num_lease_metrics_buckets": Missing(False),
+    "add_lease_metrics_namespace_labels": Missing(False),
+}
+
+
+def parse(top: Block, warnings: list[str]) -> Telemetry:
+    """What the blocks of the top level say; of several the last counts for each key."""
+    try:
+        blocks = as_blocks(top, "telemetry")
+    except ConfigError as error:
+        warnings.append(f"{error}; it is left out")
+        return Telemetry()
+    return Telemetry(**_read(blocks, KEYS, _MISSING, warnings))
+
+
+def of_listener(listener: Block, warnings: list[str]) -> dict[str, Any]:
+    """The fields of a `Listener` that its blocks set. Raises ConfigError for what asks for a protection that is not here."""
+    blocks = as_blocks(listener, "telemetry")
+    for block in blocks:
+        for alias in _ALIASES.keys() & block.keys():
+            block.setdefault(_ALIASES[alias], block.pop(alias))
+    return _read(blocks, LISTENER_KEYS, missing.LISTENER_TELEMETRY, warnings)
+
+
+def _read(
+    blocks: list[Block], readers: Mapping[str, Reader], others: Mapping[str, Missing], warnings: list[str]
+) -> dict[str, Any]:
+    found: dict[str, Any] = {}
+    for block in blocks:
+        block.fold(readers)
+        missing.check(block, readers, others, "telemetry", warnings)
+        for key, reader in readers.items():
+            try:
+                found |= scalars(block, {key: reader})
+            except ConfigError as error:
+                warnings.append(f"{error}; it is {'taken for true' if key in _IN_DOUBT else 'left out'}")
+                if key in _IN_DOUBT:
+                    found[key] = _IN_DOUBT[key]
+    return found

@@ -1,0 +1,54 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The `telemetry` blocks: honoured or warned of, and never a reason not to start."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import pytest
+
+from holdfast.telemetry.metrics import Telemetry
+
+from .test_protections import load
+
+
+def test_what_is_honoured(tmp_path: Path) -> None:
+    config = load(
+        tmp_path,
+        'telemetry {\n UnauthenticatedMetricsAccess = "true"\n Disallow_Metrics = 1\n }',
+        'telemetry {\n metrics_prefix = "bao"\n enable_hostname_label = true\n disable_hostname = true\n }\n'
+        'Telemetry {\n prometheus_retention_time = 0\n usage_gauge_period = "none"\n }',
+    )
+    assert config.telemetry == Telemetry("bao", True, 0, 0)
+    assert {"unauthenticated_metrics_access", "disallow_metrics"} <= config.listeners[0].without
+    assert config.warnings == ()
+    assert not any("metrics" in name for name in load(tmp_path).listeners[0].without)
+
+
+@pytest.mark.parametrize(
+    ("top", "warning"),
+    [
+        ('telemetry {\n circonus_api_token = "hunter2"\n }', "circonus_api_token has no effect in holdfast: metrics"),
+        ("telemetry {\n disable_hostname = false\n }", "disable_hostname has no effect"),
+        ('telemetry {\n prefix_filter = ["-vault.route"]\n }', "prefix_filter has no effect"),
+        ("telemetry {\n other {}\n }", "unknown or unsupported key other in telemetry"),
+        ('telemetry {\n metrics_prefix = "1 a"\n }', "metrics_prefix: a name of letters"),
+        ("telemetry {\n metrics_prefix {}\n }", "metrics_prefix: a string is expected; it is left out"),
+        ("telemetry {\n usage_gauge_period = [1]\n }", "usage_gauge_period: a duration"),
+        ('telemetry {\n prometheus_retention_time = "soon"\n }', "prometheus_retention_time: a duration"),
+        ("telemetry = true", "telemetry must be a block, not a value; it is left out"),
+    ],
+)
+def test_anything_else_is_a_warning(tmp_path: Path, top: str, warning: str) -> None:
+    config = load(tmp_path, top=top)
+    (said,) = config.warnings
+    assert warning in said
+    assert "hunter2" not in said
+    assert config.telemetry == Telemetry()
+
+
+def test_a_value_that_cannot_be_read_opens_nothing(tmp_path: Path) -> None:
+    config = load(tmp_path, 'telemetry {\n unauthenticated_metrics_access = "on"\n disallow_metrics = "on"\n }')
+    (listener,) = config.listeners
+    assert (listener.unauthenticated_metrics_access, listener.disallow_metrics) == (False, True)
+    assert [warning.rpartition("; ")[2] for warning in config.warnings] == ["it is left out", "it is taken for true"]
