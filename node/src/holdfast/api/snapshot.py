@@ -6,10 +6,13 @@ Bodies are streamed both ways, without a limit of size (reference/api.md: Snapsh
 
 from __future__ import annotations
 
-from collections.abc import AsyncGenerator
+import time
+from collections.abc import AsyncGenerator, Awaitable, Callable, Iterator
+from functools import partial
 
 from holdfast.core.core import HoldfastCore
 from holdfast.core.errors import unsupported_path
+from holdfast.core.metrics import SAVED_KEY
 from holdfast.core.request import Request
 from holdfast.core.route import Form, Namespaces, Route
 from holdfast.logical.answer import Answer, ApiError, Operation
@@ -32,23 +35,46 @@ def _restorer(core: HoldfastCore) -> Restorer:
 
 async def _save(core: HoldfastCore, _: Request) -> Answer:
     restorer = _restorer(core)
-    source = await restorer.snapshots.open()
+    source = _Data(await restorer.snapshots.open())
+    saved = partial(core.metrics.snapshot_saved, time.time())
     stream = archive_stream(source, restorer.sealer)
     try:
         first = await anext(stream)  # what fails now is an error yet, not a broken download
     except BaseException:
         source.close()
         raise
-    return Answer(stream=_Download(first, stream, source), headers=_HEADERS)
+    return Answer(stream=_Download(first, stream, source, saved), headers=_HEADERS)
+
+
+class _Data:
+    """A state without the record of the last snapshot: to take one must not change what the next one holds."""
+
+    def __init__(self, source: SnapshotSource) -> None:
+        self._source = source
+        self.index, self.term = source.index, source.term
+        self.servers, self.configuration_index = source.servers, source.configuration_index
+
+    def entries(self) -> Iterator[tuple[str, bytes]]:
+        return (entry for entry in self._source.entries() if entry[0] != SAVED_KEY)
+
+    def close(self) -> None:
+        self._source.close()
 
 
 class _Download:
-    """The archive; closes its source too."""
+    """The archive; closes its source too. `saved` is called when all of it has been taken."""
 
-    def __init__(self, first: bytes, stream: AsyncGenerator[bytes, None], source: SnapshotSource) -> None:
+    def __init__(
+        self,
+        first: bytes,
+        stream: AsyncGenerator[bytes, None],
+        source: SnapshotSource,
+        saved: Callable[[], Awaitable[None]],
+    ) -> None:
         self._first: bytes | None = first
         self._stream = stream
         self._source = source
+        self._saved = saved
 
     def __aiter__(self) -> _Download:
         return self
@@ -57,7 +83,11 @@ class _Download:
         if self._first is not None:
             first, self._first = self._first, None
             return first
-        return await anext(self._stream)
+        piece = await anext(self._stream, None)
+        if piece is None:
+            await self._saved()
+            raise StopAsyncIteration
+        return piece
 
     async def aclose(self) -> None:
         await self._stream.aclose()

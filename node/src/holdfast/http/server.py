@@ -4,15 +4,19 @@
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import logging
 import socket
 import ssl
 import time
+from collections.abc import Iterator, Sequence
 from email.utils import formatdate
+from pathlib import Path
 
 from uvicorn.config import Config as UvicornConfig
 from uvicorn.server import ServerState
 
+from holdfast.core.metrics import end_of
 from holdfast.http.accept import Acceptor, Places
 from holdfast.http.app import Application
 from holdfast.http.headers import STRICT_TRANSPORT, CommonHeaders
@@ -20,6 +24,7 @@ from holdfast.http.listener import Listener
 from holdfast.http.message import Headers
 from holdfast.http.protocol import protocol_class
 from holdfast.http.tls import server_context
+from holdfast.telemetry.metrics import Family, Kind, gauge
 
 _TELL_EVERY = 60.0  # seconds between two log lines of a kind about connections that are not taken
 _POLL = 0.01  # seconds between two looks at what is still running at shutdown
@@ -48,6 +53,7 @@ class HttpServer:
         self._acceptor: Acceptor | None = None
         self._told: dict[str, float] = {}  # by kind of line
         self._ssl: ssl.SSLContext | None = None
+        self.certificate_end: float | None = None  # of what is served, in Unix seconds
         self._clock: asyncio.TimerHandle | None = None
         self._common: Headers = (_NO_STORE, *app.context.extra_headers)
         if not listener.tls_disable:
@@ -62,7 +68,7 @@ class HttpServer:
     async def start(self) -> None:
         """Bind and accept. Raises TlsError or ListenError."""
         listener = self.listener
-        self._ssl = None if listener.tls_disable else server_context(listener)
+        self._ssl = None if listener.tls_disable else self._load_certificate()
         config = UvicornConfig(
             self._app,
             http=protocol_class(listener, self._app),
@@ -102,8 +108,19 @@ class HttpServer:
         self._app.context.without = self.listener.without
         if self._ssl is not None and self._acceptor is not None:
             # A context keeps one certificate for each type of key: in the old one a new type would not replace the other.
-            self._ssl = server_context(self.listener)
+            self._ssl = self._load_certificate()
             self._acceptor.use(self._ssl)
+
+    def _load_certificate(self) -> ssl.SSLContext:
+        context = server_context(self.listener)
+        with contextlib.suppress(OSError):
+            self.certificate_end = end_of(Path(self.listener.tls_cert_file).read_bytes())
+        return context
+
+    @property
+    def load(self) -> tuple[int, int]:
+        """How many connections are open, and how many requests are being answered."""
+        return len(self._state.connections), len(self._state.tasks)
 
     async def stop(self, grace: float = 10.0) -> None:
         """Accept nothing more, close idle connections, wait up to `grace` seconds for running requests."""
@@ -137,6 +154,23 @@ class HttpServer:
         common = ((b"date", date), *self._common)
         self._app.common_headers = CommonHeaders(common, self.listener.custom_response_headers)
         self._clock = asyncio.get_running_loop().call_later(1.0, self._tick)
+
+
+def figures(servers: Sequence[HttpServer], cluster: str) -> Iterator[Family]:
+    """The metrics of the listeners of a server."""
+    loads = [server.load for server in servers]
+    yield gauge("holdfast.listener.connections", "Connections of clients.", sum(load[0] for load in loads))
+    running = sum(load[1] for load in loads)
+    yield gauge("vault.core.in_flight_requests", "Requests that are being answered.", running, cluster=cluster)
+    ends = [({"listener": _name(s.listener)}, s.certificate_end) for s in servers if s.certificate_end is not None]
+    if ends:
+        text = "When the first certificate ends of the chain that a listener serves."
+        yield Family("holdfast.listener.certificate_expiry_timestamp_seconds", Kind.GAUGE, text, ends)
+
+
+def _name(listener: Listener) -> str:
+    host, port = listener.address
+    return f"[{host}]:{port}" if ":" in host else f"{host}:{port}"
 
 
 def _bind(address: tuple[str, int]) -> socket.socket:

@@ -1,0 +1,195 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The figures of a server's state: seal, leadership, Raft, tokens, snapshots. They are looked up at a scrape, and no other server
+is asked for them."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import json
+import logging
+import math
+import socket
+import time
+from collections.abc import AsyncIterator, Callable, Iterable, Iterator
+from itertools import chain
+from typing import TYPE_CHECKING, Any, Protocol, runtime_checkable
+
+from cryptography import x509
+
+from holdfast.auth.token import ID_PREFIX
+from holdfast.barrier.keyring import BarrierError
+from holdfast.logical.answer import ApiError
+from holdfast.storage.types import AutopilotState, Event, RaftMembership, StorageError
+from holdfast.telemetry.metrics import Family, Kind, Tally, Telemetry, add, gauge
+from holdfast.telemetry.metrics_forms import Scrape
+
+if TYPE_CHECKING:
+    from holdfast.core.core import HoldfastCore
+    from holdfast.core.unsealed import Unsealed
+
+SAVED_KEY = "sys/metrics/snapshot"  # {"time": Unix seconds} of the last snapshot that a client has taken to its end
+_WRITE = 2.0  # seconds that the end of a download waits for that record
+_COUNT = 0.5  # seconds that a scrape waits for the tokens to be counted; a later one has the number
+
+
+@runtime_checkable
+class _InMemory(Protocol):
+    """A storage that knows its size."""
+
+    def figures(self) -> dict[str, Any]: ...
+
+
+class Metrics:
+    """Of one server. `sources`: the figures of what is above the core; each is told the name of the cluster."""
+
+    def __init__(self, core: HoldfastCore, logger: logging.Logger) -> None:
+        self.settings = Telemetry()
+        self.sources: list[Callable[[str], Iterable[Family]]] = []
+        self.one_at_a_time = asyncio.Lock()  # of scrapes, each of which may hold megabytes
+        self._core = core
+        self._logger = logger
+        self._gained, self._lost = Tally(), Tally()
+        self._since: float | None = None  # when this server began to lead
+        self._tokens: int | None = None
+        self._counted = -math.inf
+        self._counting: asyncio.Task[None] | None = None
+        if core.ha is not None:
+            core.ha.subscribe(self._on_event)
+
+    def _on_event(self, event: Event) -> None:
+        now = time.perf_counter()
+        if event is Event.LEADER_GAINED:
+            self._since = now
+            add((self._gained,), now)
+        elif event is Event.LEADER_LOST and self._since is not None:
+            add((self._lost,), now, (now - self._since) * 1000)
+            self._since = None
+        if event is not Event.CONFIGURATION:
+            self._tokens, self._counted = None, -math.inf
+
+    async def snapshot_saved(self, taken: float) -> None:
+        """A client has all of the snapshot of the time `taken`. That is stored, so that every server knows, also after a restart.
+
+        Never raises: the snapshot is good without it, and most needed when nothing can be written.
+        """
+        try:
+            async with asyncio.timeout(_WRITE):
+                record = json.dumps({"time": int(taken)}).encode()
+                await self._core.unsealed().barrier.transaction({}, {SAVED_KEY: record})
+        except (ApiError, BarrierError, StorageError, TimeoutError) as error:
+            reason = str(error) or "the storage did not answer in time"
+            self._logger.warning("a snapshot was saved, and metrics may not show it: %s", reason)
+
+    async def scrape(self) -> Scrape:
+        """All figures. A sealed server has only those that `sys/health` tells anybody."""
+        core, settings = self._core, self.settings
+        stored = [] if core.opened is None else [family async for family in self._stored(core.opened)]
+        opened = core.opened
+        if opened is None:
+            return Scrape(list(self._health("")), settings.metrics_prefix, {}, process=False)
+        own = [*self._health(opened.name), *self._leadership(), *self._storage(opened.name), *stored]
+        labels = {"host": socket.gethostname()} if settings.enable_hostname_label else {}
+        families = chain(own, *(source(opened.name) for source in self.sources))
+        return Scrape(families, settings.metrics_prefix, labels, process=True)
+
+    def _health(self, cluster: str) -> Iterator[Family]:
+        health = self._core.status.health()
+        yield gauge("vault.core.unsealed", "1 when this server is unsealed.", not health["sealed"], cluster=cluster)
+        yield gauge("vault.core.active", "1 when this server leads.", not health["standby"], cluster=cluster)
+        yield gauge("holdfast.initialized", "1 when this server is initialised.", health["initialized"])
+        yield gauge("holdfast.build_info", "The version of this server.", 1, version=health["version"])
+
+    def _leadership(self) -> Iterator[Family]:
+        core = self._core
+        known = core.ha is None or (core.ha.leader() is not None and not core.removed())
+        yield gauge("holdfast.leader_known", "1 when this server knows which one leads.", known)
+        if core.ha is not None:
+            text = "Milliseconds for which this server had led when that ended."
+            yield Family("vault.core.leadership_lost", Kind.SUMMARY, text, [({}, self._lost)])
+        if core.cluster is not None:
+            text = "How often this server has become the leader."
+            yield Family("vault.raft.state.leader", Kind.COUNTER, text, [({}, self._gained)])
+
+    def _storage(self, cluster: str) -> Iterator[Family]:
+        core, storage, raft = self._core, self._core.storage, self._core.cluster
+        if raft is not None and core.ha is not None and raft.has_state():
+            yield from _raft(raft, core.ha.term, cluster)
+            if (state := raft.autopilot_state()) is not None:
+                led = time.perf_counter() - (self._since or time.perf_counter())
+                yield from _autopilot(state, raft.applied_index, led)
+        if isinstance(storage, _InMemory) and (size := storage.figures()):
+            yield gauge("holdfast.storage.keys", "Keys that are stored.", size["keys"])
+            yield gauge("holdfast.storage.size_bytes", "Size of keys and values, all in memory.", size["state_bytes"])
+        if storage.snapshots is not None:
+            with contextlib.suppress(OSError, StorageError):
+                text = "Room on the disk of the data, less its reserve."
+                yield gauge("holdfast.storage.free_bytes", text, max(storage.snapshots.spare(), 0))
+
+    async def _stored(self, opened: Unsealed) -> AsyncIterator[Family]:
+        """What has to be read. What cannot be read now is left out."""
+        if self._core.storage.snapshots is not None:
+            with contextlib.suppress(BarrierError, StorageError, ValueError, LookupError, TypeError):
+                item = await opened.barrier.get(SAVED_KEY)
+                taken = float(json.loads(item.value)["time"]) if item else 0
+                text = "When the last snapshot was taken that a client has saved; 0: never."
+                yield gauge("holdfast.snapshot.saved_timestamp_seconds", text, taken)
+        period = self.settings.usage_gauge_period
+        if period and self._core.is_active():
+            if time.monotonic() - self._counted >= period and (self._counting is None or self._counting.done()):
+                self._counted = time.monotonic()
+                self._counting = asyncio.create_task(self._count_tokens())
+                await asyncio.wait([self._counting], timeout=_COUNT)
+            if self._tokens is not None:
+                text = "Tokens that are stored."
+                yield gauge("vault.token.count", text, self._tokens, cluster=opened.name, namespace="root")
+
+    async def _count_tokens(self) -> None:
+        try:
+            self._tokens = sum([len(page) async for page in self._core.storage.scan(ID_PREFIX)])
+        except StorageError:
+            self._tokens, self._counted = None, -math.inf
+
+
+def _raft(raft: RaftMembership, term: int, cluster: str) -> Iterator[Family]:
+    committed, applied = raft.commit_index, raft.applied_index
+    for name, text, value in (
+        ("term", "The term of Raft.", term),
+        ("commit_index", "The last entry that is known here to be committed.", committed),
+        ("applied_index", "The last entry that is applied here.", applied),
+        ("fsm_pending", "Entries that are committed and not applied here.", max(committed - applied, 0)),
+    ):
+        yield gauge(f"vault.raft_storage.stats.{name}", text, value, cluster=cluster, peer_id=raft.node_id)
+    yield gauge("vault.raft.peers", "Members of the cluster.", len(raft.servers()))
+    if (end := end_of(raft.ca_pem().encode())) is not None:
+        yield gauge("holdfast.cluster_ca.expiry_timestamp_seconds", "When the CA of the cluster port ends.", end)
+
+
+def _autopilot(state: AutopilotState, applied: int, led: float) -> Iterator[Family]:
+    """What only the leader knows. A server that it has never heard has been silent for the `led` seconds that it leads."""
+    yield gauge("vault.autopilot.healthy", "1 when all members are healthy.", state.healthy)
+    yield gauge("vault.autopilot.failure_tolerance", "How many more voters may fail.", state.failure_tolerance)
+    healthy = [({"node_id": server.node_id}, server.healthy) for server in state.servers]
+    yield Family("vault.autopilot.node.healthy", Kind.GAUGE, "1 when the member is healthy.", healthy)
+    others = [({"peer_id": server.node_id}, server) for server in state.servers if server.node_id != state.leader]
+    if others:
+        yield Family(
+            "vault.raft_storage.follower.applied_index_delta",
+            Kind.GAUGE,
+            "Entries that the leader has applied and the follower does not have.",
+            [(labels, max(applied - server.last_index, 0)) for labels, server in others],
+        )
+        yield Family(
+            "vault.raft_storage.follower.last_heartbeat_ms",
+            Kind.GAUGE,
+            "Milliseconds since the leader has heard the follower.",
+            [(labels, round(1000 * (led if s.last_contact is None else s.last_contact))) for labels, s in others],
+        )
+
+
+def end_of(pem: bytes) -> float | None:
+    """When the first of these certificates ends, in Unix seconds; None when they cannot be read."""
+    try:
+        return min(one.not_valid_after_utc.timestamp() for one in x509.load_pem_x509_certificates(pem))
+    except (ValueError, x509.InvalidVersion):
+        return None
