@@ -2,7 +2,7 @@
 ---
 # Writes an ACL policy for each kind of work: holdfast-status, -snapshot, -restore, -members, -upgrade, -certificates, -seal,
 # -rekey and -root-token. A token with some of them can do what the playbooks of these names need, and nothing else. With the last one and the unseal
-# shares another root token can be made, so that the first one can be revoked.
+# shares another root token can be made, so that the first one can be revoked. holdfast-metrics is for Prometheus.
 - name: Write the policies
   hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true)) }}"
   strategy: linear
@@ -24,4 +24,4 @@
                   | zip(query('ansible.builtin.file', *(_hf_jobs | map('regex_replace', '(.+)', 'policies/\1.hcl'))))) }}
       run_once: true
       vars:
-        _hf_jobs: [status, snapshot, restore, members, upgrade, certificates, seal, rekey, root-token]
+        _hf_jobs: [status, snapshot, restore, members, upgrade, certificates, seal, rekey, root-token, metrics]

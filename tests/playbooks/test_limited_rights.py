@@ -63,6 +63,16 @@ def test_another_root_token(cluster: LocalCluster) -> None:
     cluster.shares_file.write_text(json.dumps({**kept, "root_token": new}))
 
 
+def test_metrics(cluster: LocalCluster) -> None:
+    """As docs/monitoring.md has it: every server answers Prometheus, whose token can do nothing else."""
+    token = pathlib.Path(given(cluster, "metrics")[1].partition("=")[2]).read_text()
+    session, headers = cluster.session(), {"X-Vault-Token": "", "Authorization": f"Bearer {token}"}
+    for name in there(cluster):
+        answer = session.get(f"{cluster.url(name)}/v1/sys/metrics?format=prometheus", headers=headers, timeout=20)
+        assert "holdfast_listener_certificate_expiry_timestamp_seconds{" in answer.text
+        assert session.get(f"{cluster.url(name)}/v1/sys/mounts", headers=headers, timeout=20).status_code == 403
+
+
 def test_status_and_snapshot(cluster: LocalCluster) -> None:
     cluster.play("status", *given(cluster, "status"))
     snapshot = ("-e", f"holdfast_snapshot_file={cluster.state}/a.snap")

@@ -110,5 +110,5 @@ def test_every_policy_is_written_and_tested() -> None:
     assert (
         set(written.split(", "))
         == files
-        == {"status", "snapshot", "restore", "members", "upgrade", "certificates", "seal", "rekey", "root-token"}
+        == {"status", "snapshot", "restore", "members", "upgrade", "certificates", "seal", "rekey", "root-token", "metrics"}
     )
