@@ -1,0 +1,128 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+# Alert rules for Prometheus (docs/monitoring.md). Each cluster is one job, whose name begins with holdfast.
+---
+groups:
+  - name: holdfast
+    rules:
+      - alert: HoldfastServerDown
+        expr: up{job=~"holdfast.*"} == 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot be scraped: it is down or sealed, or the token has ended"
+          description: Ask its /v1/sys/health, or run the playbook status.
+
+      - alert: HoldfastSealed
+        expr: vault_core_unsealed{job=~"holdfast.*"} == 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} is sealed"
+          description: Run the playbook unseal. With auto-unseal, /v1/sys/health says why it stays sealed.
+
+      - alert: HoldfastNoLeader
+        expr: >-
+          count by (job) (up{job=~"holdfast.*"})
+          unless on (job) (vault_core_active{job=~"holdfast.*"} == 1)
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "No server of {{ $labels.job }} is seen to lead"
+          description: Start and unseal a majority of the servers. If they answer clients, look at the token of Prometheus.
+
+      - alert: HoldfastNoFailureTolerance
+        expr: >-
+          vault_autopilot_failure_tolerance{job=~"holdfast.*"} == 0
+          and on (job, instance) vault_raft_peers{job=~"holdfast.*"} > 1
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.job }} stops when one more voter fails"
+          description: Bring the unhealthy servers back, or grow the cluster to three voters. Restart nothing meanwhile.
+
+      - alert: HoldfastMemberUnhealthy
+        expr: vault_autopilot_node_healthy{job=~"holdfast.*"} == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The leader of {{ $labels.job }} finds {{ $labels.node_id }} unhealthy"
+          description: Run the playbook status, which says why.
+
+      - alert: HoldfastFollowerBehind
+        expr: vault_raft_storage_follower_applied_index_delta{job=~"holdfast.*"} > 1000
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.peer_id }} is more than 1000 entries behind its leader"
+          description: Look at its disk and at its network.
+
+      - alert: HoldfastLeaderChanges
+        # A leader that is killed counts no loss, and without Raft nobody counts a gain.
+        expr: >-
+          sum by (job) (increase(vault_raft_state_leader{job=~"holdfast.*"}[15m])) > 5
+          or sum by (job) (increase(vault_core_leadership_lost_count{job=~"holdfast.*"}[15m])) > 5
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }} has changed its leader more than 5 times in 15 minutes"
+          description: Look for slow disks, busy processors and lost packets.
+
+      - alert: HoldfastErrors
+        expr: >-
+          sum by (job) (rate(holdfast_responses_total{job=~"holdfast.*", code=~"5.."}[5m]))
+          / sum by (job) (rate(holdfast_responses_total{job=~"holdfast.*"}[5m])) > 0.05
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.job }} fails more than 5 % of its requests"
+          description: Read the log of the leader.
+
+      - alert: HoldfastSlow
+        expr: vault_core_handle_request{job=~"holdfast.*", quantile="0.9"} > 500
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} takes more than 500 ms for a tenth of its requests"
+          description: Look at its disk and at its processor.
+
+      - alert: HoldfastAuditFails
+        expr: >-
+          increase(vault_audit_log_request_failure{job=~"holdfast.*"}[5m]) > 0
+          or increase(vault_audit_log_response_failure{job=~"holdfast.*"}[5m]) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} refuses requests because no audit device records them"
+          description: Read its log, and make room for the audit log.
+
+      - alert: HoldfastSnapshotOld
+        expr: time() - max by (job) (holdfast_snapshot_saved_timestamp_seconds{job=~"holdfast.*"}) > 26 * 3600
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "Nobody has saved a snapshot of {{ $labels.job }} for more than a day"
+          description: Run the playbook snapshot, and look at the job that should.
+
+      - alert: HoldfastCertificateEnds
+        expr: holdfast_listener_certificate_expiry_timestamp_seconds{job=~"holdfast.*"} - time() < 14 * 86400
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The certificate of {{ $labels.instance }} ends in less than 14 days"
+          description: Renew it with the playbook rotate_certificates.
+
+      - alert: HoldfastClusterCaEnds
+        expr: min by (job) (holdfast_cluster_ca_expiry_timestamp_seconds{job=~"holdfast.*"}) - time() < 90 * 86400
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The CA of the cluster port of {{ $labels.job }} ends in less than 90 days"
+          description: Replace it with the playbook rotate_certificates.
+
+      - alert: HoldfastDiskFills
+        expr: >-
+          holdfast_storage_free_bytes{job=~"holdfast.*"}
+          < 2 * holdfast_storage_size_bytes{job=~"holdfast.*"} + 256 * 1024 * 1024
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The disk of {{ $labels.instance }} is nearly full"
+          description: Make room before writes are refused.
