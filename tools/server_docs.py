@@ -20,7 +20,7 @@ ROOT = pathlib.Path(__file__).resolve().parents[1]
 sys.path.insert(0, str(ROOT / "node" / "src"))
 
 from holdfast.audit.registry import DEVICES
-from holdfast.config import build, listener, missing, tree
+from holdfast.config import build, listener, missing, telemetry, tree
 from holdfast.hcl import environment
 from holdfast.hcl import values as v
 from holdfast.http.listener import Listener
@@ -30,6 +30,7 @@ from holdfast.storage.member import RetryJoin
 from holdfast.storage.postgresql.settings import PostgresSettings
 from holdfast.storage.raft.settings import RaftSettings
 from holdfast.storage.registry import file, postgresql, raft
+from holdfast.telemetry.metrics import Telemetry
 
 PAGE = ROOT / "docs" / "server.md"
 BEGIN, END = "<!-- settings: written by tools/server_docs.py -->\n", "<!-- end of settings -->"
@@ -102,6 +103,26 @@ LISTENER = Block(
         "x_forwarded_for_hop_skips": "how many of the last addresses in the header are proxies, too",
         "x_forwarded_for_reject_not_present": "refuses requests without the header",
         "x_forwarded_for_reject_not_authorized": "refuses the header of any other address",
+    },
+)
+LISTENER_TELEMETRY = Block(
+    "`telemetry` in a listener",
+    telemetry.LISTENER_KEYS,
+    (Listener,),
+    {
+        "unauthenticated_metrics_access": "anybody may read [metrics](monitoring.md#who-may-read) here",
+        "disallow_metrics": "nobody may read metrics here",
+    },
+)
+TELEMETRY = Block(
+    "`telemetry`",
+    {**telemetry.KEYS, "usage_gauge_period": v.duration},
+    (Telemetry,),
+    {
+        "metrics_prefix": "takes the place of `vault` in the names of [metrics](monitoring.md#series)",
+        "enable_hostname_label": "adds the label `host`",
+        "prometheus_retention_time": "`0` turns the form for Prometheus off. Other values have no effect",
+        "usage_gauge_period": "how often tokens are counted. `none`: never",
     },
 )
 UNUSED = [name for name in raft._OPTIONS if name not in {field.name for field in dataclasses.fields(RaftSettings)}]
@@ -221,7 +242,7 @@ AWSKMS = Block(
     },
     awskms.VARIABLES,
 )
-BLOCKS = (TOP, LISTENER, RAFT, JOIN, FILE, POSTGRESQL, STATIC, TRANSIT, AWSKMS)
+BLOCKS = (TOP, LISTENER, LISTENER_TELEMETRY, TELEMETRY, RAFT, JOIN, FILE, POSTGRESQL, STATIC, TRANSIT, AWSKMS)
 
 
 def shown(value: t.Any, kind: str) -> str:

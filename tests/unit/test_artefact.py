@@ -14,7 +14,7 @@ from ansible_collections.holdfast.raft.tests.unit.conftest import program
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 LINK = re.compile(r"\]\((?!https?://|#)([^)#]+)")
-BELONGS = {"plugins", "roles", "playbooks", "meta", "docs", "inventories", "awx", "changelogs", "LICENSES"}
+BELONGS = {"plugins", "roles", "playbooks", "meta", "monitoring", "docs", "inventories", "awx", "changelogs", "LICENSES"}
 
 
 @pytest.fixture(scope="module")

@@ -12,6 +12,7 @@ import signal
 import socket
 import sys
 from collections.abc import Awaitable, Callable
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -34,7 +35,7 @@ from holdfast.http.budget import BODIES_LIMIT, STRANGERS_LIMIT, Budget
 from holdfast.http.complexity import JsonLimits
 from holdfast.http.context import Context
 from holdfast.http.message import Headers
-from holdfast.http.server import HttpServer
+from holdfast.http.server import HttpServer, figures
 from holdfast.http.tls import TlsError, server_context
 from holdfast.snapshot.restore import Restorer
 from holdfast.storage.member import Surroundings
@@ -75,6 +76,8 @@ class Node:
             self.core.restorer = self._restorer(storage)
             pipeline = Pipeline(self.core, self.router)
             pipeline.audit.devices += [await self._device(kind, settings) for kind, settings in self.config.audit]
+            self.core.metrics.settings = self.config.telemetry
+            self.core.metrics.sources += [partial(figures, self.servers), pipeline.traffic.figures]
             bodies = Budget(max(BODIES_LIMIT, *(2 * listener.max_request_size for listener in self.config.listeners)))
             strangers, places = Budget(STRANGERS_LIMIT), Places()
             for listener in self.config.listeners:

@@ -34,6 +34,8 @@ def _cells(route: Route) -> list[str]:
     operations = [item.value + (" (sudo)" if item in route.sudo else "") for item in route.handlers]
     where = "the leader" if route.where is Where.LEADER else "the server that is asked"
     token = "none" if route.token is Token.NONE else route.token.value
+    if route.token_unless:
+        token += f"; none where a listener has {route.token_unless} = true"
     if route.unless:
         token += f"; only where a listener has {route.unless} = false"
     form = {Form.ENVELOPE: "JSON", Form.BARE: "JSON, bare", Form.STREAM: "streamed"}[route.form]

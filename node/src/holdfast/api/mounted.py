@@ -25,6 +25,7 @@ async def _engine(core: HoldfastCore, request: Request) -> Answer | None:
         raise ApiError(404, f'no handler for route "{path}". route entry not found.')
     if mount.engine is None:
         raise unsupported_path()
+    request.mount = mount
     assert request.operation is not None
     owner = request.client.entry.cubbyhole_id if request.client else ""
     asked = MountRequest(request.operation, path[len(mount.entry.path) :], request.data, owner)

@@ -8,6 +8,7 @@ from holdfast.api import (
     health,
     join,
     keys,
+    metrics,
     mounted,
     mounts,
     policies,
@@ -21,7 +22,7 @@ from holdfast.api import (
 )
 from holdfast.core.route import Route, Router
 
-_FAMILIES = (seal, root_token, keys, rekey, health, system, join, raft, snapshot, mounts, policies, tokens, auth)
+_FAMILIES = (seal, root_token, keys, rekey, health, system, join, raft, snapshot, mounts, policies, tokens, auth, metrics)
 
 
 def router() -> Router:

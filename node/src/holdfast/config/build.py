@@ -9,7 +9,7 @@ from typing import Any
 from holdfast.audit.registry import DEVICES
 from holdfast.audit.types import DeviceKind
 from holdfast.auth.lease import Limits
-from holdfast.config import listener, missing
+from holdfast.config import listener, missing, telemetry
 from holdfast.config.tree import Config
 from holdfast.hcl import environment
 from holdfast.hcl import values as v
@@ -37,7 +37,7 @@ TOP: dict[str, Reader] = {
     "enable_response_header_hostname": v.boolean,
     "enable_response_header_raft_node_id": v.boolean,
 }
-_BLOCKS = ("storage", "ha_storage", "listener", "seal", "audit")
+_BLOCKS = ("storage", "ha_storage", "listener", "seal", "audit", "telemetry")
 
 
 _OLD_NAMES = {"backend": "storage", "ha_backend": "ha_storage"}
@@ -89,6 +89,7 @@ def build(raw: Block, environ: Mapping[str, str]) -> Config:
         seal=seal,
         old_seal=old_seal,
         audit=_audit(raw),
+        telemetry=telemetry.parse(raw, warnings),
         warnings=tuple(warnings),
         **top,
     )

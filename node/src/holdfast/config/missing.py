@@ -42,7 +42,6 @@ TOP: Mapping[str, Missing] = {
     "kms": _refused("write a seal block"),
     "entropy": _refused("the entropy is always the operating system's"),
     "ui": _PLAIN,
-    "telemetry": _PLAIN,
     "service_registration": _PLAIN,
     "user_lockout": _warned("no auth method has passwords"),
     "cluster_cipher_suites": _warned("the cluster port speaks TLS 1.3 only"),
@@ -117,8 +116,6 @@ LISTENER: Mapping[str, Missing] = {
 LISTENER_TELEMETRY: Mapping[str, Missing] = {
     "metrics_only": _refused("the listener would serve the whole API"),
     "metrics_path": _PLAIN,
-    "unauthenticated_metrics_access": _PLAIN,
-    "disallow_metrics": _ANYWAY,
 }
 
 

@@ -3,13 +3,14 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, fields
+from dataclasses import dataclass, field, fields
 from typing import Any
 
 from holdfast.audit.types import DeviceKind
 from holdfast.http.listener import Listener
 from holdfast.seals.types import AutoSeal
 from holdfast.storage.member import StorageConfig
+from holdfast.telemetry.metrics import Telemetry
 
 
 @dataclass(frozen=True, slots=True)
@@ -21,6 +22,7 @@ class Config:
     seal: AutoSeal | None = None  # None: unseal shares
     old_seal: AutoSeal | None = None  # `disabled`: the one that the cluster is to leave
     audit: tuple[tuple[DeviceKind, Any], ...] = ()  # with the settings that each has made of its block
+    telemetry: Telemetry = field(default_factory=Telemetry)
     api_addr: str = ""
     cluster_addr: str = ""
     cluster_name: str = ""

@@ -40,6 +40,7 @@ class AuditPoint:
 
     def __init__(self) -> None:
         self.devices: list[AuditDevice] = []
+        self.request_failures = self.response_failures = 0  # for metrics
 
     async def request(self, request: Request) -> None:
         """Tell all devices. Raises ApiError 500 when one of them fails."""
@@ -47,6 +48,7 @@ class AuditPoint:
             for device in self.devices:
                 await device.request(request)
         except Exception:
+            self.request_failures += 1
             raise _failed() from None
 
     async def response(self, request: Request, outcome: Outcome) -> None:
@@ -55,6 +57,7 @@ class AuditPoint:
             for device in self.devices:
                 await device.response(request, outcome)
         except Exception:
+            self.response_failures += 1
             raise _failed() from None
 
 

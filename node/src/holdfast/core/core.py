@@ -21,6 +21,7 @@ from holdfast.core import initialize, shared
 from holdfast.core.errors import removed, sealed, translate
 from holdfast.core.known import Known
 from holdfast.core.loader import Loader
+from holdfast.core.metrics import Metrics
 from holdfast.core.opening import POLL, Opener, leader_known, open_arriving, open_keyring
 from holdfast.core.own_seal import OwnSeals
 from holdfast.core.paths import Paths
@@ -61,6 +62,7 @@ class HoldfastCore(Serving):
         self.ha_only = storage.shared and cluster is not None
         self.restorer: Restorer | None = None  # where there are snapshots
         self.status = Status(self, version, api_addr)
+        self.metrics = Metrics(self, logger)
         self._cluster_name = cluster_name
         self._api_addr = api_addr
         self._logger = logger

@@ -8,6 +8,7 @@ has applied. Whole, when the body is there: decode, policy, audit point, handler
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import time
 from collections.abc import Awaitable, Callable
 from functools import partial
@@ -20,13 +21,14 @@ from holdfast.core.audit import AuditPoint, Outcome
 from holdfast.core.core import HoldfastCore
 from holdfast.core.errors import denied, unsupported_path, wrapped
 from holdfast.core.listing import filtered
+from holdfast.core.metrics_traffic import Traffic
 from holdfast.core.refusals import Refusals
 from holdfast.core.request import Request
 from holdfast.core.route import TEXT, Form, Namespaces, Route, Router, Token, Where
 from holdfast.core.unsealed import Unsealed
 from holdfast.logical.answer import Answer, ApiError, Operation, StandbyError
 from holdfast.logical.ignored import warn
-from holdfast.storage.types import NotLeader, Unavailable
+from holdfast.storage.types import NotLeader, StorageError, Unavailable
 
 _ELECTION = 1.0  # seconds that a request with a token that is not known waits for a leader
 _REPLACED = 5.0  # seconds that it waits on a standby whose state is being replaced; the leader's has been by then
@@ -50,6 +52,7 @@ class Pipeline:
         self.core = core
         self.router = router
         self.audit = AuditPoint()
+        self.traffic = Traffic(self.audit)
         self._refusals = Refusals()
 
     async def head(self, request: Request) -> Route:
@@ -88,31 +91,38 @@ class Pipeline:
         `decode` makes `Request.data` of the body; raises ApiError 400.
         Raises ApiError, or StandbyError on a standby that another server has to answer for; that one passes no audit point.
         """
+        began = time.perf_counter()
         try:
             response = await self._run(request, decode)
         except StandbyError:
             raise
         except Exception as error:
-            raise await self.refused(request, error) from None
+            raise await self.refused(request, error, began) from None
+        status = status_of(None, request) if response is None else response.status or 200
         if self.audit.devices:
             try:
-                await self.audit.response(request, Outcome(status_of(response, request)))
-            except ApiError:
+                await self.audit.response(request, Outcome(status))
+            except ApiError as failed:
+                self.traffic.note(request, failed.status, began)
                 if response is not None and response.stream is not None:
                     await response.stream.aclose()
                 raise
+        self.traffic.note(request, status, began)
         return response
 
-    async def refused(self, request: Request, error: Exception) -> Exception:
+    async def refused(self, request: Request, error: Exception, began: float | None = None) -> Exception:
         """What the client gets for `error`, which the audit point has seen then. StandbyError comes back unseen."""
         known = self.core.translate(error)
         self._refusals.note(request, known)
-        if self.audit.devices and not isinstance(known, StandbyError):
-            status, texts = (known.status, tuple(known.errors)) if isinstance(known, ApiError) else (500, ())
+        if isinstance(known, StandbyError):
+            return known
+        status, texts = (known.status, tuple(known.errors)) if isinstance(known, ApiError) else (500, ())
+        if self.audit.devices:
             try:
                 await self.audit.response(request, Outcome(status, texts))
             except ApiError as failed:
-                return failed
+                known, status = failed, failed.status
+        self.traffic.note(request, status, began)
         return known
 
     async def _run(self, request: Request, decode: Decode) -> Answer | None:
@@ -273,8 +283,13 @@ class Pipeline:
             if client.spent:
                 await opened.tokens.revoke(client.salted)
             return
-        opened = await core.loaded(again=True)
+        reads = request.operation in _READS  # a scrape comes every few seconds, and needs tokens and policies only
+        opened = await (core.ready() if reads else core.loaded(again=True))
         known = await opened.tokens.use(request.token, count=False)
+        if known is None and request.token and reads:
+            with contextlib.suppress(StorageError):  # without a leader, what is applied here has to do
+                await self._catch_up()
+            known = await opened.tokens.use(request.token, count=False)
         if known is None:
             raise denied()
         if await self._permits(opened, request, route, known) is None:
@@ -283,6 +298,7 @@ class Pipeline:
             raise ApiError(
                 400, "a standby cannot count the uses of this token (num_uses): use one without such a limit"
             )
+        request.client = known
 
     async def _permits(self, opened: Unsealed, request: Request, route: Route, client: Client) -> Acl | None:
         """The caller's rights; None when they do not cover the request."""

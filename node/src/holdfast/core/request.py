@@ -13,6 +13,7 @@ from holdfast.logical.answer import ApiError, Operation
 if TYPE_CHECKING:
     from holdfast.auth.entry import Client
     from holdfast.core.acl import Acl
+    from holdfast.core.mounts import Mount
     from holdfast.core.route import Route, Token
 
 PREFIX = "/v1/"
@@ -50,6 +51,7 @@ class Request:
     params: Mapping[str, str] = field(default_factory=lambda: _NO_PARAMS)
     client: Client | None = None
     acl: Acl | None = None
+    mount: Mount | None = None  # that serves it
     _query: dict[str, list[str]] | None = field(default=None, repr=False)
 
     def caller(self) -> Client:

@@ -88,7 +88,8 @@ class Route:
     `commits`: a write ends in a commit, or in a read barrier of its handler's own. `exists`: whether an update meets
     something, which decides between the capabilities "create" and "update"; None: it is always an update.
     `follows`: whether a server that does not lead may answer a read, after asking the leader how far it is.
-    `unless`: the setting that takes the path off a listener. `passes_on`: the fields of a request are the business of a mount.
+    `unless`: the setting that takes the path off a listener, which answers `closed` then; `token_unless`: the one with which
+    it asks for no token (Where.HERE only). `passes_on`: the fields of a request are the business of a mount.
     """
 
     path: str
@@ -109,6 +110,8 @@ class Route:
     exists: Exists | None = None
     follows: Open | None = None
     unless: str = ""
+    closed: tuple[int, str] = (405, "unsupported operation")
+    token_unless: str = ""
     passes_on: bool = False
 
     def token_for(self, core: HoldfastCore, request: Request) -> Token:

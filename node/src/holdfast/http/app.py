@@ -109,7 +109,9 @@ class Application:
         prepare(request)
         route = await self._pipeline.head(request)
         if route.unless in self.context.without and not request.forwarded:
-            raise ApiError(405, "unsupported operation")
+            raise ApiError(*route.closed)
+        if route.token_unless in self.context.without:
+            request.asks = Token.NONE
         return route
 
     async def _forward(self, request: Request) -> Reply:

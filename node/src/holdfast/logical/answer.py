@@ -41,7 +41,8 @@ class Answer:
     """A logical answer; HTTP wraps it in the envelope. `status` None: 200.
 
     `top_level`: repeat `data` beside it. `bare`: `data` alone, without the envelope. `stream`: the body, piece by piece, with
-    `headers`; it is closed in any case. `wrap_info`: the token that stands for the real answer.
+    `headers`; it is closed in any case. `wrap_info`: the token that stands for the real answer. `raw`: content type and
+    body of a bare answer that is encoded already.
     """
 
     data: dict[str, Any] | None = field(default=None, repr=False)
@@ -56,6 +57,7 @@ class Answer:
     stream: ByteStream | None = field(default=None, repr=False)
     headers: tuple[tuple[bytes, bytes], ...] = ()
     wrap_info: dict[str, Any] | None = field(default=None, repr=False)
+    raw: tuple[bytes, bytes] | None = field(default=None, repr=False)
 
 
 class ApiError(Exception):

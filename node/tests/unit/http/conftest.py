@@ -62,7 +62,11 @@ class FakeCore:
 
     def __post_init__(self) -> None:
         self.status = FakeStatus(self.health_body)
-        self.known = self
+        self.known = self.metrics = self
+        self.saved: list[float] = []
+
+    async def snapshot_saved(self, taken: float) -> None:
+        self.saved.append(taken)
 
     async def look(self) -> None:
         """What is stored stays as it is."""

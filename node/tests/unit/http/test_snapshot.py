@@ -135,6 +135,7 @@ async def test_save_and_restore(setup: Any) -> None:
     async with setup() as found:
         data = await download(found)
         assert found.cluster.source.closed
+        assert len(found.running.core.saved) == 1
         state: list[bytes] = []
         reader = ArchiveReader(state.append)
         reader.feed(data)
@@ -327,6 +328,7 @@ async def test_a_download_that_fails_breaks_the_connection(setup: Any) -> None:
         assert data.startswith(b"HTTP/1.1 200")
         assert not data.endswith(b"0\r\n\r\n")
         assert found.cluster.source.closed
+        assert found.running.core.saved == []
 
 
 async def test_a_download_that_fails_at_once_is_a_500(setup: Any) -> None:
@@ -483,6 +485,7 @@ async def test_a_download_ends_with_its_client(setup: Any, serve: Any, tmp_path:
             async with asyncio.timeout(10):
                 while not leader.cluster.source.closed:
                     await asyncio.sleep(0.005)
+        assert leader.running.core.saved == []
 
 
 @dataclass
