@@ -7,6 +7,7 @@ from holdfast.api import (
     health,
     join,
     keys,
+    metrics,
     mounted,
     mounts,
     policies,
@@ -20,7 +21,22 @@ from holdfast.api import (
 )
 from holdfast.core.route import Route, Router
 
-_FAMILIES = (seal, root_token, keys, rekey, health, system, join, raft, snapshot, tune, mounts, policies, mounted)
+_FAMILIES = (
+    seal,
+    root_token,
+    keys,
+    rekey,
+    health,
+    system,
+    join,
+    raft,
+    snapshot,
+    tune,
+    mounts,
+    policies,
+    metrics,
+    mounted,
+)
 
 
 def router() -> Router:

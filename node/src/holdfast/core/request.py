@@ -54,6 +54,7 @@ class Request:
     inner: MountRoute | None = None  # its row there, which `params` are of then
     client: Client | None = None
     acl: Acl | None = None
+    mount: Mount | None = None  # that serves it
     _query: dict[str, list[str]] | None = field(default=None, repr=False)
 
     def caller(self) -> Client:

@@ -68,7 +68,8 @@ class Route(Row[Handler]):
     `open_limit` bytes. `decides`: what is asked of the token, where only the body tells; until then none is.
     `commits`: a write ends in a commit, or in a read barrier of its handler's own.
     `follows`: whether a server that does not lead may answer a read, after asking the leader how far it is.
-    `unless`: the setting that takes the path off a listener. `mounted`: the path lies in a mount, whose own routes say the rest.
+    `unless`: the setting that takes the path off a listener, which answers `closed` then; `token_unless`: the one with which
+    it asks for no token (Where.HERE only). `mounted`: the path lies in a mount, whose own routes say the rest.
     """
 
     where: Where = Where.LEADER
@@ -83,6 +84,8 @@ class Route(Row[Handler]):
     commits: bool = False
     follows: Open | None = None
     unless: str = ""
+    closed: tuple[int, str] = (405, "unsupported operation")
+    token_unless: str = ""
     mounted: bool = False
 
     def token_for(self, core: HoldfastCore, request: Request) -> Token:

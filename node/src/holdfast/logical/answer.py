@@ -41,8 +41,8 @@ class Answer:
     """A logical answer; HTTP wraps it in the envelope. `status` None: 200.
 
     `top_level`: repeat `data` beside it. `bare`: `data` alone, without the envelope. `stream`: the body, piece by piece, with
-    `headers`; it is closed in any case. `wrap_info`: the token that stands for the real answer;
-    `accessor`: of a secret in `data`, which that tells of.
+    `headers`; it is closed in any case. `wrap_info`: the token that stands for the real answer. `raw`: content type and
+    body of a bare answer that is encoded already. `accessor`: of a secret in `data`, which is told when that is wrapped.
     """
 
     data: dict[str, Any] | None = field(default=None, repr=False)
@@ -58,6 +58,7 @@ class Answer:
     headers: tuple[tuple[bytes, bytes], ...] = ()
     wrap_info: dict[str, Any] | None = field(default=None, repr=False)
     accessor: str = ""
+    raw: tuple[bytes, bytes] | None = field(default=None, repr=False)
 
 
 class ApiError(Exception):
