@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The kinds of audit device that this server has, by the label of their block; none yet."""
+"""The kinds of audit device that this server has, by their type."""
 
 from __future__ import annotations
 
-from holdfast.audit.types import DeviceKind
+from holdfast.audit import file
+from holdfast.core.audit_settings import DeviceKind
 
-DEVICES: dict[str, DeviceKind] = {}
+DEVICES: dict[str, DeviceKind] = {"file": file.KIND}

@@ -3,53 +3,51 @@
 
 from __future__ import annotations
 
+import asyncio
 import json
 import logging
 import urllib.error
 import urllib.request
+from collections.abc import Mapping
 from pathlib import Path
 
 import pytest
 
 from holdfast.audit.registry import DEVICES
+from holdfast.audit.writer import Writer
+from holdfast.cli.dev import start_dev
 from holdfast.config import ConfigError, load_config
-from holdfast.core.audit import AuditDevice, Outcome
-from holdfast.core.request import Request
-from holdfast.hcl.block import Block
+from holdfast.core.audit_settings import DeviceKind
 from holdfast.node import Node, NodeError
 
 
 class Lines:
-    """One line for each request that has ended."""
+    """Opens its file for each batch."""
 
-    def __init__(self, path: Path) -> None:
-        self._file = path.open("a")
+    def __init__(self, options: Mapping[str, str]) -> None:
+        if "to" not in options:
+            raise ValueError("it needs the option to")
+        self._path = Path(options["to"])
 
-    async def request(self, request: Request) -> None:
-        return None
+    def open(self) -> None:
+        self.write(b"")
 
-    async def response(self, request: Request, outcome: Outcome) -> None:
-        self._file.write(json.dumps([request.path, outcome.status]) + "\n")
-        self._file.flush()
+    def write(self, lines: bytes) -> None:
+        with self._path.open("ab") as file:
+            file.write(lines)
 
-
-class LinesKind:
-    kind = "lines"
-
-    def parse(self, block: Block) -> Path:
-        if "path" not in block:
-            raise ConfigError(f"{block.where()}: the audit device lines needs a path")
-        return Path(block["path"])
-
-    async def open(self, settings: Path) -> AuditDevice:
-        return Lines(settings)
+    def close(self) -> None:
+        pass
 
 
-def configuration(tmp_path: Path, audit: str) -> Path:
+KIND = DeviceKind(lambda options: Writer(Lines(options)), ("to",))
+
+
+def configuration(tmp_path: Path, options: str) -> Path:
     path = tmp_path / "server.hcl"
     path.write_text(
         'storage "inmem" {}\nlistener "tcp" {\n  address = "127.0.0.1:0"\n  tls_disable = true\n}\n'
-        f'api_addr = "http://127.0.0.1:1"\n{audit}\n'
+        f'api_addr = "http://127.0.0.1:1"\naudit "lines" "mine" {{\n  options {{ {options} }}\n}}\n'
     )
     return path
 
@@ -63,24 +61,25 @@ def asked(port: int, path: str) -> int:
 
 
 async def test_one_file_and_one_line_make_a_device(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    import asyncio
-
-    monkeypatch.setitem(DEVICES, "lines", LinesKind())
+    monkeypatch.setitem(DEVICES, "lines", KIND)
     log = tmp_path / "audit"
-    node = Node(load_config(configuration(tmp_path, f'audit "lines" {{\n  path = "{log}"\n}}')), logging.getLogger("t"))
+    node = Node(load_config(configuration(tmp_path, f'to = "{log}"')), logging.getLogger("t"))
     await node.start()
     try:
         port = node.servers[0].port
+        assert await asyncio.to_thread(asked, port, "secret/sealed") == 503
+        await start_dev(node.core)
         assert await asyncio.to_thread(asked, port, "sys/seal-status") == 200
-        assert await asyncio.to_thread(asked, port, "secret/a") == 503
+        assert await asyncio.to_thread(asked, port, "secret/a") == 403
     finally:
         await node.stop()
-    assert [json.loads(line) for line in log.read_text().splitlines()] == [["sys/seal-status", 200], ["secret/a", 503]]
-    with pytest.raises(ConfigError, match="needs a path"):
-        load_config(configuration(tmp_path, 'audit "lines" {}'))
-    missing = tmp_path / "none" / "audit"
-    node = Node(
-        load_config(configuration(tmp_path, f'audit "lines" {{\n  path = "{missing}"\n}}')), logging.getLogger("t")
-    )
-    with pytest.raises(NodeError, match="the audit device lines cannot be used"):
+    entries = [json.loads(line) for line in log.read_text().splitlines()]
+    assert [(entry["type"], entry["request"]["path"]) for entry in entries] == [
+        ("request", "secret/a"),
+        ("response", "secret/a"),
+    ]
+    with pytest.raises(ConfigError, match="needs the option to"):
+        load_config(configuration(tmp_path, ""))
+    node = Node(load_config(configuration(tmp_path, f'to = "{tmp_path}/none/audit"')), logging.getLogger("t"))
+    with pytest.raises(NodeError, match="the audit device mine/ cannot be used"):
         await node.start()

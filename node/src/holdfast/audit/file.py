@@ -1,0 +1,131 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The device `file`: lines are appended to a file, a pipe or standard output."""
+
+from __future__ import annotations
+
+import contextlib
+import errno
+import os
+import re
+import select
+import stat
+import sys
+from collections.abc import Mapping
+
+from holdfast.audit.writer import Writer
+from holdfast.core.audit_settings import DeviceKind
+
+_STDOUT, _DISCARD = "stdout", "discard"
+
+
+class File:
+    """A `Target`. `mode` 0 leaves the rights of a file that is there as they are."""
+
+    def __init__(self, path: str, mode: int) -> None:
+        self._path = path
+        self._mode = mode
+        self._descriptor: int | None = None
+        self._torn = False  # its last line has no end
+
+    def open(self) -> None:
+        """See `Target`."""
+        try:
+            self._opened()
+        except OSError as error:
+            if not self._lacks_reader(error):
+                raise self._unopened(error) from None
+
+    def write(self, lines: bytes) -> None:
+        """See `Target`. After a failure it is opened anew, for a disk may have come back, or a reader."""
+        try:
+            descriptor = self._opened()
+        except OSError as error:
+            raise self._unopened(error) from None
+        try:
+            if self._torn:
+                self._append(descriptor, b"\n")
+            self._append(descriptor, lines)
+        except OSError as error:
+            self.close()
+            raise OSError(f'unable to write to "{self._path}": {error.strerror}') from None
+
+    def close(self) -> None:
+        """See `Target`."""
+        descriptor, self._descriptor = self._descriptor, None
+        if descriptor is not None:
+            with contextlib.suppress(OSError):
+                os.close(descriptor)
+
+    def _append(self, descriptor: int, data: bytes) -> None:
+        left = memoryview(data)
+        while left:
+            try:
+                count = os.write(descriptor, left)
+            except BlockingIOError:
+                waiting = select.poll()
+                waiting.register(descriptor, select.POLLOUT)
+                waiting.poll()
+                continue
+            self._torn = bytes(left[count - 1 : count]) != b"\n"
+            left = left[count:]
+
+    def _opened(self) -> int:
+        if self._descriptor is None:
+            self._descriptor = _standard_output() if self._path == _STDOUT else self._open_file()
+        return self._descriptor
+
+    def _open_file(self) -> int:
+        if not os.path.lexists(folder := os.path.dirname(self._path) or "."):
+            os.makedirs(folder, 0o700, exist_ok=True)
+        flags = os.O_WRONLY | os.O_APPEND | os.O_CREAT | os.O_NOCTTY | os.O_NONBLOCK  # no waiting for a reader
+        descriptor = os.open(self._path, flags, self._mode or 0o600)
+        try:
+            found = os.fstat(descriptor)
+            if stat.S_ISREG(found.st_mode):
+                if self._mode and stat.S_IMODE(found.st_mode) != self._mode:
+                    os.fchmod(descriptor, self._mode)
+                self._look_at_end(found.st_size)
+        except OSError:
+            os.close(descriptor)
+            raise
+        return descriptor
+
+    def _look_at_end(self, size: int) -> None:
+        """An earlier process may have torn its last line, and a file that was torn may have been rotated."""
+        if not size:
+            self._torn = False
+            return
+        with contextlib.suppress(OSError), open(self._path, "rb", buffering=0) as file:  # it may be for writing only
+            self._torn = os.pread(file.fileno(), 1, size - 1) not in (b"\n", b"")
+
+    def _lacks_reader(self, error: OSError) -> bool:
+        with contextlib.suppress(OSError):
+            return error.errno == errno.ENXIO and stat.S_ISFIFO(os.stat(self._path).st_mode)
+        return False
+
+    def _unopened(self, error: OSError) -> OSError:
+        why = "nobody reads this pipe" if self._lacks_reader(error) else error.strerror
+        return OSError(f'unable to open "{self._path}" for writing: {why}')
+
+
+def _standard_output() -> int:
+    """A server whose output has failed at its start has put the null device there."""
+    if sys.__stdout__ is None or os.path.samestat(os.fstat(1), os.stat(os.devnull)):
+        raise OSError(errno.EBADF, "the standard output of this server leads nowhere")
+    return os.dup(1)
+
+
+def _sink(options: Mapping[str, str]) -> Writer:
+    path = options.get("file_path", options.get("path", ""))
+    if not path:
+        raise ValueError("file_path is required")
+    if "\0" in path:
+        raise ValueError("file_path cannot contain a null character")
+    mode = options.get("mode", "0600")
+    if not re.fullmatch("0*[0-7]{1,3}", mode):
+        raise ValueError('mode must be the rights of a file in octal, such as "0640"')
+    place = {_STDOUT: _STDOUT, _DISCARD: os.devnull}.get(path.lower(), path)
+    return Writer(File(place, int(mode, 8) & ~0o111))  # whoever chooses what is logged must not get a program of it
+
+
+KIND = DeviceKind(_sink, ("file_path", "mode", "path"))

@@ -1,0 +1,139 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Makes a `Sink` of something that may block: a thread takes the lines that have gathered, all at once."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import threading
+from collections.abc import Sequence
+from enum import Enum
+from itertools import groupby
+from queue import SimpleQueue
+from typing import Protocol
+
+from holdfast.core.audit import Written
+
+PATIENCE = 5.0  # seconds that one write may take
+BACKLOG = 67_108_864  # bytes that may wait for it
+_ONE_LINE = BACKLOG // 8  # the most that a line counts: a single huge one is no reason to refuse all others
+
+
+class Target(Protocol):
+    """What is written to. Its calls may block; they come from one thread at a time, and raise OSError with a sentence."""
+
+    def open(self) -> None:
+        """As `Sink.open`."""
+
+    def write(self, lines: bytes) -> None:
+        """Add whole lines; it is opened where it is not."""
+
+    def close(self) -> None:
+        """As `Sink.close`."""
+
+
+class _Step(Enum):
+    OPEN = "open"
+    WRITE = "write"
+    CLOSE = "close"
+
+
+_Job = tuple[_Step, Sequence[bytes], Written]
+
+
+class Writer:
+    """A `Sink`. Its thread runs from the first use to a `close`, and never keeps the process from ending."""
+
+    def __init__(self, target: Target) -> None:
+        self._target = target
+        self._waiting: list[_Job] = []
+        self._bytes = 0  # of `_waiting`
+        self._batches: SimpleQueue[list[_Job]] | None = None  # to the thread, while there is one
+        self._busy = False  # a batch is about to leave, or has
+        self._timer: asyncio.TimerHandle | None = None
+        self._stuck = ""  # while a batch is overdue
+
+    def open(self) -> Written:
+        """See `Sink`."""
+        return self._ask(_Step.OPEN, ())
+
+    def write(self, line: Sequence[bytes]) -> Written:
+        """See `Sink`."""
+        return self._ask(_Step.WRITE, line)
+
+    def close(self) -> None:
+        """See `Sink`."""
+        if self._waiting[-1][0] is not _Step.CLOSE if self._waiting else self._batches is not None:
+            self._ask(_Step.CLOSE, ())
+
+    def _ask(self, step: _Step, line: Sequence[bytes]) -> Written:
+        loop = asyncio.get_running_loop()
+        written: Written = loop.create_future()
+        if step is not _Step.CLOSE and (self._stuck or self._bytes > BACKLOG):
+            written.set_result(self._stuck or "it does not keep up with the requests")
+            return written
+        self._waiting.append((step, line, written))
+        self._bytes += min(sum(map(len, line)), _ONE_LINE)
+        if not self._busy:
+            self._busy = True
+            loop.call_soon(self._send, loop)
+        return written
+
+    def _send(self, loop: asyncio.AbstractEventLoop) -> None:
+        batch, self._waiting, self._bytes = self._waiting, [], 0
+        batches = self._batches
+        if batches is None:
+            batches = SimpleQueue()
+            try:
+                threading.Thread(target=self._work, args=(loop, batches), name="audit", daemon=True).start()
+            except RuntimeError:
+                self._done(loop, batch, ["there is no thread to write with"] * len(batch))
+                return
+        self._batches = None if batch[-1][0] is _Step.CLOSE else batches
+        self._timer = loop.call_later(PATIENCE, self._overdue, batch)
+        batches.put(batch)
+
+    def _overdue(self, batch: list[_Job]) -> None:
+        """Nobody waits any longer, and nothing more is kept until the thread is back."""
+        self._stuck = f"a write has not ended within {PATIENCE:g} s"
+        for _, _, written in (*batch, *self._waiting):
+            if not written.done():
+                written.set_result(self._stuck)
+        self._waiting, self._bytes = [job for job in self._waiting if job[0] is _Step.CLOSE][:1], 0
+
+    def _done(self, loop: asyncio.AbstractEventLoop, batch: list[_Job], failures: list[str]) -> None:
+        if self._timer is not None:
+            self._timer.cancel()
+        self._stuck, self._timer = "", None
+        for (_, _, written), failure in zip(batch, failures, strict=True):
+            if not written.done():
+                written.set_result(failure)
+        self._busy = bool(self._waiting)
+        if self._busy:
+            self._send(loop)
+
+    def _work(self, loop: asyncio.AbstractEventLoop, batches: SimpleQueue[list[_Job]]) -> None:
+        while self._carry_out(loop, batches.get()):
+            pass
+
+    def _carry_out(self, loop: asyncio.AbstractEventLoop, batch: list[_Job]) -> bool:
+        """In the thread; False when that is to end."""
+        failures: list[str] = []
+        for step, group in groupby(batch, key=lambda job: job[0]):
+            lines = [line for _, line, _ in group]
+            failures += [self._step(step, lines)] * len(lines)
+        with contextlib.suppress(RuntimeError):  # the loop has ended
+            loop.call_soon_threadsafe(self._done, loop, batch, failures)
+        return batch[-1][0] is not _Step.CLOSE
+
+    def _step(self, step: _Step, lines: list[Sequence[bytes]]) -> str:
+        try:
+            if step is _Step.WRITE:
+                self._target.write(b"".join([piece for line in lines for piece in line]))
+            elif step is _Step.OPEN:
+                self._target.open()
+            else:
+                self._target.close()
+        except Exception as error:
+            return (isinstance(error, OSError) and str(error)) or type(error).__name__
+        return ""
