@@ -1,0 +1,117 @@
+# SPDX-License-Identifier: Apache-2.0
+"""`sys/audit`, `sys/audit-hash` and `sys/config/auditing`: the audit devices of the cluster (docs/audit.md)."""
+
+from __future__ import annotations
+
+import re
+
+from holdfast.core.audit_settings import Device
+from holdfast.core.core import HoldfastCore
+from holdfast.core.request import Request
+from holdfast.core.route import Namespaces, Parameter, Route
+from holdfast.logical import fields
+from holdfast.logical.answer import Answer, ApiError, Operation
+
+_READ, _UPDATE, _DELETE = Operation.READ, Operation.UPDATE, Operation.DELETE
+_HEADER = re.compile(r"[\w!#$%&'*+.^`|~-]{1,200}", re.ASCII)
+_LONGEST = 1_048_576  # characters that are hashed in one step
+
+
+def _path(request: Request) -> str:
+    return request.params["path"].strip("/") + "/"
+
+
+async def _list(core: HoldfastCore, _: Request) -> Answer:
+    names = ("description", "local", "options", "path", "type")
+    listed = {entry.path: {name: getattr(entry, name) for name in names} for entry in core.unsealed().audit.entries}
+    return Answer(listed, top_level=True)
+
+
+async def _enable(core: HoldfastCore, request: Request) -> None:
+    data = request.data
+    device = Device(
+        _path(request),
+        fields.string(data, "type"),
+        fields.string(data, "description"),
+        fields.pairs(data, "options") or {},
+        fields.boolean(data, "local"),
+    )
+    await core.unsealed().audit.enable(device)
+
+
+async def _disable(core: HoldfastCore, request: Request) -> None:
+    await core.unsealed().audit.disable(_path(request))
+
+
+async def _hash(core: HoldfastCore, request: Request) -> Answer:
+    text = fields.string(request.data, "input")
+    if not text:
+        raise ApiError(400, 'the "input" parameter is empty')
+    salt = core.unsealed().audit.salt(_path(request))
+    if salt is None:
+        raise ApiError(400, f'unknown audit backend "{_path(request)}"')
+    return Answer({"hash": salt.hash(text)}, top_level=True)
+
+
+async def _headers(core: HoldfastCore, _: Request) -> Answer:
+    listed = {name: {"hmac": hashed} for name, hashed in core.audit.point.headers.items()}
+    return Answer({"headers": listed}, top_level=True)
+
+
+async def _read_header(core: HoldfastCore, request: Request) -> Answer:
+    name = request.params["header"]
+    hashed = core.audit.point.headers.get(name.lower())
+    if hashed is None:
+        raise ApiError(400, "Could not find header in config")
+    return Answer({name: {"hmac": hashed}}, top_level=True)
+
+
+async def _write_header(core: HoldfastCore, request: Request) -> None:
+    name = request.params["header"]
+    if not _HEADER.fullmatch(name):
+        raise ApiError(400, "that is no name of a header; give one such as User-Agent")
+    await core.unsealed().audit.set_header(name.lower(), fields.boolean(request.data, "hmac"))
+
+
+async def _delete_header(core: HoldfastCore, request: Request) -> None:
+    await core.unsealed().audit.set_header(request.params["header"].lower(), None)
+
+
+ROUTES = (
+    Route("sys/audit", {_READ: _list}, "The audit devices.", sudo=frozenset({_READ}), namespaces=Namespaces.ROOT_ONLY),
+    Route(
+        "sys/audit/*path",
+        {_UPDATE: _enable, _DELETE: _disable},
+        "Enable an audit device, where the configuration allows that, or disable one that was enabled so.",
+        sudo=frozenset({_UPDATE, _DELETE}),
+        namespaces=Namespaces.ROOT_ONLY,
+        parameters=(
+            Parameter("type", help="Its kind: file."),
+            Parameter("description", help="What it is for."),
+            Parameter("options", "map", "What the device is told, such as file_path."),
+            Parameter("local", "bool", "Without effect: there is no replication to other clusters."),
+        ),
+    ),
+    Route(
+        "sys/audit-hash/*path",
+        {_UPDATE: _hash},
+        "What stands for a text in the log of an audit device.",
+        namespaces=Namespaces.ROOT_ONLY,
+        parameters=(Parameter("input", help="The text.", longest=_LONGEST),),
+    ),
+    Route(
+        "sys/config/auditing/request-headers",
+        {_READ: _headers},
+        "The headers of requests that audit devices write down.",
+        sudo=frozenset({_READ}),
+        namespaces=Namespaces.ROOT_ONLY,
+    ),
+    Route(
+        "sys/config/auditing/request-headers/*header",
+        {_READ: _read_header, _UPDATE: _write_header, _DELETE: _delete_header},
+        "Have audit devices write down a header of requests.",
+        sudo=frozenset({_READ, _UPDATE, _DELETE}),
+        namespaces=Namespaces.ROOT_ONLY,
+        parameters=(Parameter("hmac", "bool", "Whether its value is hashed."),),
+    ),
+)

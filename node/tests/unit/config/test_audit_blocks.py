@@ -1,0 +1,75 @@
+# SPDX-License-Identifier: Apache-2.0
+"""`audit` blocks, in the forms that OpenBao reads."""
+
+from __future__ import annotations
+
+import json
+from pathlib import Path
+
+import pytest
+
+from holdfast.config import Config, ConfigError, load_config
+from holdfast.config.tree import needs_restart
+from holdfast.core.audit_settings import Device
+
+OPTIONS = {"file_path": "/log/a", "log_raw": True}
+HCL = 'options { file_path = "/log/a"\n log_raw = true }'
+
+
+def load(tmp_path: Path, text: str) -> Config:
+    (tmp_path / "a.hcl").write_text(
+        'storage "inmem" {}\nlistener "tcp" { tls_disable = true }\napi_addr = "http://a:1"'
+    )
+    (tmp_path / "b.hcl").write_text(text)
+    return load_config(tmp_path, {})
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        f'audit "file" "Main" {{ {HCL} }}',
+        'audit "file" "Main/" { options = { "file_path" = "/log/a", "log_raw" = "true", } }',
+        f'audit {{ type = "file"\n path = "Main"\n {HCL} }}',
+        f'audit "file" {{ path = "Main"\n {HCL} }}',
+        json.dumps({"audit": {"file": {"Main": {"options": OPTIONS}}}}),
+        json.dumps({"audit": [{"file": [{"Main": [{"options": [OPTIONS]}]}]}]}),
+        json.dumps({"audit": [{"type": "file", "path": "Main", "options": OPTIONS}]}),
+    ],
+)
+def test_forms(tmp_path: Path, text: str) -> None:
+    config = load(tmp_path, text)
+    assert config.audit.declared == (Device("Main/", "file", "", {"file_path": "/log/a", "log_raw": "true"}),)
+    assert not [warning for warning in config.warnings if "audit" in warning]
+    assert needs_restart(load(tmp_path, ""), config) == []
+
+
+def block(options: str) -> str:
+    return f'audit "file" "a" {{ options {{ file_path = "stdout"\n {options} }} }}\n'
+
+
+@pytest.mark.parametrize(
+    ("text", "says"),
+    [
+        ('audit "file" {}', "needs a name"),
+        (f'audit "file" {{ {HCL} }}', "needs a name"),
+        ('audit "file" "a" {}', "file_path is required"),
+        ('audit "syslog" "a" {}', 'no audit device "syslog" here; this server has: file'),
+        (block("") * 2, "is there twice"),
+        (block('prefix = "x"'), "needs allow_audit_log_prefixing = true"),
+        (block('format = "jsonx"'), 'unknown format type "jsonx"'),
+        (block('log_raw = "perhaps"'), "log_raw must be true or false"),
+        (block("mode = 0644"), "must be a text in quotes"),
+        (block('mode = "4755"'), "rights of a file in octal"),
+    ],
+)
+def test_refusals(tmp_path: Path, text: str, says: str) -> None:
+    with pytest.raises(ConfigError, match=rf"b\.hcl:\d+: .*{says}"):
+        load(tmp_path, text)
+
+
+def test_what_is_allowed_and_what_is_misspelled(tmp_path: Path) -> None:
+    allowed = "allow_audit_log_prefixing = true\nunsafe_allow_api_audit_creation = true\n"
+    config = load(tmp_path, allowed + block('prefix = "x"\n hmac_accesor = false'))
+    assert (config.audit.by_api, config.audit.prefixing) == (True, True)
+    (warning,) = (warning for warning in config.warnings if "audit" in warning)
+    assert "unknown or unsupported key hmac_accesor" in warning

@@ -1,0 +1,289 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Audit devices in a core: their entries, their table, and what is refused."""
+
+from __future__ import annotations
+
+import asyncio
+import gzip
+import hmac
+import json
+from collections.abc import AsyncIterator
+from dataclasses import replace
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from holdfast.audit.registry import DEVICES
+from holdfast.core import audit_table
+from holdfast.core.audit_hashing import Salt, hashed
+from holdfast.core.audit_settings import AuditSettings, Device
+from holdfast.core.request import Request
+from holdfast.core.route import Route, Router
+from holdfast.logical.answer import Answer, Operation, StandbyError
+from holdfast.logical.numbers import Encoded, Number
+from holdfast.storage.types import NotLeader
+
+BY_API = AuditSettings(by_api=True, prefixing=True, kinds=DEVICES)
+
+
+def digest(key: bytes, text: str) -> str:
+    return "hmac-sha256:" + hmac.new(key, text.encode(), "sha256").hexdigest()
+
+
+def entries(path: Path) -> list[Any]:
+    return [json.loads(line) for line in path.read_text().splitlines()]
+
+
+def declaring(path: Path) -> AuditSettings:
+    return replace(BY_API, declared=(Device("main/", "file", "", {"file_path": str(path)}),))
+
+
+async def enable(node: Any, path: Path | str, name: str = "main", **options: str) -> tuple[int, Any]:
+    body = {"type": "file", "options": {"file_path": str(path), **options}}
+    answer: tuple[int, Any] = await node.call("PUT", f"sys/audit/{name}", body)
+    return answer
+
+
+async def hash_of(node: Any, text: str) -> str:
+    return str((await node.call("PUT", "sys/audit-hash/main", {"input": text}))[1]["hash"])
+
+
+@pytest.fixture
+def log(tmp_path: Path) -> Path:
+    return tmp_path / "audit.log"
+
+
+@pytest.fixture
+async def node(new_node: Any) -> AsyncIterator[Any]:
+    """A leader with `kv/`, on which devices may be enabled."""
+    found = new_node(audit=BY_API)
+    await found.init()
+    await found.unseal()
+    await found.call("POST", "sys/mounts/kv", {"type": "kv", "config": {"audit_non_hmac_request_keys": ["owner"]}})
+    yield found
+    await found.core.shutdown()
+
+
+def answering(node: Any, handler: Any) -> None:
+    node.pipeline.router = Router((Route("sys/mine", {Operation.READ: handler}, ""),), node.pipeline.router.mounts)
+
+
+async def test_what_is_hashed() -> None:
+    long, time = "ä" * 200_000, "2020-01-01T00:00:00.5Z"
+    data = {
+        "a": ["x", "", 1, None, {"open": ["y", {"b": "z"}]}],
+        "times": (time, "2020-13-01T00:00:00Z"),
+        "numbers": [Number("1.10"), True, *range(1000)],
+        long: long,
+        "encoded": Encoded(b'{"c":"w"}'),
+    }
+    x, empty, z, no_time, big, w = (digest(b"k", text) for text in ("x", "", "z", "2020-13-01T00:00:00Z", long, "w"))
+    assert json.loads(b"".join(await hashed(data, Salt(b"k"), {"open"}))) == {
+        "a": [x, empty, 1, None, {"open": ["y", {"b": z}]}],
+        "times": [time, no_time],
+        "numbers": [1.1, True, *range(1000)],
+        long: big,
+        "encoded": {"c": w},
+    }
+    assert json.loads(b"".join(await hashed({"a": long}, None))) == {"a": long}
+
+
+async def test_the_entries_of_a_write_and_a_read(node: Any, log: Path) -> None:
+    assert (await enable(node, log))[0] == 204
+    for _ in range(2):
+        await node.call("PUT", "kv/a", {"word": "hush", "owner": "ann"})
+    await node.call("GET", "kv/a")
+    probe, _, created, _, updated, _, _, read = entries(log)
+    token, word, owner = [await hash_of(node, text) for text in (node.token, "hush", "ann")]
+    assert probe["request"]["path"] == "sys/audit/test"
+    assert (created["request"]["operation"], updated["request"]["operation"]) == ("create", "update")
+    assert created["request"]["data"] == {"word": word, "owner": "ann"}
+    assert read["response"]["data"] == {"word": word, "owner": owner}
+    assert (read["auth"]["client_token"], read["auth"]["policy_results"]) == (token, {"allowed": True})
+    assert read["request"]["client_id"] == "0DHqvq2D77kL2/JTPSZkTMJbkFVmUu0TzMi0jiXcFy8="  # as OpenBao 2.6.2 writes it
+    assert [read["request"][f"mount_{name}"] for name in ("point", "type", "class")] == ["kv/", "kv", "secret"]
+    assert "hush" not in log.read_text()
+    assert node.token not in log.read_text()
+
+
+async def test_refusals_have_both_entries_and_repeat_nothing(node: Any, log: Path) -> None:
+    await enable(node, log)
+    issued = (await node.call("POST", "auth/token/create", {"policies": ["default"], "num_uses": 3}))[1]["auth"]
+    await node.call("GET", "kv/a", token=issued["client_token"])
+    await node.call("GET", "kv/a", token="s.unknown")
+    assert "hush" in str(await node.call("POST", "auth/token/create", {"ttl": "hush"}))
+    made, denied, _, unknown, end, _, invalid = entries(log)[3:]
+    assert made["response"]["auth"]["accessor"] == await hash_of(node, issued["accessor"])
+    assert (denied["type"], denied["auth"]["policy_results"]) == ("request", {"allowed": False})
+    assert denied["auth"]["remaining_uses"] == 3
+    assert (unknown["error"], unknown["auth"]) == ("permission denied", {"token_type": "default"})
+    assert end["request"]["client_token"] == await hash_of(node, "s.unknown")
+    assert "invalid request" in invalid["error"]
+    assert not any(text in log.read_text() for text in ("hush", "s.unknown", issued["client_token"]))
+
+
+async def test_headers(node: Any, log: Path) -> None:
+    await enable(node, log)
+    place = "sys/config/auditing/request-headers"
+    for name, body in (("User-Agent", {}), ("X-Secret", {"hmac": True}), ("X-Gone", {})):
+        assert (await node.call("PUT", f"{place}/{name}", body))[0] == 204
+    await node.call("DELETE", f"{place}/x-gone")
+    assert (await node.call("PUT", f"{place}/a b"))[0] == (await node.call("GET", f"{place}/X-Gone"))[0] == 400
+    assert (await node.call("GET", f"{place}/X-Secret"))[1]["data"] == {"X-Secret": {"hmac": True}}
+    assert list((await node.call("GET", place))[1]["data"]["headers"]) == ["user-agent", "x-secret"]
+    wanted = {"user-agent": ["curl"], "x-secret": [await hash_of(node, "hush")]}
+    sent = {b"user-agent": b"curl", b"x-secret": b"hush", b"x-gone": b"1"}
+    await node.pipeline.run(Request(Operation.READ, "kv/a", {}, node.token, headers=sent))
+    assert entries(log)[-1]["request"]["headers"] == wanted
+
+
+async def test_options(node: Any, log: Path) -> None:
+    await node.call("PUT", "kv/a", {"word": "hush"})
+    await enable(node, log, log_raw="true", elide_list_responses="true", prefix="@cee: ", skip_test="true")
+    await node.call("GET", "kv/a")
+    await node.call("LIST", "kv/")
+    lines = log.read_text().splitlines()
+    assert [line[:7] for line in lines] == ["@cee: {"] * 5
+    assert [json.loads(line[6:])["response"]["data"] for line in lines[2::2]] == [{"word": "hush"}, {"keys": 1}]
+
+
+@pytest.mark.parametrize("accessors", [True, False])
+async def test_a_wrapped_answer(node: Any, log: Path, accessors: bool) -> None:
+    await enable(node, log, hmac_accessor=str(accessors))
+    info = {"ttl": 60, "token": "t", "accessor": "a", "creation_path": "kv/a", "wrapped_accessor": "w"}
+    hashes = {name: await hash_of(node, str(info[name])) for name in ("token", "accessor", "wrapped_accessor")}
+
+    async def handler(*_: Any) -> Answer:
+        return Answer(wrap_info=info)
+
+    answering(node, handler)
+    await node.pipeline.run(Request(Operation.READ, "sys/mine", {}, node.token, wrap_ttl=60.0))
+    last = entries(log)[-1]
+    assert last["request"]["wrap_ttl"] == 60
+    assert last["response"]["wrap_info"] == info | (hashes if accessors else {"token": hashes["token"]})
+
+
+@pytest.mark.parametrize("sealed", [True, False])
+async def test_a_request_has_its_end_when_the_server_is_sealed_or_deposed(node: Any, log: Path, sealed: bool) -> None:
+    await enable(node, log)
+
+    async def handler(core: Any, _: Request) -> Answer:
+        if not sealed:
+            raise NotLeader("not leader")
+        await core.seal()
+        return Answer({"word": "hush"})
+
+    answering(node, handler)
+    if sealed:
+        assert (await node.call("GET", "sys/mine"))[0] == 200
+        assert (await node.call("GET", "sys/mine"))[0] == 503
+        assert not node.core.audit.running
+    else:
+        with pytest.raises(StandbyError):
+            await node.pipeline.run(Request(Operation.READ, "sys/mine", {}, node.token))
+    assert [(entry["type"], "error" in entry) for entry in entries(log)[2:]] == [
+        ("request", False),
+        ("response", not sealed),
+    ]
+
+
+async def test_one_device_is_enough_and_none_is_not(node: Any, log: Path) -> None:
+    await enable(node, log)
+    assert "audit backend failed test message" in str(await enable(node, "/dev/full", "full"))
+    assert (await enable(node, "/dev/full", "full", skip_test="true"))[0] == 204
+    assert (await node.call("PUT", "kv/a", {"n": 1}))[0] == 204
+    assert (await node.call("DELETE", "sys/audit/main"))[0] == 204
+    status, body = await node.call("PUT", "kv/a", {"n": 2})
+    assert (status, "the request is not carried out" in body["errors"][0]) == (500, True)
+    for path in ("sys/seal-status", "sys/health", "sys/leader", "sys/init"):
+        assert (await node.call("GET", path))[0] == 200
+    node.core.audit.settings = declaring(log)  # the way out
+    node.core.opened.audit.look()
+    while (answer := await node.call("GET", "kv/a"))[0] == 500:
+        await asyncio.sleep(0.01)
+    assert answer[1]["data"] == {"n": 1}
+
+
+@pytest.mark.parametrize(
+    ("name", "body", "text"),
+    [
+        ("main/below", {"type": "file"}, "path already in use"),
+        ("b", {"type": "socket"}, 'unknown backend type: "socket"'),
+        ("b", {"type": "file"}, "file_path is required"),
+        ("b", {"type": "file", "options": {"file_path": "/dev/null/x"}}, "sanity check failed; unable to open"),
+        ("b", {"type": "file", "options": {"file_path": "a\0"}}, "file_path cannot contain a null"),
+    ],
+)
+async def test_a_device_that_is_refused_changes_nothing(node: Any, name: str, body: Any, text: str) -> None:
+    await enable(node, "discard")
+    status, answer = await node.call("PUT", f"sys/audit/{name}", body)
+    assert (status, answer["errors"][0][: len(text)]) == (400, text)
+    assert list((await node.call("GET", "sys/audit"))[1]["data"]) == ["main/"]
+
+
+async def test_who_may_enable_a_device(node: Any, log: Path) -> None:
+    policy = 'path "sys/audit*" { capabilities = ["read", "update", "delete"] }'
+    await node.call("PUT", "sys/policies/acl/p", {"policy": policy})
+    token = (await node.call("POST", "auth/token/create", {"policies": ["p"]}))[1]["auth"]["client_token"]
+    for method, path in (("GET", "sys/audit"), ("PUT", "sys/audit/a"), ("DELETE", "sys/audit/a")):
+        assert (await node.call(method, path, token=token))[0] == 403
+    node.cluster.format = 2
+    assert "until the upgrade is finished" in str(await enable(node, log))
+    node.core.audit.settings = replace(BY_API, prefixing=False)
+    assert await enable(node, log, prefix="x") == (400, {"errors": ["audit log prefixing is not allowed"]})
+    node.core.audit.settings = replace(BY_API, by_api=False)
+    assert "cannot enable audit device via API" in str(await enable(node, log))
+    assert not log.exists()
+
+
+async def test_table_and_salt_are_stored_as_openbao_does(node: Any, log: Path) -> None:
+    await enable(node, log)
+    barrier = node.core.opened.barrier
+    value = (await barrier.get("core/audit")).value
+    table = json.loads(gzip.decompress(value[1:]))
+    (entry,) = table["entries"]
+    assert (value[:1], table["type"], entry["table"], entry["accessor"][:11]) == (b"G", "audit", "audit", "audit_file_")
+    salt = (await barrier.get(f"audit/{entry['uuid']}/salt")).value
+    assert await hash_of(node, "x") == digest(salt, "x")
+    await node.call("DELETE", "sys/audit/main")
+    assert await barrier.list("audit/") == []
+
+
+async def test_a_leader_has_the_table_follow_its_blocks(node: Any, log: Path, restart: Any) -> None:
+    hashes = set()
+    await node.core.shutdown()
+    for path in (log, log.with_suffix(".moved"), None, log.with_suffix(".back")):
+        again = await restart(node, audit=declaring(path) if path else BY_API)
+        await again.unseal()
+        listed = (await again.call("GET", "sys/audit"))[1]["data"]
+        assert [device["options"]["file_path"] for device in listed.values()] == ([str(path)] if path else [])
+        if path:
+            assert [entry["request"]["path"] for entry in entries(path)] == ["sys/audit"] * 2  # its very first request
+            assert "configuration-managed" in str(await again.call("DELETE", "sys/audit/main"))
+            hashes.add(await hash_of(again, "x"))
+        await again.core.shutdown()
+    assert len(hashes) == 1
+
+
+async def test_blocks_wait_until_the_upgrade_is_finished(node: Any, log: Path, restart: Any) -> None:
+    await node.core.shutdown()
+    node.cluster.format = 2
+    again = await restart(node, audit=declaring(log))
+    answers = [await again.call("PUT", "sys/unseal", {"key": key}) for key in again.keys[:3]]
+    assert (answers[-1][0], "take them out of this server's configuration" in str(answers[-1])) == (400, True)
+    assert again.core.sealed()
+    assert await again.storage.get("core/audit") is None
+    node.cluster.format = 3
+    assert not (await again.unseal())["sealed"]
+    await again.core.shutdown()
+
+
+async def test_a_standby_takes_up_a_device_unasked(leader: Any, standby: Any, log: Path, monkeypatch: Any) -> None:
+    monkeypatch.setattr(audit_table, "_LOOK", 0.01)
+    leader.core.audit.settings = standby.core.audit.settings = BY_API
+    await enable(leader, log)
+    while not standby.core.audit.running:
+        await asyncio.sleep(0.01)
+    assert (await standby.call("GET", "kv/a", token="s.unknown"))[0] == 403
+    assert entries(log)[-1]["request"]["client_token"] == await hash_of(leader, "s.unknown")
