@@ -97,9 +97,8 @@ class ActionModule(ActionBase):  # type: ignore[misc]
             found = faults.storage_faults(options["storage"], options["postgresql_url"], variables, [stanzas, auto_join])
         if found:
             raise RaftError(f"the configuration cannot be used: {'; '.join(found)}. Nothing was changed")
-        fault = faults.protection_fault(
-            json.loads(options["seal"]), json.loads(options["audit"]), package.release.server if package.release else HOLDFAST.name
-        )
+        server = package.release.server if package.release else HOLDFAST.name
+        fault = faults.protection_fault(json.loads(options["seal"]), json.loads(options["audit"]), server, package.version)
         if fault:
             raise RaftError(f"{fault}. Nothing was changed")
         if package.release:

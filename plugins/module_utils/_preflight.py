@@ -12,16 +12,19 @@ import re
 import sys
 import typing as t
 
+from ansible_collections.holdfast.raft.plugins.module_utils._client import Client
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster import NON_VOTER, VOTER, ClusterView, Node, Server
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import Refused
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import Forbidden, NotFound, Refused
 from ansible_collections.holdfast.raft.plugins.module_utils._join import taken
 from ansible_collections.holdfast.raft.plugins.module_utils._planner import check_restart, plan
 from ansible_collections.holdfast.raft.plugins.module_utils._rollout import Sight, name_of
 from ansible_collections.holdfast.raft.plugins.module_utils._secrets import share_bytes
 from ansible_collections.holdfast.raft.plugins.module_utils._servers import FOR_OTHERS, HOLDFAST
+from ansible_collections.holdfast.raft.plugins.module_utils._session import RAFT
 
 SHAMIR = "shamir"
 UNCHANGED = "nothing was changed"
+AUDITED_FORMAT = 3  # from which on a cluster of holdfast may have audit devices
 LIBRARIES = ("requests", "cryptography")
 
 
@@ -192,6 +195,24 @@ def check_token(work: Work, leave_sealed: bool, problem: str) -> None:
         raise Refused(
             f"{work.described(leave_sealed) or _named(work)}: this needs a token that may read the membership, and {problem}; "
             f"{UNCHANGED}. {advice(work, leave_sealed)}{later}. When there is no token any more, see The root token in docs/access.md"
+        )
+
+
+def check_audit(leader: Client) -> None:
+    """Raises Refused when a server with audit devices would stay sealed."""
+    try:
+        written = int(leader.get(f"{RAFT}/upgrade").data["format"])
+    except NotFound:
+        written = 0
+    except Forbidden:
+        raise Refused(
+            f"holdfast_audit needs a token that may read {RAFT}/upgrade, to see that the upgrade is finished; {UNCHANGED}. "
+            "The policy holdfast-members allows it once the playbook policies has written it anew"
+        ) from None
+    if written < AUDITED_FORMAT:
+        raise Refused(
+            f"holdfast_audit has to wait until the upgrade is finished, since an earlier version would not audit; {UNCHANGED}. "
+            "Leave it out, run the playbook upgrade with holdfast_finish_upgrade=true, and then set it"
         )
 
 

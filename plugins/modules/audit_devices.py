@@ -11,7 +11,8 @@ module: audit_devices
 short_description: Have a cluster log its requests
 version_added: 0.2.0
 description:
-  - Enables audit devices by the API, as Vault needs it. OpenBao has them in its configuration, and refuses this unless that allows it.
+  - Enables audit devices by the API, as Vault needs it. OpenBao and holdfast have them in their configuration, and refuse this unless
+    that allows it.
   - A device that is there stays as it is. Others are left alone.
   - Needs a token that may read and update C(sys/audit) with the capability C(sudo).
 author:

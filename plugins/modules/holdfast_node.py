@@ -270,7 +270,7 @@ options:
     type: path
   audit:
     description:
-      - Where OpenBao and Vault log all requests, a list of dictionaries with C(type), C(path), C(description) and C(options), as in the
+      - Where the server logs all requests, a list of dictionaries with C(type), C(path), C(description) and C(options), as in the
         API. The directory of a file is made. What Vault logs has to be enabled by M(holdfast.raft.audit_devices) besides.
     type: json
     default: '[]'

@@ -156,6 +156,13 @@ options:
         built.
     type: bool
     default: false
+  audit:
+    description:
+      - The run configures audit devices. Servers of holdfast can have none before their upgrade is finished, so the token must be allowed
+        to read C(sys/storage/raft/upgrade) where a server is changed.
+    type: bool
+    default: false
+    version_added: 0.2.0
 seealso:
   - module: holdfast.raft.raft_gate
 """
@@ -273,6 +280,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._errors import (
 )
 from ansible_collections.holdfast.raft.plugins.module_utils._rollout import Sight, look
 from ansible_collections.holdfast.raft.plugins.module_utils._secrets import shares_in, token_in
+from ansible_collections.holdfast.raft.plugins.module_utils._servers import HOLDFAST
 from ansible_collections.holdfast.raft.plugins.module_utils._session import Cluster, cut_off, read_nodes, strangers
 from ansible_collections.holdfast.raft.plugins.module_utils._waiter import Waiter
 
@@ -328,6 +336,9 @@ def preflight(module: AnsibleModule) -> dict[str, object]:
         if not reason and sight.view is not None and work.needing_shares(leave_sealed):
             foreign = _proof.foreign(Cluster([host.url for host in hosts], settings).leader(), keys.shares)
             _preflight.check_shares(work, leave_sealed, f"those in {_place(module)} do not open the cluster's root key" if foreign else "")
+        audited = params["audit"] and _preflight.kind_to_install(params["servers"], ()) == HOLDFAST.name
+        if audited and sight.view is not None and (work.restarting or work.joining or work.sealed or waiting):
+            _preflight.check_audit(Cluster([host.url for host in hosts], settings).leader())
         if not blind:
             if params["installs"]:
                 _preflight.check_identities(hosts, nodes, sight)
@@ -486,6 +497,7 @@ def main() -> None:
             "share_dir": {"type": "path"},
             "allow_ephemeral": {"type": "bool", "default": False},
             "ha_storage": {"type": "bool", "default": False},
+            "audit": {"type": "bool", "default": False},
         },
         supports_check_mode=True,
     )

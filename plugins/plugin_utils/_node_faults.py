@@ -9,7 +9,7 @@ from __future__ import annotations
 import re
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._audit import devices_in
+from ansible_collections.holdfast.raft.plugins.module_utils._audit import Device, devices_in
 from ansible_collections.holdfast.raft.plugins.module_utils._client import check_address
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._expression import is_secret, settings_of
@@ -21,6 +21,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._servers.release imp
 PROVIDERS = {"aws": "aws", "k8s": "k8s", "mdns": "mdns", "srv": "srv"}
 BACKENDS = {"postgresql": "postgresql"}
 SEALS = {"awskms": "aws"}
+WITHOUT_AUDIT = ("0.0.", "0.1.")  # how those versions of holdfast begin
 
 PEM = ("leader_ca_cert", "leader_client_cert", "leader_client_key")
 TEXTS = ("leader_api_addr", "auto_join", "auto_join_scheme", "leader_tls_servername", *PEM, *(f"{name}_file" for name in PEM))
@@ -44,17 +45,30 @@ def release_fault(release: Release, storage: str, non_voter: bool) -> str:
     return ""
 
 
-def protection_fault(seal: t.Any, audit: t.Any, server: str) -> str:
-    """What is wrong with the seal and the audit devices that the inventory names; no value is in it. C(server): whose they are."""
+def protection_fault(seal: t.Any, audit: t.Any, server: str, version: str = "") -> str:
+    """What is wrong with the seal and the audit devices that the inventory names; no value is in it. C(server), C(version): whose they
+    are."""
     if not isinstance(seal, dict) or not all(isinstance(block, (dict, type(None))) for block in seal.values()):
         return "holdfast_seal must be a dictionary of the kind of seal and its settings, such as {static: {}}"
     if "static" in seal and server == VAULT.name:
         return "holdfast_seal: Vault has no seal static; use transit or a key service"
     try:
-        devices_in(audit)
+        devices = devices_in(audit)
     except RaftError as exc:
         return f"holdfast_audit: {exc}"
-    return "holdfast_audit: servers of holdfast have no audit devices; leave it out" if audit and server == HOLDFAST.name else ""
+    return _audit_fault(devices, version) if devices and server == HOLDFAST.name else ""
+
+
+def _audit_fault(devices: t.Sequence[Device], version: str) -> str:
+    """What a server of holdfast would not start with."""
+    if version.startswith(WITHOUT_AUDIT):
+        return f"holdfast_audit: holdfast {version} has no audit devices; leave it out, or install a later version"
+    for device in devices:
+        if device.type != "file":
+            return f"holdfast_audit: servers of holdfast have no audit device {device.type}; use the type file"
+        if not (device.options.get("file_path") or device.options.get("path")):
+            return f"holdfast_audit: the audit device {device.path} needs the option file_path"
+    return ""
 
 
 def needed_extras(

@@ -110,8 +110,8 @@ SETTINGS = {
     ),
     "holdfast_audit": Setting(
         "list",
-        "Where OpenBao and Vault log all requests: dictionaries with type, path, description and options, such as "
-        "`[{type: file, options: {file_path: /var/log/openbao-audit/requests.log}}]`.",
+        "Where the servers log all requests: dictionaries with type, path, description and options, such as "
+        "`[{type: file, options: {file_path: /var/log/holdfast-audit/requests.log}}]`.",
         CHANGE,
     ),
     "holdfast_auto_join": Setting("str", "An expression with which a joining server searches the leader.", BUILD),

@@ -22,6 +22,11 @@ path "sys/storage/raft/snapshot" {
   capabilities = ["read"]
 }
 
+# Whether the servers may have audit devices yet.
+path "sys/storage/raft/upgrade" {
+  capabilities = ["read"]
+}
+
 path "sys/storage/raft/promote" {
   capabilities = ["update"]
 }

@@ -23,7 +23,8 @@ def build(plan: Plan, ask: Ask, _earlier: Found) -> Found:
     """Also for grow, upgrade and rotate_certificates. Raises RaftError when the run could not be finished."""
     pki = _pki(plan) if plan.places.certificates.kept else {}
     restart = plan.given.flag("holdfast_restart", True)
-    found = ask("raft_preflight", **_options(plan), hosts=_survey(plan), restart=restart, pki=pki or None, ca_key=_ca_key(plan))
+    more = {"restart": restart, "pki": pki or None, "ca_key": _ca_key(plan), "audit": bool(plan.given.value("holdfast_audit"))}
+    found = ask("raft_preflight", **_options(plan), hosts=_survey(plan), **more)
     if plan.playbook == "grow" and not found["initialized"]:
         raise RaftError("No server of the inventory is initialised; build the cluster first, with the playbook holdfast.raft.build.")
     seal_key_due = _seal_key_due(plan, found["automatic"])
@@ -65,7 +66,9 @@ def rolling_restart(plan: Plan, ask: Ask, _earlier: Found) -> Found:
         if fault := unit_fault(plan.hostvars[host].get("_hf_unit") or {}, plan.service_of(host), reboots):
             raise RaftError(f"{host}: {fault}. Nothing was changed")
     hosts = [{**host, "restart": True} for host in _survey(plan)]
-    found = ask("raft_preflight", **_options(plan), hosts=hosts, restart=True, installs=not (service or reboots))
+    installs = not (service or reboots)
+    audit = installs and bool(plan.given.value("holdfast_audit"))
+    found = ask("raft_preflight", **_options(plan), hosts=hosts, restart=True, installs=installs, audit=audit)
     away = found["unsealing"] if service and not plan.leave_sealed else []
     if away:
         units = ", ".join(dict.fromkeys(map(plan.service_of, away)))

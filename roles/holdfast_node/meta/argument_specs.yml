@@ -232,8 +232,8 @@ argument_specs:
           gives none.
       holdfast_node_audit:
         type: list
-        description: Where OpenBao and Vault log all requests, a list of dictionaries with C(type), C(path), C(description)
-          and C(options), as in the API. The directory of a file is made. What Vault logs has to be enabled by M(holdfast.raft.audit_devices)
+        description: Where the server logs all requests, a list of dictionaries with C(type), C(path), C(description) and
+          C(options), as in the API. The directory of a file is made. What Vault logs has to be enabled by M(holdfast.raft.audit_devices)
           besides.
         elements: dict
         no_log: true

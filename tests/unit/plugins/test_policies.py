@@ -65,7 +65,8 @@ class Work:
         urls = {name: node.url for name, node in self.lab.nodes.items()}
         about = {"present": True, "running": True, "state": True}
         hosts = [{"host": name, "node_id": name, "url": url, "restart": name == "n2", **about} for name, url in urls.items()]
-        self.run(raft_preflight, hosts=hosts, shares=seal.shares)
+        self.cluster.format = 3
+        self.run(raft_preflight, hosts=hosts, shares=seal.shares, audit=True)
         joiner = self.lab.node("n4")
         leader = {"leader_api_addr": urls["n1"], "cluster_url": list(urls.values()), "shares": self.cluster.shares}
         self.run(raft_join, url=joiner.url, node_id="n4", non_voter=True, wait_timeout=15, **leader)

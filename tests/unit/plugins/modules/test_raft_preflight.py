@@ -24,6 +24,19 @@ def test_a_pending_change_with_keys(build: Build) -> None:
     assert (result["shares"], result["token"], result["changed"]) == (True, True, False)
 
 
+def test_audit_devices_wait_until_the_upgrade_is_finished(build: Build) -> None:
+    """The first server would have been restarted and stayed sealed."""
+    build.options["audit"] = True
+    build.pending()
+    assert "holdfast_audit has to wait" in build.refused()  # a version that knows no formats
+    build.cluster.holdfast, build.cluster.format = True, 2
+    assert "holdfast_finish_upgrade=true, and then set it" in build.refused()
+    build.options["restart"] = False  # the configuration would be written all the same
+    assert "holdfast_audit has to wait" in build.refused()
+    build.cluster.format = 3
+    assert build.run()["waiting"] == LEADER_LAST
+
+
 def test_a_controller_without_the_libraries(build: Build, monkeypatch: pytest.MonkeyPatch) -> None:
     """A first build, which asks no server yet, installed all of them before it said so."""
     monkeypatch.setattr(raft_preflight._preflight, "LIBRARIES", ("requests", "no_such_library"))

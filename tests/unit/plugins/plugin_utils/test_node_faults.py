@@ -162,7 +162,9 @@ def test_what_other_servers_cannot_do(release: tuple[str, str], storage: str, no
         ('{"static": {}}', [], "holdfast", "must be a dictionary"),
         ({"static": [{"current_key": "secret"}]}, [], "OpenBao", "must be a dictionary"),
         ({"static": {}}, [], "Vault", "Vault has no seal static; use transit"),
-        ({}, [{"type": "file"}], "holdfast", "servers of holdfast have no audit devices"),
+        ({}, [{"type": "file", "options": {"file_path": "stdout"}}], "holdfast", ""),
+        ({}, [{"type": "file"}], "holdfast", "the audit device file needs the option file_path"),
+        ({}, [{"type": "socket", "options": {"address": "secret"}}], "holdfast", "have no audit device socket; use the type file"),
         ({}, [{"file_path": "secret"}], "Vault", "holdfast_audit: an audit device is a dictionary with a type"),
     ],
 )
@@ -170,3 +172,10 @@ def test_seals_and_audit_devices(seal: t.Any, audit: t.Any, server: str, text: s
     found = configuration.protection_fault(seal, audit, server)
     assert text in found if text else not found
     assert "secret" not in found
+
+
+def test_a_version_without_audit_devices() -> None:
+    audit = [{"type": "file", "options": {"file_path": "stdout"}}]
+    assert "holdfast 0.1.0 has no audit devices" in configuration.protection_fault({}, audit, "holdfast", "0.1.0")
+    assert not configuration.protection_fault({}, [], "holdfast", "0.1.0")
+    assert not configuration.protection_fault({}, audit, "holdfast", "0.10.0")
