@@ -67,6 +67,8 @@ TOP = Block(
         "disable_clustering": ("false", "`true` is refused where servers form a cluster"),
         "enable_response_header_hostname": "adds `X-Vault-Hostname` to answers",
         "enable_response_header_raft_node_id": "adds `X-Vault-Raft-Node-ID` to answers",
+        "unsafe_allow_api_audit_creation": ("false", "[audit devices](audit.md) may be enabled by the API. Needs no restart"),
+        "allow_audit_log_prefixing": ("false", "audit devices may have the option `prefix`. Needs no restart"),
     },
     environment.TOP_LEVEL,
 )
@@ -277,7 +279,7 @@ def without_effect() -> str:
             "| setting | why |",
             "|---|---|",
             *refused,
-            f"| `audit` | {'use one of ' + ', '.join(DEVICES) if DEVICES else 'there are no audit devices'} |",
+            f"| `audit` of another type | the [audit devices](audit.md) are: {', '.join(f'`{name}`' for name in DEVICES)} |",
             "\nAll others have no effect. The log names them at the start, unless holdfast does what they ask for anyway. Of "
             f'`storage "raft"` these are {", ".join(f"`{name}`" for name in UNUSED)}.',
         ]

@@ -36,7 +36,7 @@ exclude_patterns = ["CHANGELOG.md", "node/tests/*"]
 """
 PARTS = {
     "Begin": ["README", "docs/first-cluster", "docs/existing-cluster"],
-    "Run": ["docs/operate", "docs/access", "docs/variables", "docs/server", "docs/storage", "docs/auto-join", "docs/security"],
+    "Run": [f"docs/{page}" for page in ("operate", "access", "variables", "server", "audit", "storage", "auto-join", "security")],
     "Use with": ["awx/README", "docs/molecule"],
     "Reference": ["reference/index", "roles/holdfast_node/README", "roles/holdfast_pki/README", "docs/compatibility"],
     "How it works": ["docs/architecture", "docs/consensus", "CONTRIBUTING", "SECURITY", "CODE_OF_CONDUCT"],

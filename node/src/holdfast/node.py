@@ -17,13 +17,12 @@ from typing import Any
 
 from holdfast import __version__
 from holdfast.api.table import router
-from holdfast.audit.types import DeviceKind
 from holdfast.auth.lease import Limits
 from holdfast.cluster.params import parse
 from holdfast.config import Config
 from holdfast.config.tree import needs_restart
 from holdfast.core import keys
-from holdfast.core.audit import AuditDevice
+from holdfast.core.audit_reload import Reloading, check_start
 from holdfast.core.core import HoldfastCore
 from holdfast.core.own_seal import CurrentSeal, OwnSeals
 from holdfast.core.paths import Paths
@@ -61,12 +60,15 @@ class Node:
         self.servers: list[HttpServer] = []
         self._logger = logger
         self._stopping = asyncio.Event()
+        self._audit = Reloading()
 
     async def start(self) -> None:
         """Bring everything up; on an error everything is taken down again. Raises NodeError, TlsError, ListenError…"""
         for listener in self.config.listeners:
             if not listener.tls_disable:
                 server_context(listener)  # bad certificates are refused before the data directory is touched
+        if fault := await check_start(self.config.audit):
+            raise NodeError(fault)
         try:
             self.storage = storage = self.config.storage.open(self._surroundings())
             await storage.start()
@@ -74,7 +76,6 @@ class Node:
             await self.core.start()
             self.core.restorer = self._restorer(storage)
             pipeline = Pipeline(self.core, self.router)
-            pipeline.audit.devices += [await self._device(kind, settings) for kind, settings in self.config.audit]
             bodies = Budget(max(BODIES_LIMIT, *(2 * listener.max_request_size for listener in self.config.listeners)))
             strangers, places = Budget(STRANGERS_LIMIT), Places()
             for listener in self.config.listeners:
@@ -122,11 +123,14 @@ class Node:
         await self._stopping.wait()
 
     def reload(self, reread: Callable[[], Config] | None = None) -> None:
-        """Take up new certificates, and of `reread()` what needs no restart: log level, lease times, `RELOADED` of the listeners.
+        """Take up new certificates, and of `reread()` what needs no restart: log level, lease times, `RELOADED` of the listeners,
+        audit blocks. Audit logs are opened anew.
 
         Whatever is wrong is logged, and the old stays in use.
         """
         listeners = {server.listener.address: server.listener for server in self.servers}
+        if hasattr(self, "core"):
+            self.core.audit.reopen()
         if reread is not None:
             try:
                 config = reread()
@@ -146,6 +150,7 @@ class Node:
         set_level(config.log_level)
         if hasattr(self, "core"):
             self.core.change_limits(config.default_lease_ttl, config.max_lease_ttl)
+            self._audit.take_up(self.core, config.audit)
         waiting = needs_restart(self.config, config)
         if waiting:
             self._logger.warning("changes that need a restart", extra={"fields": {"settings": ", ".join(waiting)}})
@@ -159,6 +164,7 @@ class Node:
         await asyncio.gather(*(server.stop(_GRACE) for server in self.servers), return_exceptions=True)
         self.servers.clear()
         if hasattr(self, "core"):
+            await self.core.audit.drain()
             await self._attempt("the core did not shut down cleanly", self.core.shutdown())
         if hasattr(self, "storage"):
             await self._attempt("the storage did not stop cleanly", self.storage.stop())
@@ -187,13 +193,6 @@ class Node:
             first_key=keys.FIRST,
             seals=self.seals.keys,
         )
-
-    @staticmethod
-    async def _device(kind: DeviceKind, settings: Any) -> AuditDevice:
-        try:
-            return await kind.open(settings)
-        except OSError as error:
-            raise NodeError(f"the audit device {kind.kind} cannot be used: {error}") from None
 
     def _restorer(self, storage: Backend) -> Restorer | None:
         snapshots = storage.snapshots
@@ -224,6 +223,7 @@ def make_core(storage: Backend, config: Config, paths: Paths, seals: OwnSeals) -
         paths=paths,
         seals=seals,
         limits=Limits(config.default_lease_ttl, config.max_lease_ttl),
+        audit=config.audit,
     )
 
 

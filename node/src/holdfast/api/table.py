@@ -4,6 +4,7 @@
 from __future__ import annotations
 
 from holdfast.api import (
+    audit,
     auth,
     health,
     join,
@@ -21,7 +22,7 @@ from holdfast.api import (
 )
 from holdfast.core.route import Route, Router
 
-_FAMILIES = (seal, root_token, keys, rekey, health, system, join, raft, snapshot, mounts, policies, tokens, auth)
+_FAMILIES = (seal, root_token, keys, rekey, health, system, join, raft, snapshot, mounts, policies, tokens, auth, audit)
 
 
 def router() -> Router:

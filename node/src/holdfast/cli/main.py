@@ -15,6 +15,7 @@ from holdfast.cli.arguments import normalise
 from holdfast.cli.flags import any_format
 
 _COMMANDS = {
+    "audit": "holdfast.cli.audit:audit",
     "auth": "holdfast.cli.mounts:auth",
     "delete": "holdfast.cli.data:delete",
     "kv": "holdfast.cli.kv:kv",

@@ -6,10 +6,8 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from holdfast.audit.registry import DEVICES
-from holdfast.audit.types import DeviceKind
 from holdfast.auth.lease import Limits
-from holdfast.config import listener, missing
+from holdfast.config import audit, listener, missing
 from holdfast.config.tree import Config
 from holdfast.hcl import environment
 from holdfast.hcl import values as v
@@ -36,6 +34,8 @@ TOP: dict[str, Reader] = {
     "disable_clustering": v.boolean,
     "enable_response_header_hostname": v.boolean,
     "enable_response_header_raft_node_id": v.boolean,
+    audit.BY_API: v.boolean,
+    audit.PREFIXING: v.boolean,
 }
 _BLOCKS = ("storage", "ha_storage", "listener", "seal", "audit")
 
@@ -80,6 +80,7 @@ def build(raw: Block, environ: Mapping[str, str]) -> Config:
     if not listeners:
         raise ConfigError(f'{raw.source}: there is no listener "tcp" block')
     seal, old_seal = _seals(raw, environ, warnings)
+    devices = audit.parse(raw, warnings, by_api=top.pop(audit.BY_API, False), prefixing=top.pop(audit.PREFIXING, False))
     top = {key: value for key, value in top.items() if value or not key.endswith("_lease_ttl")}  # 0: the default
     if "max_lease_ttl" in top:
         top.setdefault("default_lease_ttl", min(Limits().default, top["max_lease_ttl"]))
@@ -88,22 +89,10 @@ def build(raw: Block, environ: Mapping[str, str]) -> Config:
         listeners=listeners,
         seal=seal,
         old_seal=old_seal,
-        audit=_audit(raw),
+        audit=devices,
         warnings=tuple(warnings),
         **top,
     )
-
-
-def _audit(raw: Block) -> tuple[tuple[DeviceKind, Any], ...]:
-    """The kinds of audit device that are asked for, with their settings. Raises ConfigError: what protects is not left out."""
-    found = []
-    for label, block in labelled(raw, "audit"):
-        kind = DEVICES.get(label)
-        if kind is None:
-            there = ", ".join(sorted(DEVICES)) or "none"
-            raise ConfigError(f'{block.where()}: there is no audit device "{label}" here; this server has: {there}')
-        found.append((kind, kind.parse(block)))
-    return tuple(found)
 
 
 def _seals(raw: Block, environ: Mapping[str, str], warnings: list[str]) -> tuple[AutoSeal | None, AutoSeal | None]:

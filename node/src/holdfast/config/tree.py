@@ -3,10 +3,9 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, fields
-from typing import Any
+from dataclasses import dataclass, field, fields
 
-from holdfast.audit.types import DeviceKind
+from holdfast.core.audit_settings import AuditSettings
 from holdfast.http.listener import Listener
 from holdfast.seals.types import AutoSeal
 from holdfast.storage.member import StorageConfig
@@ -20,7 +19,7 @@ class Config:
     listeners: tuple[Listener, ...]
     seal: AutoSeal | None = None  # None: unseal shares
     old_seal: AutoSeal | None = None  # `disabled`: the one that the cluster is to leave
-    audit: tuple[tuple[DeviceKind, Any], ...] = ()  # with the settings that each has made of its block
+    audit: AuditSettings = field(default_factory=AuditSettings)
     api_addr: str = ""
     cluster_addr: str = ""
     cluster_name: str = ""
@@ -37,7 +36,7 @@ class Config:
     warnings: tuple[str, ...] = ()
 
 
-_RELOADED = {"log_level", "default_lease_ttl", "max_lease_ttl", "warnings"}
+_RELOADED = {"audit", "log_level", "default_lease_ttl", "max_lease_ttl", "warnings"}
 
 
 def needs_restart(old: Config, new: Config) -> list[str]:

@@ -18,6 +18,9 @@ from holdfast.cluster.failure import NOT_PENDING
 from holdfast.cluster.joiner import Joiner
 from holdfast.cluster.params import JoinParams, parse
 from holdfast.core import initialize, shared
+from holdfast.core.audit_devices import Devices
+from holdfast.core.audit_settings import AuditSettings
+from holdfast.core.audit_table import check_format
 from holdfast.core.errors import removed, sealed, translate
 from holdfast.core.known import Known
 from holdfast.core.loader import Loader
@@ -51,8 +54,10 @@ class HoldfastCore(Serving):
         paths: Paths,
         seals: OwnSeals | None = None,
         limits: Limits | None = None,
+        audit: AuditSettings | None = None,
     ) -> None:
         super().__init__(storage)
+        self.audit = Devices(audit)
         self._limits = limits or Limits()
         self.seals = seals or OwnSeals()
         self._paths = paths
@@ -242,6 +247,7 @@ class HoldfastCore(Serving):
     async def _open(self, used: Seal, *, migrate: bool = False) -> None:
         """From a usable seal to an unsealed node. Raises ApiError and SealAway; the node stays sealed then."""
         self._trouble = ""
+        check_format(self.cluster, self.audit.settings)
         keyring = await open_keyring(self.storage, used)
         opened = Unsealed(
             self.storage,
@@ -250,6 +256,7 @@ class HoldfastCore(Serving):
             used,
             self.seals,
             self._paths,
+            self.audit,
             logger=self._logger,
             api_addr=self._api_addr if self.ha_only else "",
             limits=self._limits,

@@ -8,6 +8,7 @@ has applied. Whole, when the body is there: decode, policy, audit point, handler
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import time
 from collections.abc import Awaitable, Callable
 from functools import partial
@@ -16,7 +17,7 @@ from typing import Any
 from holdfast.auth.entry import Client
 from holdfast.core import lengths
 from holdfast.core.acl import Acl
-from holdfast.core.audit import AuditPoint, Outcome
+from holdfast.core.audit import Outcome
 from holdfast.core.core import HoldfastCore
 from holdfast.core.errors import denied, unsupported_path, wrapped
 from holdfast.core.listing import filtered
@@ -49,7 +50,7 @@ class Pipeline:
     def __init__(self, core: HoldfastCore, router: Router) -> None:
         self.core = core
         self.router = router
-        self.audit = AuditPoint()
+        self.audit = core.audit.point
         self._refusals = Refusals()
 
     async def head(self, request: Request) -> Route:
@@ -91,13 +92,15 @@ class Pipeline:
         try:
             response = await self._run(request, decode)
         except StandbyError:
+            if request.audited:
+                await self._passed_on(request)
             raise
         except Exception as error:
             raise await self.refused(request, error) from None
-        if self.audit.devices:
+        if self.audit.devices or request.audited:
             try:
-                await self.audit.response(request, Outcome(status_of(response, request)))
-            except ApiError:
+                await self.audit.response(request, Outcome(status_of(response, request), answer=response))
+            except BaseException:
                 if response is not None and response.stream is not None:
                     await response.stream.aclose()
                 raise
@@ -107,7 +110,10 @@ class Pipeline:
         """What the client gets for `error`, which the audit point has seen then. StandbyError comes back unseen."""
         known = self.core.translate(error)
         self._refusals.note(request, known)
-        if self.audit.devices and not isinstance(known, StandbyError):
+        if isinstance(known, StandbyError):
+            if request.audited:
+                await self._passed_on(request)
+        elif self.audit.devices or request.audited:
             status, texts = (known.status, tuple(known.errors)) if isinstance(known, ApiError) else (500, ())
             try:
                 await self.audit.response(request, Outcome(status, texts))
@@ -145,14 +151,31 @@ class Pipeline:
                 client = await self._admit(opened, request, route, current=current)
         elif request.asks is Token.REQUIRED:
             await self._admit_here(request, route)
-        if self.audit.devices:
-            await self.audit.request(request)
-        if client is None or not client.spent or opened is None:
-            return await self._act(request, route, operation)
         try:
+            if self.audit.devices:
+                await self._record(request, route, follows=follows)
             return await self._act(request, route, operation)
         finally:
-            await opened.tokens.revoke(client.salted)
+            if client is not None and client.spent and opened is not None:
+                await opened.tokens.revoke(client.salted)
+
+    async def _record(self, request: Request, route: Route, *, follows: bool) -> None:
+        """The audit point before the handler. A standby whose devices fail leaves the request to the leader."""
+        if request.operation is Operation.UPDATE and route.exists is not None and request.client is not None:
+            with contextlib.suppress(ApiError):  # the handler will say it
+                request.creates = await route.exists(self.core, request, request.client) is False
+        try:
+            await self.audit.request(request)
+        except ApiError:
+            if follows:
+                raise StandbyError from None
+            raise
+
+    async def _passed_on(self, request: Request) -> None:
+        """Leadership was lost after the audit point had seen the request: it ends here, and begins anew at the leader."""
+        with contextlib.suppress(ApiError):
+            await self.audit.response(request, Outcome(503, ("leadership has moved: the request is passed on",)))
+        request.audited = ()
 
     def _follows(self, request: Request, route: Route) -> bool:
         """Whether this server may answer although it does not lead. Uses of a token are counted by the leader."""

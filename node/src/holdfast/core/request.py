@@ -3,7 +3,7 @@
 
 from __future__ import annotations
 
-from collections.abc import AsyncIterator, Mapping
+from collections.abc import AsyncIterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any
 from urllib.parse import parse_qsl, quote
@@ -13,6 +13,7 @@ from holdfast.logical.answer import ApiError, Operation
 if TYPE_CHECKING:
     from holdfast.auth.entry import Client
     from holdfast.core.acl import Acl
+    from holdfast.core.audit import AuditDevice
     from holdfast.core.route import Route, Token
 
 PREFIX = "/v1/"
@@ -44,12 +45,15 @@ class Request:
     request_id: str = ""
     forwarded: bool = False
     encoded: str = ""
+    wrap_ttl: float = 0.0  # seconds, 0 where the answer is not to be wrapped
 
     route: Route | None = None
     asks: Token | None = None  # what the route asks of the token
     params: Mapping[str, str] = field(default_factory=lambda: _NO_PARAMS)
     client: Client | None = None
     acl: Acl | None = None
+    audited: Sequence[AuditDevice] = ()  # the devices that were told of it before its handler
+    creates: bool = False  # an update meets nothing; known only where it is audited
     _query: dict[str, list[str]] | None = field(default=None, repr=False)
 
     def caller(self) -> Client:

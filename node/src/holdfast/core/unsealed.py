@@ -20,6 +20,8 @@ from holdfast.barrier.memory import Key
 from holdfast.cluster.ca import RAFT_TLS_KEY, CertificateError, ClusterCa
 from holdfast.cluster.challenger import Challenger
 from holdfast.cluster.rotation import Rotation
+from holdfast.core.audit_devices import Devices
+from holdfast.core.audit_table import AuditTable
 from holdfast.core.autopilot_config import AUTOPILOT_KEY, autopilot_config
 from holdfast.core.data_keys import DataKeys
 from holdfast.core.keyholders import Keyholders
@@ -81,6 +83,7 @@ class Unsealed:
         used: Seal,
         seals: OwnSeals,
         paths: Paths,
+        devices: Devices,
         *,
         logger: logging.Logger,
         api_addr: str = "",
@@ -110,6 +113,7 @@ class Unsealed:
             lambda entry: self.mounts.late_cubbyhole_keys(entry.cubbyhole_id),
             limits,
         )
+        self.audit = AuditTable(self.barrier, self.mounts, devices, cluster, lambda: ha is None or ha.is_leader())
         self.data_keys = DataKeys(storage, self.barrier, cluster, logger)
         self.keyholders = Keyholders(storage, self.seal)
         self.root_generation = RootGeneration(self.keyholders, self.tokens)
@@ -147,7 +151,7 @@ class Unsealed:
         return used if key is None else seal_of_shares(key)
 
     async def read(self) -> Contents:
-        """What is stored now, with the keyring that is stored now. Changes nothing here.
+        """What is stored now, with the keyring that is stored now. Changes nothing here but the audit devices.
 
         Raises BarrierError when the keys that are known do not lead to it, ApiError 500 for an unknown form, StorageError.
         """
@@ -160,6 +164,8 @@ class Unsealed:
         info = await barrier.get(CLUSTER_INFO_KEY)
         about = json.loads(info.value) if info else {}
         ca = await barrier.get(RAFT_TLS_KEY)
+        autopilot = autopilot_config(await barrier.get(AUTOPILOT_KEY))
+        await self.audit.load(barrier)  # last: whether this server leads is the same for it and for `adopt`
         return Contents(
             barrier.keyring,
             barrier.opened,
@@ -172,7 +178,7 @@ class Unsealed:
             str(about.get("id", "")),
             _ca_of(ca),
             ca.version if ca else ABSENT,
-            autopilot_config(await barrier.get(AUTOPILOT_KEY)),
+            autopilot,
         )
 
     async def claim(self) -> None:
@@ -288,6 +294,7 @@ class Unsealed:
     def close(self) -> None:
         """Drop the keys."""
         self.stop()
+        self.audit.close()
         self.barrier.close()
         self.policies.forget()
         self.tokens.forget()

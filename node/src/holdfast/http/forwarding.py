@@ -209,6 +209,8 @@ async def _cut(body: bytearray) -> Body:
 def _pack(context: Context, request: Request) -> bytes:
     headers = [(name, request.headers[name]) for name in _CARRIED if name in request.headers]
     headers.append((b"x-request-id", request.request_id.encode("latin-1")))
+    if context.pipeline.audit.headers:
+        headers += context.pipeline.audit.carried(request)
     json = context.json_limits
     headers.append((_LIMITS, b"%d %d %d" % (context.max_request_size, json.memory, json.strings)))
     packed: bytes = msgpack.packb([request.method, request.target(), headers, request.remote_addr])

@@ -77,7 +77,7 @@ def test_of_two_spellings_the_last_counts_and_blocks_add_up(tmp_path: Path) -> N
     )
     config = load(tmp_path, text + 'Listener "tcp" {\n  address = "127.0.0.1:1"\n  tls_disable = 1\n}')
     assert (config.log_level, len(config.listeners), config.listeners[0].tls_disable) == ("error", 2, True)
-    for block in ('Audit "file" {}', 'SEAL "nothing" {}'):
+    for block in ('Audit "socket" {}', 'SEAL "nothing" {}'):
         assert "there is no" in refusal(tmp_path, minimal(top=block)) or "not supported" in refusal(
             tmp_path, minimal(top=block)
         )

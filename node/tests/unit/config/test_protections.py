@@ -25,7 +25,7 @@ def load(tmp_path: Path, listener: str = "", top: str = "") -> Config:
         ('initialize "x" {\n  request "y" {}\n}', "use sys/init"),
         ('kms "awskms" {}', "write a seal block"),
         ('entropy "seal" {}', "operating system"),
-        ('audit "file" "x" {}', "there is no audit device"),
+        ('audit "socket" "x" {}', "there is no audit device"),
     ],
 )
 def test_refused_at_the_top(tmp_path: Path, top: str, why: str) -> None:

@@ -53,13 +53,12 @@ async def test_the_audit_point_sees_every_request_once_with_its_end(dev: Any, re
         ("DELETE", "sys/key-status", None, None),
     ):
         await dev.call(method, path, body, token)
-    assert recorder.responses == [
+    assert recorder.responses == [  # but what a server tells anybody in every state
         ("secret/data/a", 200, "root"),
         ("secret/data/none", 404, "root"),
         ("nowhere/x", 404, "root"),
         ("secret/data/a", 403, ""),
         ("sys/policies/acl/root", 400, "root"),
-        ("sys/seal-status", 200, ""),
         ("sys/key-status", 405, "root"),
     ]
     # What the token or the policies refuse has not passed as a request.

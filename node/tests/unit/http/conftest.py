@@ -13,6 +13,7 @@ from typing import Any
 import pytest
 
 from holdfast.api.table import router
+from holdfast.core.audit_devices import Devices
 from holdfast.core.errors import denied, translate
 from holdfast.core.pipeline import Decode, Pipeline
 from holdfast.core.request import Request
@@ -59,6 +60,7 @@ class FakeCore:
     ha_only: bool = False
     cluster: Any = None
     opened: Any = None
+    audit: Devices = field(default_factory=Devices)
 
     def __post_init__(self) -> None:
         self.status = FakeStatus(self.health_body)
