@@ -4,6 +4,7 @@
 from __future__ import annotations
 
 from holdfast.api import (
+    audit,
     health,
     join,
     keys,
@@ -34,6 +35,7 @@ _FAMILIES = (
     tune,
     mounts,
     policies,
+    audit,
     metrics,
     mounted,
 )

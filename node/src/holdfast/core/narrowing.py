@@ -32,6 +32,14 @@ def narrowed(request: Request, mount: Mount, client: Client | None) -> MountRequ
     )
 
 
+async def meets(request: Request, client: Client) -> bool | None:
+    """Whether an update meets something; None where its row does not tell a creation from it."""
+    mount, inner = request.mount, request.inner
+    if mount is None or inner is None or inner.exists is None:
+        return None
+    return await inner.exists(mount.engine, narrowed(request, mount, client))
+
+
 def as_judged(acl: Acl, path: str, mount: Mount | None, inner: MountRoute | None) -> tuple[Acl, str]:
     """Rules and path without case where the mount knows none: else "role/ADMIN" would pass a rule that denies "role/admin"."""
     segment = inner.caseless_segment() if inner is not None else None

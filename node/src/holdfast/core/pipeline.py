@@ -17,11 +17,11 @@ from typing import Any
 from holdfast.auth.entry import Client
 from holdfast.core import lengths
 from holdfast.core.acl import Acl
-from holdfast.core.audit import AuditPoint, Outcome
+from holdfast.core.audit import Outcome
 from holdfast.core.core import HoldfastCore
 from holdfast.core.listing import filtered
 from holdfast.core.metrics_traffic import Traffic
-from holdfast.core.narrowing import as_judged, narrowed
+from holdfast.core.narrowing import as_judged, meets
 from holdfast.core.refusals import Refusals
 from holdfast.core.request import Request
 from holdfast.core.route import Form, Namespaces, Route, Router, Token, Where
@@ -60,7 +60,7 @@ class Pipeline:
     def __init__(self, core: HoldfastCore, router: Router) -> None:
         self.core = core
         self.router = router
-        self.audit = AuditPoint()
+        self.audit = core.audit.point
         self.traffic = Traffic(self.audit)
         self._refusals = Refusals()
 
@@ -104,15 +104,17 @@ class Pipeline:
         try:
             response = await self._run(request, decode)
         except StandbyError:
+            if request.audited:
+                await self._passed_on(request)
             raise
         except Exception as error:
             raise await self.refused(request, error, began) from None
         status = status_of(None, request) if response is None else response.status or 200
-        if self.audit.devices:
+        if self.audit.devices or request.audited:
             try:
-                await self.audit.response(request, Outcome(status))
-            except ApiError as failed:
-                self.traffic.note(request, failed.status, began)
+                await self.audit.response(request, Outcome(status, answer=response))
+            except BaseException:
+                self.traffic.note(request, 500, began)
                 if response is not None and response.stream is not None:
                     await response.stream.aclose()
                 raise
@@ -124,9 +126,11 @@ class Pipeline:
         known = self.core.translate(error)
         self._refusals.note(request, known)
         if isinstance(known, StandbyError):
+            if request.audited:
+                await self._passed_on(request)
             return known
         status, texts = (known.status, tuple(known.errors)) if isinstance(known, ApiError) else (500, ())
-        if self.audit.devices:
+        if self.audit.devices or request.audited:
             try:
                 await self.audit.response(request, Outcome(status, texts))
             except ApiError as failed:
@@ -170,14 +174,31 @@ class Pipeline:
                 client = await self._admit(opened, request, route, current=current)
         elif request.asks is Token.REQUIRED:
             await self._admit_here(request, route)
-        if self.audit.devices:
-            await self.audit.request(request)
-        if client is None or not client.spent or opened is None:
-            return await self._act(request, route, operation)
         try:
+            if self.audit.devices:
+                await self._record(request, follows=follows)
             return await self._act(request, route, operation)
         finally:
-            await opened.tokens.revoke(client.salted)
+            if client is not None and client.spent and opened is not None:
+                await opened.tokens.revoke(client.salted)
+
+    async def _record(self, request: Request, *, follows: bool) -> None:
+        """The audit point before the handler. A standby whose devices fail leaves the request to the leader."""
+        if request.operation is Operation.UPDATE and request.client is not None:
+            with contextlib.suppress(ApiError):  # the handler will say it
+                request.creates = await meets(request, request.client) is False
+        try:
+            await self.audit.request(request)
+        except ApiError:
+            if follows:
+                raise StandbyError from None
+            raise
+
+    async def _passed_on(self, request: Request) -> None:
+        """Leadership was lost after the audit point had seen the request: it ends here, and begins anew at the leader."""
+        with contextlib.suppress(ApiError):
+            await self.audit.response(request, Outcome(503, ("leadership has moved: the request is passed on",)))
+        request.audited = ()
 
     def _follows(self, request: Request, route: Route) -> bool:
         """Whether this server may answer although it does not lead. Uses of a token are counted by the leader."""
@@ -326,13 +347,11 @@ class Pipeline:
         if acl.root or request.asks is not Token.REQUIRED or operation is Operation.HELP:
             return acl
         assert operation is not None
-        mount, inner = request.mount, request.inner
-        rules, path, exists = acl, request.path, None
-        if mount is not None and inner is not None:
-            if inner.caseless:
-                rules, path = as_judged(acl, path, mount, inner)
-            if inner.exists is not None and rules.asks(operation, path):
-                exists = await inner.exists(mount.engine, narrowed(request, mount, client))
+        inner = request.inner
+        rules, path = (
+            as_judged(acl, request.path, request.mount, inner) if inner and inner.caseless else (acl, request.path)
+        )
+        exists = await meets(request, client) if operation is Operation.UPDATE and rules.asks(operation, path) else None
         allowed = rules.allows(operation, path, request.data, exists, sudo=operation in (inner or route).sudo)
         return acl if allowed else None
 

@@ -12,7 +12,8 @@ import pytest
 from holdfast.api.table import router
 from holdfast.core import metrics_traffic
 from holdfast.core.metrics_traffic import Traffic
-from holdfast.core.mounts import Mount, MountEntry
+from holdfast.core.mount_entry import MountEntry
+from holdfast.core.mounts import Mount
 from holdfast.core.request import Request
 from holdfast.core.route import Token
 from holdfast.core.unsealed import Unsealed
