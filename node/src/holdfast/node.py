@@ -226,6 +226,7 @@ def make_core(storage: Backend, config: Config, paths: Paths, seals: OwnSeals) -
         paths=paths,
         seals=seals,
         limits=Limits(config.default_lease_ttl, config.max_lease_ttl),
+        lockouts=config.user_lockout,
         audit=config.audit,
     )
 

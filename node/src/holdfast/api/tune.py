@@ -7,6 +7,7 @@ from collections.abc import Mapping
 from dataclasses import replace
 from typing import Any
 
+from holdfast.auth import lockout
 from holdfast.core.core import HoldfastCore
 from holdfast.core.formats import SAFEGUARDS, needs_format
 from holdfast.core.mount_entry import AUTH_PATH, PROTECTED, MountEntry
@@ -37,10 +38,11 @@ def _mount(core: HoldfastCore, request: Request, missing: str) -> Mount:
 
 async def _read(core: HoldfastCore, request: Request) -> Answer:
     mount = _mount(core, request, 'cannot fetch sysview for path "{}"')
-    entry = mount.entry
+    entry, config = mount.entry, mount.entry.info()["config"]
     return Answer(
         {
-            **entry.info()["config"],
+            **config.pop(lockout.TUNED, {}),
+            **config,
             "default_lease_ttl": int(mount.limits.default),
             "description": entry.description,
             "max_lease_ttl": int(mount.limits.longest),
@@ -113,6 +115,10 @@ def config_of(entry: MountEntry, data: dict[str, Any], limits: Limits | None = N
         config["force_no_cache"] = fields.boolean(data, "force_no_cache")
     if "token_type" in data and entry.table == "auth":
         config["token_type"] = _token_type(entry, fields.string(data, "token_type"))
+    if own := fields.mapping(data, lockout.TUNED):
+        if entry.table != "auth" or entry.type == "token":
+            raise ApiError(400, f'tuning of user lockout configuration for auth type "{entry.type}" not allowed')
+        config[lockout.TUNED] = lockout.tuned(config.get(lockout.TUNED) or {}, own)
     for name in ("listing_visibility", *_LISTS):
         if not config.get(name):
             config.pop(name, None)
@@ -137,6 +143,11 @@ _TUNE = (
     *(Parameter(name, "[]string", text) for name, text in _LISTS.items()),
     Parameter("options", "map", "Options of the engine; the version of kv cannot be changed."),
     Parameter("token_type", help="Of an auth method: service or default-service."),
+    Parameter(
+        lockout.TUNED,
+        "map",
+        "Of an auth method: lockout_threshold, lockout_duration, lockout_counter_reset_duration, lockout_disable.",
+    ),
 )
 _ROW = Route(
     "sys/mounts/*path/tune",

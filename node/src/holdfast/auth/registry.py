@@ -5,9 +5,11 @@ from __future__ import annotations
 
 from holdfast.auth.approle.paths import AppRole
 from holdfast.auth.token_paths import TokenPaths
+from holdfast.auth.userpass import Userpass
 from holdfast.mount.kind import MountKind
 
 AUTH: dict[str, type[MountKind]] = {
     "approle": AppRole,
     "token": TokenPaths,
+    "userpass": Userpass,
 }

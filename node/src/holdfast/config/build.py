@@ -6,7 +6,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from holdfast.config import audit, listener, missing, telemetry
+from holdfast.config import audit, listener, lockout, missing, telemetry
 from holdfast.config.tree import Config
 from holdfast.hcl import environment
 from holdfast.hcl import values as v
@@ -37,7 +37,7 @@ TOP: dict[str, Reader] = {
     audit.BY_API: v.boolean,
     audit.PREFIXING: v.boolean,
 }
-_BLOCKS = ("storage", "ha_storage", "listener", "seal", "audit", "telemetry")
+_BLOCKS = ("storage", "ha_storage", "listener", "seal", "audit", "telemetry", "user_lockout")
 
 
 _OLD_NAMES = {"backend": "storage", "ha_backend": "ha_storage"}
@@ -90,6 +90,7 @@ def build(raw: Block, environ: Mapping[str, str]) -> Config:
         seal=seal,
         old_seal=old_seal,
         audit=devices,
+        user_lockout=lockout.parse(raw, environ, warnings),
         telemetry=telemetry.parse(raw, warnings),
         warnings=tuple(warnings),
         **top,

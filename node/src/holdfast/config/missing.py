@@ -43,7 +43,6 @@ TOP: Mapping[str, Missing] = {
     "entropy": _refused("the entropy is always the operating system's"),
     "ui": _PLAIN,
     "service_registration": _PLAIN,
-    "user_lockout": _warned("no auth method has passwords"),
     "cluster_cipher_suites": _warned("the cluster port speaks TLS 1.3 only"),
     "raw_storage_endpoint": _PLAIN,
     "introspection_endpoint": _PLAIN,

@@ -5,6 +5,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field, fields
 
+from holdfast.auth.lockout import Lockouts
 from holdfast.core.audit_settings import AuditSettings
 from holdfast.http.listener import Listener
 from holdfast.seals.types import AutoSeal
@@ -21,6 +22,7 @@ class Config:
     seal: AutoSeal | None = None  # None: unseal shares
     old_seal: AutoSeal | None = None  # `disabled`: the one that the cluster is to leave
     audit: AuditSettings = field(default_factory=AuditSettings)
+    user_lockout: Lockouts = field(default_factory=Lockouts)
     telemetry: Telemetry = field(default_factory=Telemetry)
     api_addr: str = ""
     cluster_addr: str = ""

@@ -10,6 +10,7 @@ import logging
 from collections.abc import Sequence
 from typing import Any
 
+from holdfast.auth.lockout import Lockouts
 from holdfast.barrier.keyring import BarrierError
 from holdfast.barrier.memory import Key
 from holdfast.cluster.ca import ClusterCa
@@ -55,11 +56,13 @@ class HoldfastCore(Serving):
         paths: Paths,
         seals: OwnSeals | None = None,
         limits: Limits | None = None,
+        lockouts: Lockouts | None = None,
         audit: AuditSettings | None = None,
     ) -> None:
         super().__init__(storage)
         self.audit = Devices(audit)
         self._limits = limits or Limits()
+        self._lockouts = lockouts
         self.seals = seals or OwnSeals()
         self._paths = paths
         self._unsealing: asyncio.Task[None] | None = None
@@ -262,6 +265,7 @@ class HoldfastCore(Serving):
             logger=self._logger,
             api_addr=self._api_addr if self.ha_only else "",
             limits=self._limits,
+            lockouts=self._lockouts,
             ha=self.ha,
             migrate=migrate,
         )

@@ -7,30 +7,52 @@ import time
 
 from holdfast.auth.entry import TokenEntry, auth_body, random_text
 from holdfast.auth.token import TokenStore
-from holdfast.auth.types import Authentication, AuthMethod, AuthRequest, Lifetime, LoggedIn
+from holdfast.auth.types import Authentication, AuthMethod, AuthRequest, Lifetime, LoggedIn, WrongCredentials
+from holdfast.core.locked_users import LockedUsers
 from holdfast.core.mount_entry import MountEntry
 from holdfast.core.mounts import Mount, MountTable
 from holdfast.core.policies import WRAPPING
-from holdfast.logical.answer import Answer, ApiError
+from holdfast.logical.answer import Answer, ApiError, denied
 from holdfast.logical.lease import Limits, time_to_live
 
 
 class Logins:
     """Of one unsealed server."""
 
-    def __init__(self, mounts: MountTable, tokens: TokenStore) -> None:
+    def __init__(self, mounts: MountTable, tokens: TokenStore, locked: LockedUsers) -> None:
         self._mounts = mounts
         self._tokens = tokens
+        self.locked = locked
 
     async def login(self, mount: Mount, method: AuthMethod, request: AuthRequest) -> Answer | None:
         """The answer of a path that needs no token, with a new one where the method has recognised somebody. Raises ApiError."""
-        answer = await method.handle(request)
+        alias = method.alias(request)
+        await self._check(mount, alias)
+        # Once more afterwards: of passwords that are tried all at once, no more are judged than of those that come one by one.
+        try:
+            answer = await method.handle(request)
+        except WrongCredentials:
+            await self._check(mount, alias)
+            if alias:
+                await self.locked.failed(mount.entry, alias)
+            raise
+        await self._check(mount, alias)
+        self.locked.succeeded(mount.entry, alias)
         if not isinstance(answer, LoggedIn):
             return answer
         entry, warnings = _token_for(answer.who, mount, request.path)
         token = "s." + random_text()
         await self._tokens.create(token, entry)
         return Answer(auth=auth_body(token, entry), warnings=[*(answer.warnings or ()), *warnings] or None)
+
+    async def _check(self, mount: Mount, alias: str) -> None:
+        if alias and await self.locked.locked(mount.entry, alias):
+            raise denied()
+
+    async def tend(self) -> None:
+        """Background work: remove lockouts that are over."""
+        for mount in list(self._mounts.auth.values()):
+            await self.locked.tidy(mount.entry)
 
     async def renewal(self, token: TokenEntry) -> tuple[Limits, Lifetime]:
         """What the mount that has issued `token` allows it now. Raises ApiError 400 when it is not to be renewed."""
@@ -42,6 +64,7 @@ class Logins:
     async def retire(self, entry: MountEntry) -> None:
         """An auth method has been disabled: end what it has left elsewhere."""
         await self._tokens.revoke_issued_by(entry.prefix, entry.accessor)
+        await self.locked.retire(entry)
 
 
 def _token_for(who: Authentication, mount: Mount, path: str) -> tuple[TokenEntry, list[str]]:

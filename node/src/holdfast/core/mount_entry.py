@@ -12,6 +12,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass, field
 from typing import Any
 
+from holdfast.auth import lockout
 from holdfast.barrier.barrier import Barrier
 from holdfast.eventloop.turns import Turns
 from holdfast.logical.answer import ApiError
@@ -147,6 +148,8 @@ class MountEntry:
     def info(self) -> dict[str, Any]:
         """The entry as sys/mounts and sys/auth show it."""
         config = {"default_lease_ttl": 0, "force_no_cache": False, "max_lease_ttl": 0, **self.config}
+        if lockout.TUNED in config:
+            config[lockout.TUNED] = lockout.shown(config[lockout.TUNED] or {})
         return {
             "accessor": self.accessor,
             "config": config,

@@ -11,6 +11,7 @@ from collections.abc import Awaitable, Callable
 from dataclasses import dataclass, field, replace
 from functools import partial
 
+from holdfast.auth.lockout import Lockouts
 from holdfast.auth.token import SALT_KEY, TokenStore
 from holdfast.auth.token_paths import TokenPaths
 from holdfast.barrier.barrier import Barrier, BarrierSealed
@@ -26,6 +27,7 @@ from holdfast.core.autopilot_config import AUTOPILOT_KEY, autopilot_config
 from holdfast.core.data_keys import DataKeys
 from holdfast.core.keyholders import Keyholders
 from holdfast.core.leader_record import announce
+from holdfast.core.locked_users import LockedUsers
 from holdfast.core.logins import Logins
 from holdfast.core.mount_entry import MountEntry, read_tables
 from holdfast.core.mounts import MountTable
@@ -93,6 +95,7 @@ class Unsealed:
         logger: logging.Logger,
         api_addr: str = "",
         limits: Limits | None = None,
+        lockouts: Lockouts | None = None,
         ha: HighAvailability | None = None,
         migrate: bool = False,
     ) -> None:
@@ -119,7 +122,7 @@ class Unsealed:
             lambda entry: self.mounts.cubbyhole_keys(entry.cubbyhole_id),
             lambda entry: self.mounts.late_cubbyhole_keys(entry.cubbyhole_id),
         )
-        self.logins = Logins(self.mounts, self.tokens)
+        self.logins = Logins(self.mounts, self.tokens, LockedUsers(self.barrier, lockouts or Lockouts()))
         self.audit = AuditTable(self.barrier, self.mounts, devices, cluster, lambda: ha is None or ha.is_leader())
         self.data_keys = DataKeys(storage, self.barrier, cluster, logger)
         self.keyholders = Keyholders(storage, self.seal)
@@ -144,6 +147,7 @@ class Unsealed:
         await asyncio.sleep(_AGAIN)  # a new leader has more urgent things to do
         while True:
             await self.mounts.tend()
+            await self.logins.tend()
             await asyncio.sleep(_TEND)
 
     async def _unmount(self) -> None:
@@ -304,6 +308,7 @@ class Unsealed:
         """End the leader's work."""
         for attempts in (self.root_generation, self.rekey, self.recovery_rekey):
             attempts.forget()
+        self.logins.locked.forget()
         for task in list(self._tasks):
             task.cancel()
         self._tasks.clear()

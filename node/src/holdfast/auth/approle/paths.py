@@ -77,7 +77,7 @@ class AppRole(AuthMethod):
 
     def alias(self, request: AuthRequest) -> str:
         """As in OpenBao it is the role that is locked out."""
-        return fields.string(request.data, "role_id").strip()
+        return roles.usable(fields.string(request.data, "role_id"), "role_id")
 
     async def _login(self, request: AuthRequest) -> Answer:
         role = await self._store.role_with(_required(request, "role_id"))

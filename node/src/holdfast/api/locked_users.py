@@ -1,0 +1,45 @@
+# SPDX-License-Identifier: Apache-2.0
+"""`sys/locked-users`: who is locked out after failed logins, and the end of that (reference/api.md: Lockout)."""
+
+from __future__ import annotations
+
+from holdfast.core.core import HoldfastCore
+from holdfast.core.request import Request
+from holdfast.core.route import Route
+from holdfast.logical import fields
+from holdfast.logical.answer import Answer, Operation
+from holdfast.logical.row import Parameter
+
+
+async def _list(core: HoldfastCore, request: Request) -> Answer:
+    opened, wanted = core.unsealed(), fields.string(request.data, "mount_accessor")
+    entries = [mount.entry for mount in opened.mounts.auth.values() if wanted in ("", mount.entry.accessor)]
+    found = [(entry.accessor, await opened.logins.locked.of(entry)) for entry in entries]
+    mounts = [
+        {"mount_accessor": accessor, "counts": len(aliases), "alias_identifiers": aliases}
+        for accessor, aliases in sorted(found, key=lambda item: -len(item[1]))
+        if aliases or wanted
+    ]
+    total = sum(len(aliases) for _, aliases in found)
+    namespace = {"namespace_id": "root", "namespace_path": "", "counts": total, "mount_accessors": mounts}
+    return Answer({"by_namespace": [namespace], "total": total})
+
+
+async def _unlock(core: HoldfastCore, request: Request) -> None:
+    opened, accessor, alias = core.unsealed(), request.params["mount_accessor"], request.params["alias_identifier"]
+    await opened.logins.locked.unlock(accessor, alias)
+
+
+ROUTES = (
+    Route(
+        "sys/locked-users",
+        {Operation.READ: _list},
+        "Who is locked out after failed logins.",
+        parameters=(Parameter("mount_accessor", help="Of this auth method only."),),
+    ),
+    Route(
+        "sys/locked-users/:mount_accessor/unlock/*alias_identifier",
+        {Operation.UPDATE: _unlock},
+        "End the lockout of a user, whose name is in lower case, or of the role with this id.",
+    ),
+)

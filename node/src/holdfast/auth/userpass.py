@@ -1,0 +1,163 @@
+# SPDX-License-Identifier: Apache-2.0
+"""userpass: people log in with a name and a password (reference/api.md: userpass). A user is one record at `user/<name>`."""
+
+from __future__ import annotations
+
+import base64
+from collections.abc import Mapping
+from typing import Any
+
+from holdfast.auth import networks, passwords
+from holdfast.auth.entry import TokenEntry
+from holdfast.auth.records import Record, encode, load, texts
+from holdfast.auth.settings import Settings, policy_names
+from holdfast.auth.types import AuthMethod, AuthRequest, Lifetime, LoggedIn, WrongCredentials
+from holdfast.eventloop.queues import Queues
+from holdfast.logical import fields
+from holdfast.logical.answer import Answer, ApiError, denied
+from holdfast.logical.lease import Limits
+from holdfast.logical.row import Parameter
+from holdfast.mount.pages import PAGE, list_page
+from holdfast.mount.routes import DELETE, LIST, READ, UPDATE, MountRoute, Routes
+from holdfast.mount.view import View, repeated
+
+_USERS = "user/"
+_HASH = "PasswordHash"
+_INVALID = "invalid username or password"
+_NO_PASSWORD = "must provide either password or password_hash"  # noqa: S105
+_SETTINGS = Settings(policies="Policies", ttl="TTL", max_ttl="MaxTTL", bound_cidrs="BoundCIDRs")
+_NAME = frozenset({"username"})
+_POLICIES = ("token_policies", "policies")
+_PASSWORD = (
+    Parameter("password", help="The password, of at most 72 bytes."),
+    Parameter("password_hash", help="In its place a hash that bcrypt has made of it, with a cost of 5 to 12."),
+)
+
+
+class Userpass(AuthMethod):
+    """Users, and their login."""
+
+    kind = "userpass"
+
+    def __init__(self, view: View, limits: Limits | None = None) -> None:
+        super().__init__(view, limits)
+        self._writers = Queues()  # by name
+        self._clients = (
+            Queues()
+        )  # by address: one who sends many passwords at once has others wait for one of them only
+
+    async def _user(self, name: str) -> Record | None:
+        return (await load(self._view, _USERS + name))[0]
+
+    def alias(self, request: AuthRequest) -> str:
+        """The user."""
+        return request.params["username"]
+
+    async def _login(self, request: AuthRequest) -> Answer:
+        name, password = request.params["username"], fields.string(request.data, "password")
+        if not password:
+            raise ApiError(400, "missing password")
+        async with self._clients.turn(request.address):
+            stored = (await self._user(name) or {}).get(_HASH) or ""
+            right = await passwords.matches(password, base64.b64decode(stored))
+        user = await self._user(name)  # as it is now
+        if user is None or user.get(_HASH) != stored:
+            raise ApiError(400, _INVALID)
+        if not right:
+            raise WrongCredentials(_INVALID)
+        who = _SETTINGS.authentication(user, request.address, name, {"username": name})
+        if who.bound_cidrs and not networks.holds(who.bound_cidrs, request.address):
+            raise denied()
+        return LoggedIn(who=who)
+
+    async def renewal(self, token: TokenEntry) -> Lifetime:
+        """The times of the user as they are now, unless the token has other policies than a new one would."""
+        name = (token.meta or {}).get("username", "")
+        user = await self._user(name)
+        if user is None:
+            raise ApiError(400, f'failed to renew entry: user "{name}" does not exist during renewal')
+        if {*policy_names(_SETTINGS.shown(user)["token_policies"]), "default"} != {*token.policies, "default"}:
+            raise ApiError(400, "failed to renew entry: policies have changed, not renewing")
+        return _SETTINGS.lifetime(user)
+
+    async def _exists(self, request: AuthRequest) -> bool:
+        return await self._user(request.params["username"]) is not None
+
+    async def _list(self, request: AuthRequest) -> Answer:
+        return await list_page(self._view, _USERS, request.data)
+
+    async def _read(self, request: AuthRequest) -> Answer | None:
+        user = await self._user(request.params["username"])
+        return None if user is None else Answer(_SETTINGS.shown(user))
+
+    async def _delete(self, request: AuthRequest) -> None:
+        await self._view.transaction({}, {}, (_USERS + request.params["username"],))
+
+    async def _write(self, request: AuthRequest) -> None:
+        await self._change(request, request.data, await _new_hash(request.data), create=True)
+
+    async def _write_password(self, request: AuthRequest) -> None:
+        hashed = await _new_hash(request.data)
+        if not hashed:
+            raise ApiError(400, _NO_PASSWORD)
+        await self._change(request, {}, hashed)
+
+    async def _write_policies(self, request: AuthRequest) -> None:
+        await self._change(
+            request, {name: policy_names(texts(request.data, name)) for name in _POLICIES if name in request.data}
+        )
+
+    async def _change(
+        self, request: AuthRequest, settings: Mapping[str, Any], hashed: bytes = b"", *, create: bool = False
+    ) -> None:
+        key = _USERS + request.params["username"]
+
+        async def write() -> None:
+            user, version = await load(self._view, key)
+            if user is None and not (create and hashed):
+                raise ApiError(400, _NO_PASSWORD if create else "username does not exist")
+            user = user or _SETTINGS.new()
+            _SETTINGS.apply(user, settings)
+            if hashed:
+                user[_HASH] = base64.b64encode(hashed).decode()
+            await self._view.transaction({key: version}, {key: encode(user)})
+
+        async with self._writers.turn(key):
+            await repeated("the user", write)
+
+    routes = Routes(
+        MountRoute(
+            "login/:username", {UPDATE: _login}, "Log in.", parameters=_PASSWORD[:1], caseless=_NAME, login=True
+        ),
+        MountRoute("users", {LIST: _list}, "List the users.", parameters=PAGE),
+        MountRoute(
+            "users/:username",
+            {READ: _read, UPDATE: _write, DELETE: _delete},
+            "Write a user, read its settings, or remove it.",
+            parameters=(*_PASSWORD, *_SETTINGS.parameters),
+            caseless=_NAME,
+            exists=_exists,
+        ),
+        MountRoute(
+            "users/:username/password",
+            {UPDATE: _write_password},
+            "Change the password of a user.",
+            parameters=_PASSWORD,
+            caseless=_NAME,
+        ),
+        MountRoute(
+            "users/:username/policies",
+            {UPDATE: _write_policies},
+            "Change the policies of a user.",
+            parameters=tuple(item for item in _SETTINGS.parameters if item.name in _POLICIES),
+            caseless=_NAME,
+        ),
+    )
+
+
+async def _new_hash(data: Mapping[str, Any]) -> bytes:
+    """Empty where the request sets no password. Raises ApiError 400."""
+    password, given = fields.string(data, "password"), fields.string(data, "password_hash")
+    if password and given:
+        raise ApiError(400, "only one of password or password_hash may be provided")
+    return passwords.imported(given) if given else await passwords.hashed(password) if password else b""

@@ -1,0 +1,55 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The `user_lockout` blocks. What cannot be read is a warning, and the default counts: earlier versions start with any."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import replace
+from typing import Any
+
+from holdfast.auth.lockout import Lockouts, Rule
+from holdfast.hcl import environment
+from holdfast.hcl import values as v
+from holdfast.hcl.block import Block, labelled
+from holdfast.hcl.errors import ConfigError
+from holdfast.hcl.read import Reader, scalars, unknown
+
+KEYS: dict[str, Reader] = {
+    "lockout_threshold": v.natural,
+    "lockout_duration": v.duration,
+    "lockout_counter_reset": v.duration,
+    "disable_lockout": v.boolean,
+}
+_LABELS = ("all", "approle", "userpass")
+
+
+def parse(raw: Block, environ: Mapping[str, str], warnings: list[str]) -> Lockouts:
+    """The rule of each label; what its block leaves out is as in that of "all"."""
+    found: dict[str, dict[str, Any]] = {}
+    try:
+        blocks = labelled(raw, "user_lockout", "type")
+    except ConfigError as error:
+        blocks = []
+        warnings.append(f"{error}; the default counts")
+    for label, block in blocks:
+        if label not in _LABELS:
+            warnings.append(f'{block.where()}: user_lockout "{label}" has no effect; use one of {", ".join(_LABELS)}')
+            continue
+        block.fold(KEYS)
+        unknown(block, KEYS, "user_lockout", warnings)
+        for key, reader in KEYS.items():
+            found.setdefault(label, {}).update(_read(block, key, reader, None, warnings))
+    common = replace(Rule(), **found.get("all", {}))
+    named = environment.lookup(environ, "DISABLE_USER_LOCKOUT")
+    disabled = _read(Block(""), "disable_lockout", v.boolean, named, warnings).get("disable_lockout")
+    return Lockouts({label: replace(common, **own) for label, own in found.items()}, disabled)
+
+
+def _read(
+    block: Block, key: str, reader: Reader, variable: tuple[str, str] | None, warnings: list[str]
+) -> dict[str, Any]:
+    try:
+        return scalars(block, {key: reader}, {key: variable} if variable else None)
+    except ConfigError as error:
+        warnings.append(f"{error}; the default counts")
+        return {}
