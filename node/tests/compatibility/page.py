@@ -55,6 +55,8 @@ def _cells(route: Route) -> list[str]:
     token = "none" if route.token is Token.NONE else route.token.value
     if route.token_unless:
         token += f"; none where a listener has {route.token_unless} = true"
+    if route.decides is not None:
+        token = "a wrapping token"
     if route.unless:
         token += f"; only where a listener has {route.unless} = false"
     form = {Form.ENVELOPE: "JSON", Form.BARE: "JSON, bare", Form.STREAM: "streamed"}[route.form]

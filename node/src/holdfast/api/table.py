@@ -20,6 +20,7 @@ from holdfast.api import (
     snapshot,
     system,
     tune,
+    wrapping,
 )
 from holdfast.core.route import Route, Router
 
@@ -37,6 +38,7 @@ _FAMILIES = (
     mounts,
     policies,
     locked_users,
+    wrapping,
     audit,
     metrics,
     mounted,

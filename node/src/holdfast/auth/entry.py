@@ -11,6 +11,7 @@ from dataclasses import asdict, dataclass, field, fields
 from typing import Any
 
 ALPHABET = string.ascii_letters + string.digits
+WRAPPING = "response-wrapping"  # the one policy of a token that stands for an answer
 _FORMAT = 2  # of stored entries (docs/decisions/0014)
 _BOUND = 3  # of those with bound addresses: a version that would not look at them does not know such a token
 _OPTIONAL = ("bound_cidrs", "internal_meta")

@@ -14,7 +14,7 @@ import hmac
 import json
 import secrets
 import time
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Mapping
 
 from holdfast.auth.entry import ALPHABET, Client, TokenEntry
 from holdfast.auth.expiries import Expiries, WallClock
@@ -226,6 +226,29 @@ class TokenStore:
             return False
         return True
 
+    async def exchange(self, old: str, new: tuple[str, TokenEntry] | None, values: Mapping[str, bytes]) -> bool:
+        """In one transaction: remove the token with the salted id `old`, if any, which has one use, and store a `new` orphan with
+        these `values`. False when that use is gone: nothing is changed then."""
+        conditions, puts, gone = {}, dict(values), []
+        if old:
+            loaded = await self._load(old)
+            if loaded is None or loaded[0].num_uses != 1 or loaded[0].expired():
+                return False
+            conditions[ID_PREFIX + old] = loaded[1]
+            gone = await self._keys(old, loaded[0])
+        if new is not None:
+            assert self._salt is not None
+            puts |= _records(self._salt, self.salted(new[0]), new[1])
+        try:
+            await self._barrier.transaction(conditions, puts, gone)
+        except PreconditionFailed:
+            return False
+        self._cache.pop(old, None)
+        self._expiries.drop(old)
+        if new is not None:
+            self._watch(self.salted(new[0]), new[1])
+        return True
+
     async def revoke_issued_by(self, prefix: str, accessor: str) -> None:
         """Revoke every token that was issued below the path `prefix`, but not those of a later mount than `accessor` there."""
         with Turns() as rest:
@@ -343,14 +366,14 @@ class TokenStore:
         """Every key of one token but the one that it is found by. Its entry is added to `removed`."""
         self._cache.pop(salted, None)
         self._expiries.drop(salted)
-        keys: list[str] = []
         loaded = await self._load(salted)
-        if loaded is not None:
-            removed.append(loaded[0])
-            keys.append(ACCESSOR_PREFIX + self.salted(loaded[0].accessor))
-            keys += await self._cubbyhole_keys(loaded[0])
-        keys.append(ID_PREFIX + salted)
-        return keys
+        if loaded is None:
+            return [ID_PREFIX + salted]
+        removed.append(loaded[0])
+        return await self._keys(salted, loaded[0])
+
+    async def _keys(self, salted: str, entry: TokenEntry) -> list[str]:
+        return [ACCESSOR_PREFIX + self.salted(entry.accessor), *await self._cubbyhole_keys(entry), ID_PREFIX + salted]
 
     # -- expiry
 

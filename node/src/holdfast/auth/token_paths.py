@@ -7,7 +7,7 @@ import time
 from collections.abc import Awaitable, Callable
 from typing import Any
 
-from holdfast.auth.entry import Client, TokenEntry, auth_body, random_text
+from holdfast.auth.entry import WRAPPING, Client, TokenEntry, auth_body, random_text
 from holdfast.auth.token import TokenStore
 from holdfast.auth.types import AuthRequest, Lifetime
 from holdfast.logical import fields
@@ -299,8 +299,8 @@ def _policies(data: dict[str, Any], parent: TokenEntry, sudo: bool) -> list[str]
         return ["root"]
     if without_default:
         policies.discard("default")
-    if "response-wrapping" in policies:
-        raise ApiError(400, 'cannot assign policy "response-wrapping"')
+    if WRAPPING in policies:
+        raise ApiError(400, f'cannot assign policy "{WRAPPING}"')
     return sorted(policies)
 
 

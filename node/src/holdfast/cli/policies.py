@@ -72,9 +72,9 @@ def write(client: Client, name: str, file: str) -> None:
 @click.argument("file", type=click.Path(dir_okay=False, path_type=Path))
 def fmt(file: Path) -> None:
     """Bring the policy in FILE into the usual form, comments included. What is no policy is left as it is."""
-    from holdfast.core.acl import parse_policy
     from holdfast.core.paths import Paths
     from holdfast.core.policy_hcl import PolicySyntaxError
+    from holdfast.core.policy_rules import parse_policy
     from holdfast.hcl.formatting import formatted
 
     text = _content(str(file))

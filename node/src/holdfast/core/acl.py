@@ -4,46 +4,28 @@
 from __future__ import annotations
 
 import math
-import re
 import time
 from collections.abc import Iterable, Mapping, MutableMapping
 from dataclasses import dataclass, field, replace
-from datetime import datetime
-from typing import Any
+from typing import Any, TypeVar
 
-from holdfast.core.listing import check_filter, fits_page
+from holdfast.core.listing import fits_page
 from holdfast.core.paths import Paths
-from holdfast.core.policy_hcl import PolicySyntaxError, parse
 from holdfast.logical.answer import ApiError, Operation
 
-CAPABILITIES = frozenset({"create", "read", "update", "patch", "delete", "list", "scan", "sudo", "deny"})
-_LEGACY = {  # from before patch and scan existed: OpenBao does not grant them either
-    "deny": ["deny"],
-    "read": ["read", "list"],
-    "write": ["create", "read", "update", "delete", "list"],
-    "sudo": ["create", "read", "update", "delete", "list", "sudo"],
-}
-_ATTRIBUTES = {
-    "capabilities", "policy", "allowed_parameters", "denied_parameters", "required_parameters", "comment", "expiration",
-    "pagination_limit", "list_scan_response_keys_filter_path",
-}  # fmt: skip
-_MISSING = {
-    "min_wrapping_ttl": "there is no response wrapping",
-    "max_wrapping_ttl": "there is no response wrapping",
-    "mfa_methods": "there is no multi-factor authentication",
-    "control_group": "there are no control groups",
-}
 _LISTS = (Operation.LIST, Operation.SCAN)
 _WITH_DATA = (Operation.READ, Operation.UPDATE, Operation.PATCH)
 _COMPARED = 20_000_000  # characters of a value, times the texts of a rule that it is compared with: some milliseconds
 
+N = TypeVar("N", int, float)
 Parameters = dict[str, list[Any]]
 
 
 @dataclass(slots=True)
 class Permission:
     """What one path rule grants; parameter names are lower case. `page`: the most keys of a listing, 0 for no limit;
-    `shown`: a template of the path that decides whether a key is listed (core/listing.py)."""
+    `shown`: a template of the path that decides whether a key is listed (core/listing.py). `least_wrap`, `most_wrap`:
+    seconds; with either, an answer has to be wrapped."""
 
     capabilities: frozenset[str]
     allowed: Parameters = field(default_factory=dict)
@@ -51,6 +33,8 @@ class Permission:
     required: list[str] = field(default_factory=list)
     page: int = 0
     shown: str = ""
+    least_wrap: float = 0.0
+    most_wrap: float = 0.0
 
     def merged(self, other: Permission) -> Permission:
         """Two policies that name the same path: capabilities add up, "deny" beats everything."""
@@ -58,11 +42,13 @@ class Permission:
             return Permission(frozenset({"deny"}))
         return Permission(
             self.capabilities | other.capabilities,
-            _merge(self.allowed, other.allowed),
-            _merge(self.denied, other.denied),
+            merged_parameters(self.allowed, other.allowed),
+            merged_parameters(self.denied, other.denied),
             [*self.required, *(name for name in other.required if name not in self.required)],
-            min(self.page or other.page, other.page or self.page),
+            _lower(self.page, other.page),
             self.shown or other.shown,
+            _lower(self.least_wrap, other.least_wrap),
+            _lower(self.most_wrap, other.most_wrap),
         )
 
     def permits_data(self, data: Mapping[str, Any]) -> bool:
@@ -91,7 +77,12 @@ class Permission:
         )
 
 
-def _merge(one: Parameters, two: Parameters) -> Parameters:
+def _lower(one: N, two: N) -> N:
+    """Of two limits, where 0 is none."""
+    return min(one or two, two or one)
+
+
+def merged_parameters(one: Parameters, two: Parameters) -> Parameters:
     merged = dict(one)
     for name, values in two.items():
         known = merged.get(name)
@@ -154,121 +145,6 @@ class Rule:
     segments: bool
     permission: Permission
     expires: float = math.inf
-
-
-def parse_policy(text: str, paths: Paths) -> list[Rule]:
-    """The rules of a policy text. Raises PolicySyntaxError with a sentence for the author.
-
-    Rules whose path holds an identity template never apply, as for OpenBao's tokens without an entity.
-    """
-    attributes, blocks = parse(text)
-    unknown = set(attributes) - {"name", "comment"}
-    if unknown:
-        raise PolicySyntaxError(f'invalid key "{min(unknown)}"; a policy holds path blocks only')
-    rules = (_rule(path, body, paths) for path, body in blocks)
-    return [rule for rule in rules if "{{" not in rule.path]
-
-
-def _rule(path: str, body: dict[str, Any], paths: Paths) -> Rule:
-    where = f'path "{path}"'
-    for name, reason in _MISSING.items():
-        if name in body:
-            raise PolicySyntaxError(f"{where}: {name} is not supported because {reason}; remove it")
-    unknown = set(body) - _ATTRIBUTES
-    if unknown:
-        raise PolicySyntaxError(f'{where}: invalid key "{min(unknown)}"')
-    capabilities = body.get("capabilities")
-    if "policy" in body:
-        if not isinstance(body["policy"], str) or body["policy"] not in _LEGACY:
-            raise PolicySyntaxError(f'{where}: invalid policy "{body["policy"]}"')
-        capabilities = [*_LEGACY[body["policy"]], *(capabilities or [])]
-    if capabilities is None:
-        capabilities = []
-    if not isinstance(capabilities, list):
-        raise PolicySyntaxError(f"{where}: capabilities must be a list")
-    for capability in capabilities:
-        if not isinstance(capability, str) or capability not in CAPABILITIES:
-            raise PolicySyntaxError(f'{where}: invalid capability "{capability}"')
-    required = body.get("required_parameters", [])
-    if not isinstance(required, list) or any(not isinstance(name, str) for name in required):
-        raise PolicySyntaxError(f"{where}: required_parameters must be a list of names")
-    permission = Permission(
-        frozenset({"deny"}) if "deny" in capabilities else frozenset(capabilities),
-        _parameters(where, body, "allowed_parameters"),
-        _parameters(where, body, "denied_parameters"),
-        [name.lower() for name in required],
-        _page(where, body),
-        _shown(where, body, capabilities),
-    )
-    if not _balanced(path):
-        raise PolicySyntaxError(f"{where}: unbalanced templating characters; every {{{{ needs its }}}}")
-    if "+*" in path:
-        raise PolicySyntaxError(f"{where}: invalid use of wildcards ('+*' is forbidden)")
-    prefix = path.endswith("*")
-    if path.startswith("//"):  # one slash may be there; no request's path begins with another
-        return Rule(path, prefix, False, permission, _expires(where, body))
-    path = paths.canonical(path.removesuffix("*") if prefix else path, final_slash=prefix)
-    segments = path.startswith("+/") or "/+" in path or path == "+"
-    return Rule(path, prefix, segments, permission, _expires(where, body))
-
-
-def _balanced(path: str) -> bool:
-    """Whether every "{{" has its "}}", as OpenBao counts them: half a template is a mistake, and the rule may be one that denies."""
-    before, *templates = path.split("{{")
-    return "}}" not in before and all(part.count("}}") == 1 for part in templates)
-
-
-def _page(where: str, body: dict[str, Any]) -> int:
-    value = body.get("pagination_limit", 0)
-    if isinstance(value, str) and re.fullmatch(r"\d{1,18}", value, re.ASCII):
-        value = int(value)
-    if isinstance(value, bool) or not isinstance(value, int) or value < 0:
-        raise PolicySyntaxError(f"{where}: pagination_limit must be a whole number")
-    return value
-
-
-def _shown(where: str, body: dict[str, Any], capabilities: list[str]) -> str:
-    name = "list_scan_response_keys_filter_path"
-    value = body.get(name, "")
-    if not isinstance(value, str):
-        raise PolicySyntaxError(f"{where}: {name} must be a text")
-    if value and "list" not in capabilities:
-        raise PolicySyntaxError(f"{where}: {name} needs to be used on a path with the list capability")
-    try:
-        if value:
-            check_filter(value)
-    except ValueError as error:
-        raise PolicySyntaxError(f"{where}: {name} cannot be used: {error}") from None
-    return value
-
-
-def _expires(where: str, body: dict[str, Any]) -> float:
-    """When the rule ends, as a date of RFC 3339 or in Unix seconds."""
-    value = body.get("expiration")
-    if value in (None, ""):
-        return math.inf
-    try:
-        if isinstance(value, bool) or not isinstance(value, int | str):
-            raise TypeError
-        if isinstance(value, str) and not value.isdigit():
-            moment = datetime.fromisoformat(value)
-            if moment.tzinfo is None:
-                raise ValueError
-            return moment.timestamp()
-        return float(value)
-    except (ValueError, TypeError, OverflowError):
-        raise PolicySyntaxError(f"{where}: invalid expiration time; it looks like 2030-01-31T12:00:00Z") from None
-
-
-def _parameters(where: str, body: dict[str, Any], name: str) -> Parameters:
-    value = body.get(name) or {}
-    found: Parameters = {}
-    for part in value if isinstance(value, list) else [value]:  # JSON may have a list of blocks
-        if not isinstance(part, dict) or any(not isinstance(values, list) for values in part.values()):
-            raise PolicySyntaxError(f"{where}: {name} must map names to lists of values")
-        for key, values in part.items():  # two spellings of one name add up, as in two policies
-            found = _merge(found, {key.lower(): values})
-    return found
 
 
 class Acl:
@@ -358,6 +234,7 @@ class Acl:
         exists: bool | None = None,
         *,
         sudo: bool = False,
+        wrap_ttl: float = 0.0,
     ) -> bool:
         """Whether the operation may run. `exists` False makes an update a "create"; see `asks`. May set the `limit` of a listing."""
         if self.root:
@@ -371,6 +248,8 @@ class Acl:
         else:
             needed = operation.value
         if needed not in granted:
+            return False
+        if wrap_ttl < permission.least_wrap or (permission.most_wrap and not 0 < wrap_ttl <= permission.most_wrap):
             return False
         if permission.page and operation in _LISTS:
             return fits_page(data, permission.page, required="limit" in permission.required)

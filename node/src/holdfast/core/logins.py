@@ -5,13 +5,12 @@ from __future__ import annotations
 
 import time
 
-from holdfast.auth.entry import TokenEntry, auth_body, random_text
+from holdfast.auth.entry import WRAPPING, TokenEntry, auth_body, random_text
 from holdfast.auth.token import TokenStore
 from holdfast.auth.types import Authentication, AuthMethod, AuthRequest, Lifetime, LoggedIn, WrongCredentials
 from holdfast.core.locked_users import LockedUsers
 from holdfast.core.mount_entry import MountEntry
 from holdfast.core.mounts import Mount, MountTable
-from holdfast.core.policies import WRAPPING
 from holdfast.logical.answer import Answer, ApiError, denied
 from holdfast.logical.lease import Limits, time_to_live
 

@@ -177,6 +177,10 @@ class MountTable:
                 finally:
                     self.running.end(mount.entry.uuid)
 
+    def cubbyhole(self, owner: str) -> str:
+        """What the keys of a token's cubbyhole begin with."""
+        return f"{self.mounts['cubbyhole/'].entry.data}{owner}/"
+
     async def cubbyhole_keys(self, owner: str) -> list[str]:
         """Full keys of everything in a token's cubbyhole."""
         mount = self.mounts.get("cubbyhole/")

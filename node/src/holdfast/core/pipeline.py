@@ -19,6 +19,7 @@ from holdfast.core import lengths
 from holdfast.core.acl import Acl
 from holdfast.core.audit import Outcome
 from holdfast.core.core import HoldfastCore
+from holdfast.core.formats import SAFEGUARDS, needs_format
 from holdfast.core.listing import filtered
 from holdfast.core.metrics_traffic import Traffic
 from holdfast.core.narrowing import as_judged, meets
@@ -85,6 +86,12 @@ class Pipeline:
         strict = route.form is not Form.ENVELOPE or operation is Operation.HEADER
         if strict and operation not in route.handlers and operation is not Operation.HELP:
             raise unsupported_path() if route.form is Form.STREAM and operation in _LISTS else ApiError(405)
+        if request.wrap_ttl and route.form is not Form.ENVELOPE:
+            if route.form is Form.STREAM or operation not in _READS:
+                raise ApiError(
+                    400, "the answer of this path cannot be wrapped; send the request without X-Vault-Wrap-TTL"
+                )
+            request.wrap_ttl = 0.0  # a status, which clients ask for with the same header as all else
         if route.where is Where.LEADER:
             opened = await self.core.ready()
             request.asks = route.token if route.open is None else route.token_for(self.core, request)
@@ -170,6 +177,10 @@ class Pipeline:
             current = operation in _READS or not route.commits
             if current and not follows:
                 await core.storage.read_barrier()
+            if request.wrap_ttl:
+                needs_format(core.cluster, SAFEGUARDS, "response wrapping")
+            if route.decides is not None and operation in route.handlers:
+                request.asks = await route.decides(opened, request)
             if request.asks is not Token.NONE and (request.token or request.asks is not Token.OPTIONAL):
                 client = await self._admit(opened, request, route, current=current)
         elif request.asks is Token.REQUIRED:
@@ -206,7 +217,7 @@ class Pipeline:
         return (
             route.follows is not None
             and request.operation in _STORED
-            and not request.forwarded
+            and not (request.forwarded or request.wrap_ttl)
             and client is not None
             and not client.entry.num_uses
             and route.follows(self.core, request)
@@ -232,7 +243,18 @@ class Pipeline:
                 response.bare = True
         elif route.form is Form.ENVELOPE and not route.any_fields:
             warn(response, operation, request.data, [item.name for item in route.parameters], request.params)
+        if request.wrap_ttl and response is not None and not (response.bare or response.wrap_info):
+            return await self._wrapped(response, request)
         return response
+
+    async def _wrapped(self, response: Answer, request: Request) -> Answer:
+        try:
+            return await self.core.unsealed().wrapping.wrap(response, request)
+        except StorageError as error:
+            if request.operation in _READS:
+                raise
+            # Not as "nothing was changed": neither a client nor this server may take it to the next leader.
+            raise ApiError(500, f"the request was carried out, but its answer could not be wrapped: {error}") from None
 
     def _sees(self, acl: Acl, path: str) -> bool:
         """Whether the policies allow to read `path`, or to list it where it ends in "/"."""
@@ -352,7 +374,9 @@ class Pipeline:
             as_judged(acl, request.path, request.mount, inner) if inner and inner.caseless else (acl, request.path)
         )
         exists = await meets(request, client) if operation is Operation.UPDATE and rules.asks(operation, path) else None
-        allowed = rules.allows(operation, path, request.data, exists, sudo=operation in (inner or route).sudo)
+        allowed = rules.allows(
+            operation, path, request.data, exists, sudo=operation in (inner or route).sudo, wrap_ttl=request.wrap_ttl
+        )
         return acl if allowed else None
 
 

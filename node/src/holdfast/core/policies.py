@@ -12,17 +12,19 @@ from dataclasses import dataclass, field
 from datetime import UTC, datetime
 from typing import Any
 
+from holdfast.auth.entry import WRAPPING
 from holdfast.barrier.barrier import Barrier
-from holdfast.core.acl import Acl, Rule, parse_policy
+from holdfast.core.acl import Acl, Rule
+from holdfast.core.formats import SAFEGUARDS, needs_format
 from holdfast.core.paths import Paths
 from holdfast.core.policy_hcl import PolicySyntaxError, decode
+from holdfast.core.policy_rules import parse_policy
 from holdfast.eventloop.queues import Queues
 from holdfast.logical.answer import ApiError
 from holdfast.storage.room import makes_room
-from holdfast.storage.types import ABSENT, EntryTooLarge, Item, PreconditionFailed, Version
+from holdfast.storage.types import ABSENT, EntryTooLarge, Item, PreconditionFailed, RaftMembership, Version
 
 PREFIX = "sys/policy/"
-WRAPPING = "response-wrapping"  # the one policy of a token that stands for an answer
 _MAX_LOGGED = 100  # policies that get a log line of their own
 _MAX_COMPILED = 10_000
 _ATTEMPTS = 5
@@ -53,6 +55,26 @@ path "sys/capabilities-self" {
 # Allow a token to manage its own cubbyhole
 path "cubbyhole/*" {
     capabilities = ["create", "read", "update", "delete", "list", "scan"]
+}
+
+# Allow a token to wrap any value, and to look up and unwrap wrapping tokens
+path "sys/wrapping/wrap" {
+    capabilities = ["update"]
+}
+path "sys/wrapping/lookup" {
+    capabilities = ["update"]
+}
+path "sys/wrapping/unwrap" {
+    capabilities = ["update"]
+}
+"""
+_WRAPPING_POLICY = """
+path "cubbyhole/response" {
+    capabilities = ["create", "read"]
+}
+
+path "sys/wrapping/unwrap" {
+    capabilities = ["update"]
 }
 """
 
@@ -100,6 +122,7 @@ class Policy:
 
 _ROOT = Acl((), Paths(), root=True)
 _NOTHING = Acl((), Paths())
+_UNWRAPS = Acl([parse_policy(_WRAPPING_POLICY, Paths())], Paths())
 _LOGGER = logging.getLogger("holdfast.core")
 
 
@@ -143,8 +166,9 @@ class PolicyStore:
     missed, not even one whose commit was cut off and took effect later.
     """
 
-    def __init__(self, barrier: Barrier, paths: Paths) -> None:
+    def __init__(self, barrier: Barrier, paths: Paths, cluster: RaftMembership | None = None) -> None:
         self._barrier = barrier
+        self._cluster = cluster
         self._paths = paths
         self._queues = Queues()  # of those who write a policy, by name
         self._rules: dict[str, _Compiled] = {}
@@ -159,7 +183,7 @@ class PolicyStore:
 
     async def names(self) -> list[str]:
         """Every policy, "root" included, sorted."""
-        return sorted({*await self._stored(), "root"})
+        return sorted({*await self._stored(), "root"} - {WRAPPING})
 
     async def _stored(self) -> list[str]:
         """A name may hold slashes."""
@@ -170,6 +194,8 @@ class PolicyStore:
         name = name.lower()
         if name == "root":
             return Policy("root", "", 0, "")
+        if name == WRAPPING:
+            return Policy(WRAPPING, _WRAPPING_POLICY, 0, "")
         item = await self._barrier.get(PREFIX + name)
         return None if item is None else Policy.from_bytes(name, item.value)
 
@@ -185,6 +211,8 @@ class PolicyStore:
             text, rules = await asyncio.to_thread(self._read, text)  # a long text takes the parser seconds
         except PolicySyntaxError as error:
             raise ApiError(400, f"failed to parse policy: {error}") from None
+        if any(rule.permission.least_wrap or rule.permission.most_wrap for rule in rules):
+            needs_format(self._cluster, SAFEGUARDS, "a policy that asks for response wrapping")
         async with self._queues.turn(name):
             for _ in range(_ATTEMPTS):
                 item = await self._barrier.get(PREFIX + name)
@@ -219,7 +247,7 @@ class PolicyStore:
     async def delete(self, name: str) -> None:
         """Remove a policy; absent is fine. Raises ApiError 400 on the built-in ones."""
         name = name.lower()
-        if name in ("root", "default"):
+        if name in ("root", "default", WRAPPING):
             raise ApiError(
                 400, f"cannot delete {name} policy" if name == "default" else f'cannot delete "{name}" policy'
             )
@@ -232,6 +260,8 @@ class PolicyStore:
         key = tuple(names)
         if "root" in key:
             return _ROOT
+        if WRAPPING in key:
+            return _UNWRAPS
         stored = self._barrier.stored
         items = [await stored(PREFIX + name) for name in key]
         versions = [ABSENT if item is None else item.version for item in items]

@@ -37,6 +37,7 @@ from holdfast.core.policies import PolicyStore
 from holdfast.core.rekey import Rekey
 from holdfast.core.root_generation import RootGeneration
 from holdfast.core.seal_change import SealChange
+from holdfast.core.wrapping import Wrapping
 from holdfast.logical.lease import Limits
 from holdfast.mount.view import View
 from holdfast.seals.registry import SHARED, seal_of_shares
@@ -113,7 +114,7 @@ class Unsealed:
         self._contents: Contents | None = None
         self._tasks: set[asyncio.Task[None]] = set()
         self.barrier = Barrier(storage)
-        self.policies = PolicyStore(self.barrier, paths)
+        self.policies = PolicyStore(self.barrier, paths, cluster)
         self.mounts = MountTable(
             self.barrier, self._retire, limits or Limits(), lambda: self._spawn(self._unmount), self._token_paths
         )
@@ -123,6 +124,7 @@ class Unsealed:
             lambda entry: self.mounts.late_cubbyhole_keys(entry.cubbyhole_id),
         )
         self.logins = Logins(self.mounts, self.tokens, LockedUsers(self.barrier, lockouts or Lockouts()))
+        self.wrapping = Wrapping(self.barrier, self.tokens, self.mounts)
         self.audit = AuditTable(self.barrier, self.mounts, devices, cluster, lambda: ha is None or ha.is_leader())
         self.data_keys = DataKeys(storage, self.barrier, cluster, logger)
         self.keyholders = Keyholders(storage, self.seal)

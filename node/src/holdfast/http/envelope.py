@@ -54,20 +54,10 @@ def encode(response: Answer | None, operation: Operation | None, request_id: str
         return Reply(response.status or 200) if response.data is None else bare(response.data, response.status or 200)
     if response.data is None and response.auth is None and not response.warnings and response.status == 204:
         return Reply(204)
-    body: dict[str, Any] = {}
+    body = response.envelope(request_id)
     if response.top_level and response.data:
-        body.update(response.data)
-    body |= {
-        "request_id": request_id,
-        "lease_id": response.lease_id,
-        "renewable": response.renewable,
-        "lease_duration": response.lease_duration,
-        "data": response.data,
-        "wrap_info": None,
-        "warnings": response.warnings,
-        "auth": response.auth,
-    }
-    return bare(body, response.status or 200)
+        body = response.data | body
+    return Reply(response.status or 200, encode_line(body))
 
 
 def api_error(error: ApiError, request_id: str) -> Reply:

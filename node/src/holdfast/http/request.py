@@ -15,7 +15,7 @@ from holdfast.http.budget import LARGE
 from holdfast.http.complexity import JsonLimits
 from holdfast.http.fields import typed
 from holdfast.http.message import Redirect, Reply
-from holdfast.http.unsupported import check_headers
+from holdfast.http.protections import check_headers
 from holdfast.logical.answer import ApiError, Operation
 
 _OPERATIONS = {

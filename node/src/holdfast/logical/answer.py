@@ -43,6 +43,7 @@ class Answer:
     `top_level`: repeat `data` beside it. `bare`: `data` alone, without the envelope. `stream`: the body, piece by piece, with
     `headers`; it is closed in any case. `wrap_info`: the token that stands for the real answer. `raw`: content type and
     body of a bare answer that is encoded already. `accessor`: of a secret in `data`, which is told when that is wrapped.
+    `request_id`: where it is not that of this request.
     """
 
     data: dict[str, Any] | None = field(default=None, repr=False)
@@ -58,7 +59,21 @@ class Answer:
     headers: tuple[tuple[bytes, bytes], ...] = ()
     wrap_info: dict[str, Any] | None = field(default=None, repr=False)
     accessor: str = ""
+    request_id: str = ""
     raw: tuple[bytes, bytes] | None = field(default=None, repr=False)
+
+    def envelope(self, request_id: str) -> dict[str, Any]:
+        """As clients get it."""
+        return {
+            "request_id": self.request_id or request_id,
+            "lease_id": self.lease_id,
+            "renewable": self.renewable,
+            "lease_duration": self.lease_duration,
+            "data": self.data,
+            "wrap_info": self.wrap_info,
+            "warnings": self.warnings,
+            "auth": self.auth,
+        }
 
 
 class ApiError(Exception):

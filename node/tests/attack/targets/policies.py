@@ -3,9 +3,10 @@
 
 from __future__ import annotations
 
-from holdfast.core.acl import Acl, parse_policy
+from holdfast.core.acl import Acl
 from holdfast.core.paths import Paths
 from holdfast.core.policy_hcl import PolicySyntaxError, decode
+from holdfast.core.policy_rules import parse_policy
 from holdfast.logical.answer import Operation
 
 PATHS = Paths(("sys/", "auth/"), ("sys/policy/",))

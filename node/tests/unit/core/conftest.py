@@ -76,15 +76,7 @@ class Node:
             return (404, {"errors": []}) if status == 404 else (204, "")
         if response.bare:
             return status, "" if response.data is None else response.data
-        envelope = {
-            "lease_id": response.lease_id,
-            "renewable": response.renewable,
-            "lease_duration": response.lease_duration,
-            "data": response.data,
-            "wrap_info": None,
-            "warnings": response.warnings,
-            "auth": response.auth,
-        }
+        envelope = response.envelope("")
         if response.top_level:
             envelope = {**(response.data or {}), **envelope}
         return status, json.loads(json.dumps(envelope))

@@ -86,7 +86,11 @@ async def test_what_is_refused(door: Any) -> None:
     refused: tuple[tuple[str, dict[str, Any], str], ...] = (
         ("sys/auth/front", {"type": "door"}, "path is already in use at front/"),
         ("sys/auth/x", {"type": "door", "options": {"size": "1"}}, "a door has a colour only"),
-        ("sys/auth/x", {"type": "ldap"}, "plugin not found in the catalog: ldap; this server has: approle, door"),
+        (
+            "sys/auth/x",
+            {"type": "ldap"},
+            "plugin not found in the catalog: ldap; this server has: approle, door, userpass",
+        ),
         ("sys/auth/x", {"type": "token"}, "token credential backend is not instantiable"),
         ("sys/auth/token", {"type": "door"}, 'cannot mount "token/"'),
     )

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Headers that ask for a protection which does not exist here: refused, for an answer without it would be taken for one."""
+"""Headers that ask for a protection. One that does not exist here is refused, for an answer without it would be taken for one."""
 
 from __future__ import annotations
 
@@ -8,22 +8,25 @@ from holdfast.logical.answer import ApiError
 from holdfast.logical.fields import parse_duration
 
 _WRAP_TTL = b"x-vault-wrap-ttl"
+_WRAP_FORMAT = b"x-vault-wrap-format"
 _MFA = b"x-vault-mfa"
 _INLINE_AUTH = b"x-vault-inline-auth-path"
 
 
 def check_headers(request: Request) -> None:
-    """Raise ApiError 400 before the request has any effect."""
+    """Fill in `request.wrap_ttl`. Raises ApiError 400 before the request has any effect."""
     headers = request.headers
     if _WRAP_TTL in headers:
-        _check_wrap_ttl(headers[_WRAP_TTL].decode("latin-1"))
+        request.wrap_ttl = _wrap_ttl(headers[_WRAP_TTL].decode("latin-1"))
+        if request.wrap_ttl and headers.get(_WRAP_FORMAT) == b"jwt":
+            raise ApiError(400, "wrapping tokens in the form of a JWT are not supported; leave X-Vault-Wrap-Format out")
     if _MFA in headers:
         _check_mfa(headers[_MFA].decode("latin-1"))
     if headers.get(_INLINE_AUTH):
         raise ApiError(400, "X-Vault-Inline-Auth-Path is not supported; log in first and send the token")
 
 
-def _check_wrap_ttl(text: str) -> None:
+def _wrap_ttl(text: str) -> float:
     """Absent, empty and zero mean no wrapping, as in OpenBao."""
     try:
         seconds = parse_duration(text)
@@ -31,8 +34,7 @@ def _check_wrap_ttl(text: str) -> None:
         raise ApiError(400, f"error parsing X-Vault-Wrap-TTL header: {error}") from None
     if seconds < 0:
         raise ApiError(400, "error parsing X-Vault-Wrap-TTL header: requested wrap ttl cannot be negative")
-    if seconds:
-        raise ApiError(400, "response wrapping is not supported; send the request without the X-Vault-Wrap-TTL header")
+    return seconds
 
 
 def _check_mfa(text: str) -> None:

@@ -1,0 +1,92 @@
+# SPDX-License-Identifier: Apache-2.0
+"""`sys/wrapping/*` (reference/api.md: Response wrapping)."""
+
+from __future__ import annotations
+
+from collections.abc import Awaitable, Callable
+
+from holdfast.core.core import HoldfastCore
+from holdfast.core.request import Request
+from holdfast.core.route import SMALL, Handler, Route, Token
+from holdfast.core.unsealed import Unsealed
+from holdfast.logical.answer import Answer, ApiError, Operation
+from holdfast.logical.row import Parameter
+
+_UPDATE = Operation.UPDATE
+
+
+def _token(request: Request) -> str:
+    """The wrapping token: that in the body, else that of the request. Raises ApiError 403."""
+    token = request.data.get("token")
+    if token is None and request.token:
+        return request.token
+    if isinstance(token, str) and token.strip():
+        return token.strip()
+    why = (
+        "token is empty"
+        if token is None
+        else "empty token in request body"
+        if isinstance(token, str)
+        else "could not decode token in request body"
+    )
+    raise ApiError(403, f"error validating wrapping token: {why}")
+
+
+async def _its_own_right(opened: Unsealed, request: Request) -> Token:
+    """A wrapping token is its own right to be unwrapped. Who sends another one with it needs the right of that."""
+    holder = await opened.wrapping.holder(token := _token(request))
+    if token != request.token:
+        return Token.REQUIRED
+    request.client = holder
+    return Token.NONE
+
+
+async def _a_right(opened: Unsealed, request: Request) -> Token:
+    await opened.wrapping.holder(_token(request))
+    return Token.REQUIRED
+
+
+async def _wrap(core: HoldfastCore, request: Request) -> Answer:
+    if not request.wrap_ttl:
+        raise ApiError(400, "endpoint requires response wrapping to be used")
+    return await core.unsealed().wrapping.wrap(Answer(request.data), request)
+
+
+async def _unwrap(core: HoldfastCore, request: Request) -> Answer:
+    return await core.unsealed().wrapping.unwrap(_token(request))
+
+
+async def _lookup(core: HoldfastCore, request: Request) -> Answer:
+    return Answer(await core.unsealed().wrapping.lookup(_token(request)))
+
+
+async def _rewrap(core: HoldfastCore, request: Request) -> Answer:
+    return await core.unsealed().wrapping.rewrap(_token(request), request.path)
+
+
+def _row(
+    name: str,
+    handlers: dict[Operation, Handler],
+    summary: str,
+    decides: Callable[[Unsealed, Request], Awaitable[Token]] | None = None,
+) -> Route:
+    token = Parameter("token", help="The wrapping token, unless it is that of the request.")
+    return Route(
+        "sys/wrapping/" + name, handlers, summary, token=Token.NONE, limit=SMALL, parameters=(token,), decides=decides
+    )
+
+
+ROUTES = (
+    Route(
+        "sys/wrapping/wrap",
+        {_UPDATE: _wrap},
+        "Wrap any JSON object; needs X-Vault-Wrap-TTL.",
+        stores=True,
+        any_fields=True,
+    ),
+    _row("unwrap", {_UPDATE: _unwrap}, "The answer that a wrapping token stands for, once.", _its_own_right),
+    _row(
+        "lookup", {Operation.READ: _lookup, _UPDATE: _lookup}, "When, where and for how long a wrapping token was made."
+    ),
+    _row("rewrap", {_UPDATE: _rewrap}, "A new wrapping token in the place of this one, for as long again.", _a_right),
+)

@@ -1,0 +1,104 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Response wrapping: an answer is put into the cubbyhole of a new token with one use, and the client gets that token.
+
+Token and answer are stored in one transaction and removed in one, on condition that the token is as it was. So of two who unwrap
+exactly one gets the answer, whichever servers lead, and an unwrap that finds no leader has used nothing up.
+"""
+
+from __future__ import annotations
+
+import time
+from typing import Any
+
+from holdfast.auth.entry import WRAPPING, Client, TokenEntry, random_text
+from holdfast.auth.records import SECOND
+from holdfast.auth.token import TokenStore
+from holdfast.barrier.barrier import Barrier
+from holdfast.core.lengths import exceeds
+from holdfast.core.mounts import MountTable
+from holdfast.core.request import Request
+from holdfast.logical import fields, numbers
+from holdfast.logical.answer import Answer, ApiError
+from holdfast.storage.room import makes_room
+from holdfast.storage.types import EntryTooLarge
+
+_RESPONSE, _INFO = "response", "wrapinfo"  # in the cubbyhole
+_STATUS = "http_status_code"  # beside the answer, where it is not 200
+_MOST = 1_048_576  # characters of an answer where the storage has no limit: it is encoded in one step
+
+
+class Wrapping:
+    """Of one unsealed server. Its methods raise StorageError."""
+
+    def __init__(self, barrier: Barrier, tokens: TokenStore, mounts: MountTable) -> None:
+        self._barrier = barrier
+        self._tokens = tokens
+        self._mounts = mounts
+
+    async def wrap(self, answer: Answer, request: Request) -> Answer:
+        """The answer that stands for `answer`."""
+        body, most = answer.envelope(request.request_id), self._barrier.value_limit or _MOST
+        if await exceeds(answer.data, most):
+            raise EntryTooLarge(f"the answer is too large to be wrapped: a value may have {most} bytes")
+        stored = {_RESPONSE: numbers.encode(body).decode(), **({_STATUS: answer.status} if answer.status else {})}
+        info = await self._store(numbers.encode(stored), request.wrap_ttl, request.path, request.path)
+        if accessor := (answer.auth or {}).get("accessor") or answer.accessor:
+            info["wrapped_accessor"] = accessor
+        return Answer(wrap_info=info, warnings=answer.warnings)
+
+    async def holder(self, token: str) -> Client:
+        """The wrapping token as a caller; no use is counted. Raises ApiError 400 for any other."""
+        client = await self._tokens.use(token, count=False)
+        if client is None or client.entry.policies != [WRAPPING]:
+            raise _invalid()
+        return client
+
+    async def lookup(self, token: str) -> dict[str, Any]:
+        """When, where and for how long it was made. Raises ApiError 400."""
+        info = numbers.decode_stored(await self._read(await self.holder(token), _INFO))
+        return {**info, "creation_ttl": info["creation_ttl"] // SECOND}
+
+    @makes_room
+    async def unwrap(self, token: str) -> Answer:
+        """The answer that the token stands for, once. Raises ApiError 400."""
+        client = await self.holder(token)
+        stored = numbers.decode_stored(await self._read(client, _RESPONSE))
+        if not await self._tokens.exchange(client.salted, None, {}):
+            raise _invalid()
+        return Answer(**numbers.decode_stored(stored[_RESPONSE].encode()), status=stored.get(_STATUS))
+
+    async def rewrap(self, token: str, path: str) -> Answer:
+        """A new token for the same answer, for as long again, in the place of this one. Raises ApiError 400."""
+        client = await self.holder(token)
+        response, info = await self._read(client, _RESPONSE), numbers.decode_stored(await self._read(client, _INFO))
+        return Answer(
+            wrap_info=await self._store(
+                response, info["creation_ttl"] / SECOND, path, info["creation_path"], client.salted
+            )
+        )
+
+    async def _read(self, client: Client, name: str) -> bytes:
+        item = await self._barrier.get(self._mounts.cubbyhole(client.entry.cubbyhole_id) + name)
+        if item is None:  # somebody else has been quicker
+            raise _invalid()
+        return item.value
+
+    async def _store(self, response: bytes, ttl: float, path: str, origin: str, instead_of: str = "") -> dict[str, Any]:
+        """The `wrap_info` of a new token. `path`: of this request; `origin`: of that whose answer it is."""
+        token, now = "s." + random_text(), time.time()
+        entry = TokenEntry(
+            random_text(), "", [WRAPPING], path, "", now, ttl, explicit_max_ttl=ttl, num_uses=1, expires=now + ttl
+        )
+        about = {"creation_path": origin, "creation_time": fields.format_time(now)}
+        place = self._mounts.cubbyhole(entry.cubbyhole_id)
+        values = {
+            place + _RESPONSE: response,
+            place + _INFO: numbers.encode({**about, "creation_ttl": round(ttl * SECOND)}),
+        }
+        if not await self._tokens.exchange(instead_of, (token, entry), values):
+            raise _invalid()
+        return {"token": token, "accessor": entry.accessor, "ttl": int(ttl), **about}
+
+
+def _invalid() -> ApiError:
+    return ApiError(400, "wrapping token is not valid or does not exist")
