@@ -44,7 +44,7 @@ class Wrapping:
         info = await self._store(numbers.encode(stored), request.wrap_ttl, request.path, request.path)
         if accessor := (answer.auth or {}).get("accessor") or answer.accessor:
             info["wrapped_accessor"] = accessor
-        return Answer(wrap_info=info, warnings=answer.warnings)
+        return Answer(wrap_info=info)
 
     async def holder(self, token: str) -> Client:
         """The wrapping token as a caller; no use is counted. Raises ApiError 400 for any other."""

@@ -5,6 +5,8 @@ from __future__ import annotations
 
 import json
 import logging
+import time
+import zlib
 from collections.abc import AsyncIterator, Awaitable, Callable
 from typing import Any
 
@@ -12,13 +14,14 @@ import pytest
 
 from holdfast.api.table import router
 from holdfast.cli.dev import start_dev
+from holdfast.consensus import clock
 from holdfast.core.core import HoldfastCore
 from holdfast.core.own_seal import OwnSeals
 from holdfast.core.pipeline import Pipeline, status_of
 from holdfast.core.request import Request
 from holdfast.http.complexity import JsonLimits
 from holdfast.http.request import decode
-from holdfast.logical.answer import ApiError, Operation, StandbyError
+from holdfast.logical.answer import Answer, ApiError, Operation, StandbyError
 from holdfast.storage.inmem import InmemStorage
 from holdfast.storage.types import (
     Event,
@@ -59,17 +62,30 @@ class Node:
         self.keys: list[str] = []
         self.token = ""
 
-    async def call(self, method: str, path: str, body: Any = None, token: str | None = None) -> tuple[int, Any]:
+    async def call(
+        self,
+        method: str,
+        path: str,
+        body: Any = None,
+        token: str | None = None,
+        *,
+        wrap: float = 0,
+        address: str = "127.0.0.1",
+    ) -> tuple[int, Any]:
+        body, token = body or {}, self.token if token is None else token
+        request = Request(
+            _VERBS[method], path, body, token, body=json.dumps(body).encode(), remote_addr=address, wrap_ttl=wrap
+        )
         try:
-            return await self._call(method, path, body or {}, self.token if token is None else token)
+            return await self._call(request)
         except ApiError as error:
+            if error.data is not None:
+                return error.status, Answer(error.data).envelope("")
             return error.status, {"errors": error.errors}
         except StandbyError:
             return 307, {}
 
-    async def _call(self, method: str, path: str, body: dict[str, Any], token: str) -> tuple[int, Any]:
-        data = json.dumps(body).encode()
-        request = Request(_VERBS[method], path, body, token, body=data)
+    async def _call(self, request: Request) -> tuple[int, Any]:
         response = await self.pipeline.run(request, _decode)
         status = status_of(response, request)
         if response is None:
@@ -80,6 +96,23 @@ class Node:
         if response.top_level:
             envelope = {**(response.data or {}), **envelope}
         return status, json.loads(json.dumps(envelope))
+
+    async def done(self, method: str, path: str, body: Any = None, token: str | None = None, **more: Any) -> Any:
+        """The body of an answer that has to be a success."""
+        status, answer = await self.call(method, path, body, token, **more)
+        assert status < 300, (path, answer)
+        return answer
+
+    async def token_with(self, policy: str) -> str:
+        """A token whose only policy has this text."""
+        name = f"p{zlib.crc32(policy.encode())}"
+        await self.done("PUT", f"sys/policies/acl/{name}", {"policy": policy})
+        made = await self.done("POST", "auth/token/create", {"policies": [name], "no_default_policy": True})
+        return str(made["auth"]["client_token"])
+
+    async def stored(self, prefix: str = "") -> dict[str, bytes]:
+        """What lies below `prefix` in the storage, as it lies there."""
+        return {key: (await self.storage.get(key)).value async for page in self.storage.scan(prefix) for key in page}
 
     async def followed(self) -> None:
         """Wait until the core has loaded what is stored, or is sealed."""
@@ -229,3 +262,19 @@ async def standby(leader: Any, new_node: Callable[..., Any]) -> AsyncIterator[An
     await node.unseal()
     yield node
     await node.core.shutdown()
+
+
+class Clocks:
+    """The wall clock and the one that it is checked by."""
+
+    def __init__(self) -> None:
+        self.passed = self.leapt = 0.0
+
+
+@pytest.fixture
+def clocks(monkeypatch: pytest.MonkeyPatch) -> Clocks:
+    """Add to `passed` for time that goes by, and to `leapt` for a wall clock that is wrong."""
+    made, wall, other = Clocks(), time.time, clock.now
+    monkeypatch.setattr(time, "time", lambda: wall() + made.passed + made.leapt)
+    monkeypatch.setattr(clock, "now", lambda: other() + made.passed)
+    return made

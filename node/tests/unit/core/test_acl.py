@@ -300,7 +300,10 @@ def test_access_below_a_mount(path: str, mount: str, touched: bool) -> None:
         ('path "a" { capabilites = ["read"] }', 'invalid key "capabilites"'),
         ('pat "a" { capabilities = ["read"] }', 'invalid key "pat"'),
         (rule("a+*", "read"), "'+*' is forbidden"),
-        (rule("a", "read", extra='min_wrapping_ttl = "1s"'), "min_wrapping_ttl is not supported"),
+        (rule("a", "read", extra='mfa_methods = ["a"]'), "mfa_methods is not supported"),
+        (rule("a", "read", extra='min_wrapping_ttl = "soon"'), "error parsing min_wrapping_ttl"),
+        (rule("a", "read", extra='max_wrapping_ttl = "-1s"'), "max_wrapping_ttl cannot be negative"),
+        (rule("a", "read", extra="min_wrapping_ttl = 2\nmax_wrapping_ttl = 1"), "cannot be less than min_wrapping_ttl"),
         ('path "a" { capabilities = "read" }', "must be a list"),
         (
             rule("a", "read", extra="control_group {}"),

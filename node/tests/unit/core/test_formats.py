@@ -23,3 +23,25 @@ def test_refused_with_the_command_that_finishes_an_upgrade() -> None:
     ) as refused:
         needs_format(cast(Any, SimpleNamespace(format=2)), OTHER_KEYS, "a new data key")
     assert refused.value.status == 400
+
+
+@pytest.mark.parametrize(
+    ("path", "body", "wrap"),
+    [
+        ("sys/auth/a", {"type": "approle"}, 0),
+        ("sys/auth/a", {"type": "userpass"}, 0),
+        ("sys/auth/token/tune", {"max_lease_ttl": "1h"}, 0),
+        ("sys/mounts/auth/token/tune", {"max_lease_ttl": "1h"}, 0),
+        ("sys/policies/acl/a", {"policy": 'path "a" { max_wrapping_ttl = 60 }'}, 0),
+        ("auth/token/create", {}, 60),
+        ("sys/wrapping/wrap", {"a": "b"}, 60),
+    ],
+)
+async def test_what_an_earlier_version_would_not_enforce_waits(leader: Any, path: str, body: Any, wrap: int) -> None:
+    leader.cluster.format = 2
+    before = await leader.stored()
+    status, answer = await leader.call("POST", path, body, wrap=wrap)
+    assert (status, "finish-upgrade" in answer["errors"][0]) == (400, True)
+    assert await leader.stored() == before
+    leader.cluster.format = 3
+    await leader.done("POST", path, body, wrap=wrap)

@@ -18,6 +18,7 @@ from holdfast.core.request import Request
 from holdfast.core.route import Token
 from holdfast.core.unsealed import Unsealed
 from holdfast.logical.answer import ApiError, Operation
+from holdfast.logical.lease import Limits
 from holdfast.telemetry.metrics import Tally, flat
 
 from .conftest import Node, make_node
@@ -37,7 +38,7 @@ def counts(traffic: Traffic) -> dict[str, int]:
 
 def note(traffic: Traffic, path: str, table: str = "mounts", asks: Token = Token.REQUIRED) -> None:
     request = Request(Operation.READ, f"{path}x", route=_MOUNTS, asks=asks)
-    request.mount = Mount(MountEntry(path, "kv", table=table))
+    request.mount = Mount(MountEntry(path, "kv", table=table), 0, Limits())
     traffic.note(request, 200, time.perf_counter())
 
 

@@ -101,14 +101,12 @@ async def test_the_limits_are_those_of_the_listener_that_took_the_request(serve:
         assert ("complexity" in many.json()["errors"][0]) == (own < 1000)
 
 
-async def test_the_leader_refuses_wrapping_that_a_standby_has_let_through(serve: Any) -> None:
+async def test_the_leader_knows_that_the_client_of_a_standby_asks_for_wrapping(serve: Any) -> None:
     async with serve() as leader:
         status, body = await ask(
             leader, packed("GET", "/v1/secret/a", {b"x-vault-wrap-ttl": b"60", b"x-vault-token": b"t"})
         )
-        assert status == 400
-        assert b"response wrapping is not supported" in body
-        assert not leader.core.requests
+        assert (status, leader.core.requests[0].wrap_ttl) == (200, 60), body
 
 
 async def test_no_leader(serve: Any) -> None:

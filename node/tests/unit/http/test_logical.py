@@ -80,14 +80,12 @@ PATHS = [
 @pytest.mark.parametrize(
     ("value", "text"),
     [
-        ("60", "response wrapping is not supported; send the request without the X-Vault-Wrap-TTL header"),
-        ("1m30s", "response wrapping is not supported; send the request without the X-Vault-Wrap-TTL header"),
         ("bad", 'error parsing X-Vault-Wrap-TTL header: time: invalid duration "bad"'),
         ("--0", 'error parsing X-Vault-Wrap-TTL header: time: invalid duration "--0"'),
         ("-5s", "error parsing X-Vault-Wrap-TTL header: requested wrap ttl cannot be negative"),
     ],
 )
-async def test_a_request_for_wrapping_is_refused_before_it_has_any_effect(running: Any, value: str, text: str) -> None:
+async def test_a_request_for_wrapping_that_cannot_be_read_has_no_effect(running: Any, value: str, text: str) -> None:
     connection = await running.connect()
     for method, path in PATHS:
         body: dict[str, Any] | None = {} if method in ("PUT", "POST") else None
@@ -97,9 +95,19 @@ async def test_a_request_for_wrapping_is_refused_before_it_has_any_effect(runnin
     assert not running.core.calls
 
 
-@pytest.mark.parametrize("value", ["", "0", "0s", " 0 "])
-async def test_no_wrapping_is_asked_for(running: Any, connection: Any, value: str) -> None:
+@pytest.mark.parametrize(("value", "seconds"), [("", 0), ("0", 0), ("0s", 0), (" 0 ", 0), ("60", 60), ("1m30s", 90)])
+async def test_for_how_long_wrapping_is_asked_for(running: Any, connection: Any, value: str, seconds: int) -> None:
     assert (await connection.ask("GET", "/v1/secret/a", X_Vault_Wrap_TTL=value)).status == 200
+    assert running.core.requests[0].wrap_ttl == seconds
+
+
+async def test_what_cannot_be_wrapped_is_refused_before_it_has_any_effect(running: Any, connection: Any) -> None:
+    """The shares of an init would be there for all to read. A status is no secret, and clients ask for it with the header too."""
+    for path, more in (("/v1/sys/init", {}), ("/v1/secret/a", {"X_Vault_Wrap_Format": "jwt"})):
+        assert (await connection.ask("PUT", path, {}, X_Vault_Wrap_TTL="60", **more)).status == 400
+    assert not running.core.requests
+    assert not running.core.calls
+    assert (await connection.ask("GET", "/v1/sys/health", X_Vault_Wrap_TTL="60")).json()["sealed"] is False
 
 
 @pytest.mark.parametrize(
@@ -123,7 +131,8 @@ async def test_of_a_repeated_header_the_first_counts(running: Any, connection: A
     assert (await connection.answer()).status == 200
     assert running.core.requests[0].token == "one"
     await connection.send(head + b"X-Vault-Wrap-TTL: 60\r\nX-Vault-Wrap-TTL: 0\r\n\r\n")
-    assert (await connection.answer()).status == 400
+    assert (await connection.answer()).status == 200
+    assert running.core.requests[1].wrap_ttl == 60
 
 
 async def test_tokens_and_namespace(running: Any, connection: Any) -> None:

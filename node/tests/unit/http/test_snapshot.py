@@ -168,7 +168,7 @@ async def test_snapshots_are_not_wrapped(setup: Any) -> None:
             connection = await found.running.connect()
             answer = await connection.ask(method, PATH, b"x" if method == "POST" else None, X_Vault_Wrap_TTL="1h")
             assert answer.status == 400
-            assert "response wrapping is not supported" in answer.json()["errors"][0]
+            assert "cannot be wrapped" in answer.json()["errors"][0]
         assert not found.running.core.requests
         assert not found.cluster.restored
 

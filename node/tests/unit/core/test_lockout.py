@@ -1,0 +1,157 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Failed logins, and the passwords of userpass."""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+from typing import Any
+
+import pytest
+
+from holdfast.auth import passwords
+from holdfast.auth.lockout import Failures, Lockouts, Rule
+from holdfast.core.locked_users import PREFIX
+
+RIGHT, WRONG = "a password", "another one"
+
+
+@pytest.fixture
+async def node(leader: Any, monkeypatch: pytest.MonkeyPatch) -> Any:
+    monkeypatch.setattr(passwords, "_COST", 4)
+    await leader.done("POST", "sys/auth/userpass", {"type": "userpass"})
+    await leader.done("POST", "auth/userpass/users/ann", {"password": RIGHT})
+    return leader
+
+
+async def logins(node: Any, *tried: str, name: str = "ann", address: str = "127.0.0.1") -> list[int]:
+    return [
+        (await node.call("POST", f"auth/userpass/login/{name}", {"password": one}, "", address=address))[0]
+        for one in tried
+    ]
+
+
+@pytest.mark.parametrize(
+    ("failed", "now", "locked"),
+    [
+        ((0, 1), 2, False),
+        ((0, 1, 2), 2, True),
+        ((0, 1, 2), 11.9, True),
+        ((0, 1, 2), 12, False),
+        ((0, 60, 120), 120, True),  # each counts from the one before
+        ((0, 1, 62), 62, False),
+        ((0, 1, 2, 20), 20, True),  # after a lockout one more is enough
+    ],
+)
+def test_the_count(failed: tuple[int, ...], now: float, locked: bool) -> None:
+    rule, failures = Rule(3, 10, 60), Failures()
+    for moment in failed:
+        failures = rule.one_more(failures, 1000 + moment)
+    assert rule.locks(failures, 1000 + now) is locked
+
+
+@pytest.mark.parametrize(
+    ("lockouts", "own", "rule"),
+    [
+        (Lockouts(), {}, Rule(5, 900, 900)),
+        (Lockouts({"all": Rule(2)}), {}, Rule(2)),
+        (Lockouts({"all": Rule(2), "userpass": Rule(3), "approle": Rule(4)}), {}, Rule(3)),
+        (Lockouts({"all": Rule(2, 7)}), {"lockout_threshold": 9, "lockout_counter_reset": 10**9}, Rule(9, 7, 1)),
+        (Lockouts(), {"disable_lockout": True}, Rule(disable_lockout=True)),
+        (Lockouts(disabled=False), {"disable_lockout": True}, Rule()),
+        (Lockouts(disabled=True), {}, Rule(disable_lockout=True)),
+    ],
+)
+def test_who_says_what(lockouts: Lockouts, own: Any, rule: Rule) -> None:
+    assert lockouts.rule("userpass", {"user_lockout_config": own}) == rule
+
+
+async def test_a_lockout_outlasts_the_process_and_ends(node: Any, restart: Any, clocks: Any, caplog: Any) -> None:
+    with caplog.at_level(logging.DEBUG):
+        assert await logins(node, *[WRONG] * 5, RIGHT) == [400] * 5 + [403]
+    assert "locked somebody out" in caplog.text
+    assert not any(secret in repr(vars(record)) for record in caplog.records for secret in (RIGHT, WRONG))
+    await node.core.shutdown()
+    again = await restart(node)
+    await again.unseal(node.keys)
+    clocks.passed += 890
+    assert await logins(again, RIGHT) == [403]
+    await again.core.unsealed().logins.tend()
+    assert (await again.done("GET", "sys/locked-users"))["data"]["total"] == 1
+    clocks.passed += 10
+    assert await logins(again, RIGHT) == [200]
+    assert (await again.done("GET", "sys/locked-users"))["data"]["total"] == 0
+    await again.core.unsealed().logins.tend()
+    assert await again.stored(PREFIX) == {}
+    await again.core.shutdown()
+
+
+async def test_passwords_that_are_tried_at_once_get_no_further(node: Any) -> None:
+    tried = [logins(node, one, address=f"10.0.0.{n % 2}") for n, one in enumerate([WRONG] * 30 + [RIGHT])]
+    assert sorted(status for (status,) in await asyncio.gather(*tried)) == [400] * 5 + [403] * 26
+
+
+async def test_strangers_are_not_remembered_and_cost_a_hash_too(node: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+    hashed: list[bytes] = []
+    monkeypatch.setattr(passwords, "_hash", hashed.append)
+    assert await logins(node, *[WRONG] * 7, name="nobody") == [400] * 7
+    assert len(hashed) == 7
+    assert not any(node.core.unsealed().logins.locked._failures.values())
+
+
+async def test_a_leader_does_not_go_by_what_it_counted_in_an_earlier_term(node: Any) -> None:
+    await logins(node, *[WRONG] * 5)
+    await node.storage.transaction({}, {}, list(await node.stored(PREFIX)))  # as another leader does that unlocks her
+    node.cluster.world.elect(None)
+    node.cluster.world.elect(node.cluster)
+    await node.followed()
+    assert await logins(node, RIGHT) == [200]
+
+
+async def test_a_mount_has_its_own_rule_and_takes_its_lockouts_with_it(node: Any) -> None:
+    async def tune(**own: Any) -> int:
+        return int((await node.call("POST", "sys/auth/userpass/tune", {"user_lockout_config": own}))[0])
+
+    assert [await tune(lockout_threshold=-1), await tune(treshold=1), await tune(lockout_threshold="1")] == [
+        400,
+        400,
+        204,
+    ]
+    assert await logins(node, WRONG, RIGHT) == [400, 403]
+    await tune(lockout_disable=True)
+    assert await logins(node, WRONG, WRONG, RIGHT) == [400, 400, 200]
+    await node.done("DELETE", "sys/auth/userpass")
+    assert await node.stored(PREFIX) == {}
+
+
+async def test_wrong_secret_ids_lock_their_role_out(leader: Any) -> None:
+    await leader.done("POST", "sys/auth/approle", {"type": "approle"})
+    await leader.done("POST", "auth/approle/role/web", {"role_id": "a/b"})
+    await leader.done("POST", "auth/approle/role/web/custom-secret-id", {"secret_id": RIGHT, "num_uses": 1})
+
+    async def login(secret_id: str) -> int:
+        return int((await leader.call("POST", "auth/approle/login", {"role_id": "a/b", "secret_id": secret_id}, ""))[0])
+
+    assert [await login(one) for one in (*[WRONG] * 5, RIGHT)] == [400] * 5 + [403]
+    (mount,) = (await leader.done("GET", "sys/locked-users"))["data"]["by_namespace"][0]["mount_accessors"]
+    await leader.done("POST", f"sys/locked-users/{mount['mount_accessor']}/unlock/{mount['alias_identifiers'][0]}")
+    assert await login(RIGHT) == 200
+
+
+async def test_a_password_that_is_changed_while_it_is_checked_does_not_count(
+    node: Any, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    matches = passwords.matches
+
+    async def slowly(password: str, stored: bytes) -> bool:
+        await node.done("POST", "auth/userpass/users/ann/password", {"password": WRONG})
+        return await matches(password, stored)
+
+    monkeypatch.setattr(passwords, "matches", slowly)
+    assert await logins(node, RIGHT) == [400]
+
+
+@pytest.mark.parametrize("password", ["ä" * 36, " spaces ", "a\0b", "line\n"])
+async def test_a_password_is_taken_as_it_is(node: Any, password: str) -> None:
+    await node.done("POST", "auth/userpass/users/ann", {"password": password})
+    assert await logins(node, password[:-1], "x" * 1000, password) == [400, 400, 200]

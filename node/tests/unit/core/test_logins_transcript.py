@@ -1,0 +1,47 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Answers of a real OpenBao 2.6.2 about auth methods, lockouts and response wrapping, replayed in order.
+
+A record is method, path, body, options, status and answer. Options: `token`, `wrap`; `keep` names values of the answer, which later
+requests have as `<name>`; `ours` is status and first error or warning where docs/compatibility.md says that they differ.
+"""
+
+from __future__ import annotations
+
+import json
+import re
+import time
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from tests.transcripts import differences
+
+RECORDS = json.loads((Path(__file__).parents[2] / "fixtures" / "logins.json").read_text(encoding="utf-8"))
+FREE = frozenset({"creation_time", "last_renewal_time", "ttl", "keys", "current_metadata_version"})
+
+
+@pytest.mark.parametrize("scenario", sorted(RECORDS))
+async def test_as_recorded(dev: Any, scenario: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    now = time.time()
+    monkeypatch.setattr(time, "time", lambda: now)  # what is left of a lease is compared
+    known: dict[str, str] = {}
+    found = []
+
+    def fill(value: Any) -> Any:
+        return json.loads(re.sub(r"<(\w+)>", lambda name: known[name[1]], json.dumps(value)))
+
+    for method, path, body, options, status, expected in RECORDS[scenario]:
+        token, wrap = fill(options.get("token")), options.get("wrap", 0)
+        ours, answer = await dev.call(method, fill(path), fill(body), token, wrap=wrap)
+        for name, place in options.get("keep", {}).items():
+            known[name] = answer[place.split(".")[0]][place.split(".")[1]]
+        if "ours" in options:
+            status, text = options["ours"]
+            answer, expected = (answer.get("errors") or answer["warnings"])[0] if answer else "", text
+        elif "lease_id" in answer:
+            answer = {name: answer[name] for name in ("lease_duration", "data", "wrap_info", "warnings", "auth")}
+        where = f"{method} {path} {body}"
+        found += [f"{where}: {ours} != {status}"] if ours != status else []
+        found += [f"{where}: {item}" for item in differences(answer, expected, free=FREE) if expected is not None]
+    assert not found, "\n".join(found)
