@@ -20,7 +20,8 @@ ROOT = pathlib.Path(__file__).resolve().parents[1]
 sys.path.insert(0, str(ROOT / "node" / "src"))
 
 from holdfast.audit.registry import DEVICES
-from holdfast.config import build, listener, missing, telemetry, tree
+from holdfast.auth.lockout import Rule
+from holdfast.config import build, listener, lockout, missing, telemetry, tree
 from holdfast.hcl import environment
 from holdfast.hcl import values as v
 from holdfast.http.listener import Listener
@@ -126,6 +127,18 @@ TELEMETRY = Block(
         "prometheus_retention_time": "`0` turns the form for Prometheus off. Other values have no effect",
         "usage_gauge_period": "how often tokens are counted. `none`: never",
     },
+)
+LOCKOUT = Block(
+    "`user_lockout`",
+    lockout.KEYS,
+    (Rule,),
+    {
+        "lockout_threshold": 'so many failed logins [lock out](logins.md#lockout). The block has a label: `"userpass"`, `"approle"` or `"all"`',
+        "lockout_duration": "for so long",
+        "lockout_counter_reset": "the count begins anew after this time without a failure",
+        "disable_lockout": "nobody is locked out. The variable comes before all blocks and mounts, also with `false`",
+    },
+    {"DISABLE_USER_LOCKOUT": "disable_lockout"},
 )
 UNUSED = [name for name in raft._OPTIONS if name not in {field.name for field in dataclasses.fields(RaftSettings)}]
 RAFT = Block(
@@ -244,7 +257,7 @@ AWSKMS = Block(
     },
     awskms.VARIABLES,
 )
-BLOCKS = (TOP, LISTENER, LISTENER_TELEMETRY, TELEMETRY, RAFT, JOIN, FILE, POSTGRESQL, STATIC, TRANSIT, AWSKMS)
+BLOCKS = (TOP, LISTENER, LISTENER_TELEMETRY, TELEMETRY, LOCKOUT, RAFT, JOIN, FILE, POSTGRESQL, STATIC, TRANSIT, AWSKMS)
 
 
 def shown(value: t.Any, kind: str) -> str:

@@ -5,6 +5,7 @@ from __future__ import annotations
 
 import json
 import os
+import re
 import resource
 import signal
 import subprocess
@@ -104,6 +105,50 @@ def test_each_request_is_written_once_through_failover_restart_and_restore(make_
         assert "hush" not in log_of(server).read_text()
         assert cluster.token not in log_of(server).read_text()
         assert "Traceback" not in server.log.read_text()
+
+
+def test_what_is_wrapped_and_what_logs_in_is_in_no_log_and_no_metric(make_cluster: Make) -> None:
+    cluster = make_cluster(2)
+    leader, (standby,) = audited(cluster)
+    wrap = {"X-Vault-Wrap-TTL": "60"}
+    for kind in ("approle", "userpass"):
+        assert leader.post(f"sys/auth/{kind}", {"type": kind}).status == 204
+    assert standby.post("auth/approle/role/web", {"role_id": "id-of-web"}).status == 204
+    assert standby.post("auth/userpass/users/ann", {"password": "right-word"}).status == 204
+    assert entries(log_of(leader))[-1]["request"]["operation"] == "create"
+    secrets = ["hush", "id-of-web", "right-word", "wrong-word"]
+
+    def through_wrapping(answer: Any) -> Any:
+        info = json.loads(answer.body)["wrap_info"]
+        logged = entries(log_of(leader))[-1]
+        assert (logged["request"]["wrap_ttl"], {"data", "auth"} & set(logged["response"])) == (60, set())
+        hashed = leader.post("sys/audit-hash/main", {"input": info["token"]}).data["hash"]
+        assert logged["response"]["wrap_info"]["token"] == hashed
+        secrets.append(info["token"])
+        return json.loads(standby.post("sys/wrapping/unwrap", {"token": info["token"]}).body)
+
+    assert through_wrapping(standby.get("secret/data/a", headers=wrap))["data"]["data"] == {"word": "hush"}
+    secrets.append(through_wrapping(standby.post("auth/approle/role/web/secret-id", headers=wrap))["data"]["secret_id"])
+    for path, body in (
+        ("approle/login", {"role_id": "id-of-web", "secret_id": secrets[-1]}),
+        ("userpass/login/ann", {"password": "right-word"}),
+    ):
+        secrets.append(through_wrapping(standby.post(f"auth/{path}", body, headers=wrap))["auth"]["client_token"])
+    assert [standby.post("auth/userpass/login/ann", {"password": "wrong-word"}).status for _ in range(6)][-1] == 403
+    figures = leader.get("sys/metrics?format=prometheus").body.decode()
+    assert "vault_core_handle_login_request_count 8" in figures
+    written = figures + "".join(file.read_text() for one in (leader, standby) for file in (log_of(one), one.log))
+    assert [secret for secret in secrets if secret in written] == []
+
+
+def test_a_scrape_is_answered_while_no_device_writes(make_cluster: Make) -> None:
+    server, _ = audited(make_cluster(1))
+    configure(server, {"main": "/dev/full"})
+    reload(server, "reloaded")
+    wait_for(lambda: server.get("secret/data/a").status == 500, "the device fails")
+    figures = server.get("sys/metrics?format=prometheus")
+    assert figures.status == 200
+    assert re.search(rb"^vault_audit_log_request_failure [1-9]", figures.body, re.MULTILINE)
 
 
 def test_rotation_a_full_disk_and_a_block_that_is_wrong(make_cluster: Make) -> None:

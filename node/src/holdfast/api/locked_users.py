@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""`sys/locked-users`: who is locked out after failed logins, and the end of that (reference/api.md: Lockout)."""
+"""`sys/locked-users`: who is locked out after failed logins, and the end of that (docs/logins.md)."""
 
 from __future__ import annotations
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""`sys/wrapping/*` (reference/api.md: Response wrapping)."""
+"""`sys/wrapping/*` (docs/logins.md)."""
 
 from __future__ import annotations
 

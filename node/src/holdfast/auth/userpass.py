@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""userpass: people log in with a name and a password (reference/api.md: userpass). A user is one record at `user/<name>`."""
+"""userpass: people log in with a name and a password (docs/logins.md). A user is one record at `user/<name>`."""
 
 from __future__ import annotations
 

@@ -118,7 +118,8 @@ def _check_patch(request: Request) -> None:
     if not kind:
         raise ApiError(400, "mime: no media type")
     if kind != b"application/merge-patch+json":
-        raise ApiError(415, "PATCH requires Content-Type of application/merge-patch+json")
+        provided = kind[:100].decode("latin-1")
+        raise ApiError(415, f"PATCH requires Content-Type of application/merge-patch+json, provided {provided}")
 
 
 def _is_form(request: Request) -> bool:

@@ -254,7 +254,8 @@ async def test_no_forms(running: Any, connection: Any, body: bytes, kind: str, t
 async def test_patch_wants_its_content_type(running: Any, connection: Any) -> None:
     answer = await connection.ask("PATCH", "/v1/secret/a", {})
     assert (answer.status, answer.json()) == (400, {"errors": ["mime: no media type"]})
-    assert (await connection.ask("PATCH", "/v1/secret/a", {}, Content_Type="application/json")).status == 415
+    answer = await connection.ask("PATCH", "/v1/secret/a", {}, Content_Type="application/json")
+    assert (answer.status, answer.json()["errors"][0].endswith("+json, provided application/json")) == (415, True)
     assert running.core.requests == []
 
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The mount of AppRole (reference/api.md: AppRole)."""
+"""The mount of AppRole (docs/logins.md)."""
 
 from __future__ import annotations
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Roles and secret ids below the mount, at OpenBao's keys (reference/formats.md: Auth methods). A secret id is stored nowhere.
+"""Roles and secret ids below the mount, at OpenBao's keys (reference/formats.md: Logins and wrapping). A secret id is stored nowhere.
 
 What belongs together is one transaction: a role with the key that its id finds it by, a secret id with that of its accessor.
 """
