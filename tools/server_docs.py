@@ -133,7 +133,7 @@ LOCKOUT = Block(
     lockout.KEYS,
     (Rule,),
     {
-        "lockout_threshold": 'so many failed logins [lock out](logins.md#lockout). The block has a label: `"userpass"`, `"approle"` or `"all"`',
+        "lockout_threshold": "so many failed logins [lock out](logins.md#lockout). The block's label is `userpass`, `approle` or `all`",
         "lockout_duration": "for so long",
         "lockout_counter_reset": "the count begins anew after this time without a failure",
         "disable_lockout": "nobody is locked out. The variable comes before all blocks and mounts, also with `false`",

@@ -13,10 +13,9 @@ import json
 import logging
 import secrets
 import uuid
-import zlib
 from collections.abc import Callable, Collection
 from dataclasses import replace
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
 from holdfast.barrier.barrier import Barrier
 from holdfast.barrier.keyring import BarrierError
@@ -24,11 +23,11 @@ from holdfast.core.audit_devices import Devices
 from holdfast.core.audit_hashing import Salt
 from holdfast.core.audit_settings import AuditSettings, Device
 from holdfast.core.formats import SAFEGUARDS, needs_format
-from holdfast.core.mount_entry import MountEntry
+from holdfast.core.mount_entry import MountEntry, whole_table
 from holdfast.core.mounts import MountTable
 from holdfast.logical.answer import ApiError
 from holdfast.storage.room import makes_room
-from holdfast.storage.types import ABSENT, Item, RaftMembership, StorageError, Version
+from holdfast.storage.types import ABSENT, RaftMembership, StorageError, Version
 
 TABLE_KEY, LOCAL_KEY = "core/audit", "core/local-audit"
 HEADERS_KEY = "sys/audited-headers-config/audited-headers"
@@ -247,19 +246,9 @@ def _salt_key(entry: MountEntry) -> str:
     return f"audit/{entry.uuid}/salt"
 
 
-def _listed(item: Item | None) -> list[dict[str, Any]]:
-    if item is None:
-        return []
-    try:
-        text = zlib.decompress(item.value[1:], 31) if item.value.startswith(b"G") else item.value
-        return list(json.loads(text)["entries"] or ())
-    except (ValueError, LookupError, TypeError, zlib.error):
-        raise ApiError(500, "the table of audit devices has an unknown form") from None
-
-
 async def _read(barrier: Barrier) -> _Stored:
     item = await barrier.get(TABLE_KEY)
-    found = [*_listed(item), *_listed(await barrier.get(LOCAL_KEY))]
+    found = [*(whole_table(TABLE_KEY, item) or ()), *(whole_table(LOCAL_KEY, await barrier.get(LOCAL_KEY)) or ())]
     entries = sorted(map(MountEntry.from_dict, found), key=lambda entry: entry.path)
     salts = {entry.uuid: Salt(key) for entry in entries if (key := await barrier.secret(_salt_key(entry)))}
     listed = await barrier.get(HEADERS_KEY)
