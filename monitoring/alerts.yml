@@ -90,7 +90,7 @@ groups:
           or increase(vault_audit_log_response_failure{job=~"holdfast.*"}[5m]) > 0
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} refuses requests because no audit device records them"
+          summary: "{{ $labels.instance }} has no audit device that records its requests"
           description: Read its log, and make room for the audit log.
 
       - alert: HoldfastSnapshotOld

@@ -60,7 +60,7 @@ def protection_fault(seal: t.Any, audit: t.Any, server: str, version: str = "") 
 
 
 def _audit_fault(devices: t.Sequence[Device], version: str) -> str:
-    """What a server of holdfast would not start with."""
+    """What can be said before any host is asked; the server itself checks the other options before it is restarted."""
     if version.startswith(WITHOUT_AUDIT):
         return f"holdfast_audit: holdfast {version} has no audit devices; leave it out, or install a later version"
     for device in devices:

@@ -8,6 +8,7 @@ import os
 import re
 import resource
 import signal
+import socket
 import subprocess
 from collections.abc import Callable
 from pathlib import Path
@@ -139,6 +140,28 @@ def test_what_is_wrapped_and_what_logs_in_is_in_no_log_and_no_metric(make_cluste
     assert "vault_core_handle_login_request_count 8" in figures
     written = figures + "".join(file.read_text() for one in (leader, standby) for file in (log_of(one), one.log))
     assert [secret for secret in secrets if secret in written] == []
+
+
+def test_a_standby_whose_block_is_not_in_the_table_answers_no_read(make_cluster: Make) -> None:
+    """So it is after a restore of a snapshot from before the block, until the leader has stored its own again."""
+    cluster = make_cluster(2)
+    leader, (standby,) = audited(cluster)
+    configure(standby, {"main": log_of(standby), "other": "discard"})
+    reload(standby, "other/")
+    assert seen(cluster, standby.get("secret/data/a")) == at(leader)
+
+
+def test_an_upload_that_is_broken_off_is_no_error_of_the_server(make_cluster: Make) -> None:
+    cluster = make_cluster(1)
+    server, _ = audited(cluster)
+    path = "sys/storage/raft/snapshot"
+    with socket.create_connection(("127.0.0.1", server.api_port)) as client:
+        client.sendall(
+            f"POST /v1/{path} HTTP/1.1\r\nHost: a\r\nX-Vault-Token: {server.token}\r\nContent-Length: 9\r\n\r\nx".encode()
+        )
+        wait_for(lambda: path in log_of(server).read_text(), "the request is logged")
+    wait_for(lambda: log_of(server).read_text().count(path) == 2, "its end is logged")
+    assert "invalid request" in entries(log_of(server))[-1]["error"]
 
 
 def test_a_scrape_is_answered_while_no_device_writes(make_cluster: Make) -> None:

@@ -11,6 +11,7 @@ from collections.abc import AsyncGenerator, Awaitable, Callable, Iterator
 from functools import partial
 
 from holdfast.core.core import HoldfastCore
+from holdfast.core.formats import SAFEGUARDED, SAFEGUARDS
 from holdfast.core.metrics import SAVED_KEY
 from holdfast.core.request import Request
 from holdfast.core.route import Form, Namespaces, Route
@@ -104,8 +105,9 @@ async def _restore_force(core: HoldfastCore, request: Request) -> Answer | None:
 async def _replace(core: HoldfastCore, request: Request, *, force: bool) -> Answer | None:
     restorer, stream = _restorer(core), request.stream
     assert stream is not None
+    unfinished = core.cluster is not None and core.cluster.format < SAFEGUARDS
     try:
-        await restorer.restore(stream, force)
+        await restorer.restore(stream, force, SAFEGUARDED if unfinished else ())
     except SnapshotError as error:
         raise ApiError(400, str(error)) from None
     warnings = await core.state_warnings()

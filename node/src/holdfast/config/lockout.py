@@ -12,7 +12,7 @@ from holdfast.hcl import environment
 from holdfast.hcl import values as v
 from holdfast.hcl.block import Block, labelled
 from holdfast.hcl.errors import ConfigError
-from holdfast.hcl.read import Reader, scalars, unknown
+from holdfast.hcl.read import Reader, leniently, unknown
 
 KEYS: dict[str, Reader] = {
     "lockout_threshold": v.natural,
@@ -38,18 +38,8 @@ def parse(raw: Block, environ: Mapping[str, str], warnings: list[str]) -> Lockou
         block.fold(KEYS)
         unknown(block, KEYS, "user_lockout", warnings)
         for key, reader in KEYS.items():
-            found.setdefault(label, {}).update(_read(block, key, reader, None, warnings))
+            found.setdefault(label, {}).update(leniently(block, key, reader, warnings))
     common = replace(Rule(), **found.get("all", {}))
     named = environment.lookup(environ, "DISABLE_USER_LOCKOUT")
-    disabled = _read(Block(""), "disable_lockout", v.boolean, named, warnings).get("disable_lockout")
+    disabled = leniently(Block(""), "disable_lockout", v.boolean, warnings, named).get("disable_lockout")
     return Lockouts({label: replace(common, **own) for label, own in found.items()}, disabled)
-
-
-def _read(
-    block: Block, key: str, reader: Reader, variable: tuple[str, str] | None, warnings: list[str]
-) -> dict[str, Any]:
-    try:
-        return scalars(block, {key: reader}, {key: variable} if variable else None)
-    except ConfigError as error:
-        warnings.append(f"{error}; the default counts")
-        return {}

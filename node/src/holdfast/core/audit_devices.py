@@ -104,6 +104,8 @@ class Devices:
             else:
                 now[device.path] = Running(device, salt, self, mount_of)
                 _LOGGER.info("audit device in use", extra={"fields": {"path": device.path, "type": device.type}})
+        for path in before.keys() - now.keys():
+            _LOGGER.warning("audit device is in use no longer", extra={"fields": {"path": path}})
         self._replace(now)
 
     def drop(self) -> None:
@@ -134,7 +136,7 @@ class Devices:
         try:
             if failure := await sink.open():
                 raise ValueError(f"sanity check failed; {failure}")
-            if device.options.get("skip_test") != "true" and (failure := await sink.write(probe(style))):
+            if not style.skip_test and (failure := await sink.write(probe(style))):
                 raise ValueError(f"audit backend failed test message: {failure}")
         finally:
             sink.close()

@@ -14,10 +14,10 @@ from holdfast.core.audit import AuditPoint, Outcome
 from holdfast.core.audit_hashing import Salt, hashed
 from holdfast.core.audit_settings import Style
 from holdfast.core.mount_entry import MountEntry
-from holdfast.core.request import Request
+from holdfast.core.request import MOST_FIELDS, Request
 from holdfast.core.route import Token
 from holdfast.logical.answer import Answer, Operation, wrapped
-from holdfast.logical.numbers import Encoded, encode, encode_line
+from holdfast.logical.numbers import Encoded, Number, encode, encode_line
 
 MountOf = Callable[[str], MountEntry | None]
 
@@ -43,7 +43,7 @@ class Entries:
         entry = self._entry("request", request, mount, refusal)
         if refusal is not None:
             entry["error"] = wrapped(_error(refusal)) if request.client else _error(refusal)
-        return await self._line(entry, (request.data, _clear(mount, "request")))
+        return await self._line(entry, (self._sent(request), _clear(mount, "request")))
 
     async def response(self, request: Request, outcome: Outcome) -> list[bytes]:
         """The entry of its end."""
@@ -63,7 +63,9 @@ class Entries:
         )
         if outcome.errors or outcome.status >= 500:
             entry["error"] = wrapped(_error(outcome))
-        return await self._line(entry, (request.data, _clear(mount, "request")), (data, _clear(mount, "response")))
+        return await self._line(
+            entry, (self._sent(request), _clear(mount, "request")), (data, _clear(mount, "response"))
+        )
 
     async def _line(self, entry: dict[str, Any], *data: tuple[Any, Container[str]]) -> list[bytes]:
         """`entry` with the `data` that are not empty in their places."""
@@ -110,6 +112,21 @@ class Entries:
             headers=self._point.headers and self._headers(request),
         )
         return {"time": _time(datetime.now(UTC)), "type": kind, "auth": auth, "request": about}
+
+    def _sent(self, request: Request) -> Mapping[str, Any]:
+        """The data of a request. Numbers and names stand in clear, but where they may be a password: a number that is read as a
+        text, and an unknown name without a value, which is what a form makes of a wrongly quoted body."""
+        row = request.inner or request.route
+        if self._salt is None or row is None or row.any_fields or len(request.data) > MOST_FIELDS:
+            return request.data
+        kinds = {item.name: item.kind for item in row.parameters}
+        found = {}
+        for name, value in request.data.items():
+            if kinds.get(name) == "string" and type(value) in (int, float, Number):
+                found[name] = str(value)
+            else:
+                found[self._salt.hash(name) if value == "" and name not in kinds else name] = value
+        return found
 
     def _headers(self, request: Request) -> dict[str, list[str]]:
         texts = {name: value.decode(errors="replace") for name, value in self._point.sent(request).items()}

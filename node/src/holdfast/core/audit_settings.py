@@ -54,6 +54,7 @@ class Style:
     hmac_accessor: bool = True
     elide_lists: bool = False
     prefix: str = ""
+    skip_test: bool = False
 
     @classmethod
     def of(cls, options: Mapping[str, str]) -> Style:
@@ -65,6 +66,7 @@ class Style:
             _flag(options, "hmac_accessor", True),
             _flag(options, "elide_list_responses", False),
             options.get("prefix", ""),
+            _flag(options, "skip_test", False),
         )
 
 

@@ -80,6 +80,9 @@ class AuditTable:
         self._stored = _NOTHING
         self._settings = devices.settings  # with which it was loaded
         self._differing: list[str] = []
+        self.lacking = (
+            False  # a block of this server is not in the table: after a restore, until the leader has stored it again
+        )
         self._wake = asyncio.Event()
         self._closed = False
         self._watching = asyncio.get_running_loop().create_task(self._watch())
@@ -133,7 +136,6 @@ class AuditTable:
                 raise ApiError(400, "cannot disable configuration-managed audit device")
             others = [other for other in stored.entries if other is not entry]
             await _store(self._barrier, stored, others, [_salt_key(entry)])
-            _LOGGER.info("audit device disabled", extra={"fields": {"path": path}})
             await self._load(self._barrier)
 
     async def set_header(self, name: str, hashed: bool | None) -> None:
@@ -177,6 +179,7 @@ class AuditTable:
         used = [(own.get(entry.path) or _device(entry), stored.salts.get(entry.uuid)) for entry in stored.entries]
         self._devices.point.headers = stored.headers
         self._devices.use(used, self._mount_of)
+        self.lacking = not own.keys() <= {entry.path for entry in stored.entries}
         self._tell_differences(own.keys() ^ {entry.path for entry in stored.entries if entry.table == _DECLARED})
 
     def _tell_differences(self, paths: Collection[str]) -> None:

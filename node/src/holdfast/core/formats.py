@@ -9,7 +9,11 @@ from holdfast.logical.answer import ApiError
 from holdfast.storage.types import RaftMembership
 
 OTHER_KEYS: Final = 3  # the format with which servers take up another data key, root key or seal while they run
-SAFEGUARDS: Final = 3  # the format with logins, wrapped answers and audit devices: an earlier version would enforce none of it
+SAFEGUARDS: Final = (
+    3  # the format with logins, wrapped answers and audit devices: an earlier version would enforce none of it
+)
+MARK = "core/format"  # stored with the settings of an auth method: a snapshot shows its keys, and no values
+SAFEGUARDED = (MARK, "audit/")  # how keys begin that only a state with such safeguards has
 
 
 def needs_format(cluster: RaftMembership | None, wanted: int, what: str) -> None:

@@ -10,6 +10,7 @@ from dataclasses import dataclass
 
 from holdfast.auth.registry import AUTH
 from holdfast.barrier.barrier import Barrier
+from holdfast.core.formats import MARK, SAFEGUARDS
 from holdfast.core.mount_entry import (
     AUTH_PATH,
     DATA_PREFIX,
@@ -204,7 +205,7 @@ class MountTable:
             for path in table:
                 if path.startswith(entry.path) or entry.path.startswith(path):
                     raise ApiError(400, f"path is already in use at {path}")
-            version = await self._barrier.transaction({entry.key: ABSENT}, {entry.key: entry.to_bytes()})
+            version = await self._barrier.transaction({entry.key: ABSENT}, _stored(entry))
             if await self._stands(entry.key, version):
                 self._table_of(entry)[entry.path] = self._run(entry)
 
@@ -219,7 +220,7 @@ class MountTable:
             if mount is None or item is None:
                 raise ApiError(409, f"the mount {before.path} was changed by another request; try again")
             entry = change(mount.entry)
-            version = await self._barrier.transaction({entry.key: item.version}, {entry.key: entry.to_bytes()})
+            version = await self._barrier.transaction({entry.key: item.version}, _stored(entry))
             if await self._stands(entry.key, version) and (mount := self._table_of(entry).get(entry.path)) is not None:
                 mount.entry = entry
                 self._lease(mount)
@@ -296,3 +297,7 @@ class MountTable:
                     await self._barrier.transaction({mark: version}, {}, (mark,))
                     continue
             await self._purge(mount_uuid)
+
+
+def _stored(entry: MountEntry) -> dict[str, bytes]:
+    return {entry.key: entry.to_bytes(), **({MARK: b"%d" % SAFEGUARDS} if entry.table == "auth" else {})}

@@ -158,6 +158,8 @@ class Pipeline:
                 if not self._follows(request, route):
                     raise
                 opened, follows = await core.following(), True
+                if opened.audit.lacking:
+                    raise
         decoded = route.form is Form.ENVELOPE or route.struct
         if decoded:
             request.data = await decode(request)

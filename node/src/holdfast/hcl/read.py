@@ -34,6 +34,17 @@ def scalars(
     return found
 
 
+def leniently(
+    block: Block, key: str, reader: Reader, warnings: list[str], variable: tuple[str, str] | None = None
+) -> dict[str, Any]:
+    """As `scalars` for one key; what cannot be read is a warning, and is left out."""
+    try:
+        return scalars(block, {key: reader}, {key: variable} if variable else None)
+    except ConfigError as error:
+        warnings.append(f"{error}; the default counts")
+        return {}
+
+
 def unknown(block: Block, known: Iterable[str], name: str, warnings: list[str]) -> None:
     """Warn of every key of the block `name` that is not `known`."""
     for key in block:

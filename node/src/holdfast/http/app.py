@@ -220,6 +220,10 @@ class Application:
             return encode(response, request.operation, request.request_id)
         except (StandbyError, Disconnected):
             raise
+        except asyncio.CancelledError:  # a download whose client has gone
+            if request.audited:
+                await self._pipeline.refused(request, Disconnected())
+            raise
         except Exception as error:  # the audit point has seen it
             return reply_for(error, request, self._unexpected)
 

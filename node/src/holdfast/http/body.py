@@ -23,8 +23,11 @@ _AT_ONCE = 64 * 1024  # bytes that Python's decoder may be given in one go
 _FEW = 10_000  # values in a larger body that is given to it all the same
 
 
-class Disconnected(Exception):
-    """The client went away before its request was complete; there is no one to answer."""
+class Disconnected(ApiError):
+    """The client went away before its request was complete; there is no one to answer, but audit log and metrics see it."""
+
+    def __init__(self) -> None:
+        super().__init__(400, "the client closed the connection")
 
 
 async def pieces(receive: Receive, patience: float) -> AsyncIterator[bytes]:

@@ -7,7 +7,6 @@ import logging
 import traceback
 
 from holdfast.core.request import Request
-from holdfast.http.body import Disconnected
 from holdfast.http.envelope import api_error, errors
 from holdfast.http.message import Redirect, Reply
 from holdfast.logical.answer import ApiError, StandbyError
@@ -33,8 +32,6 @@ def reply_for(error: Exception, request: Request, lines: Rationed) -> Reply:
         return error.reply
     if isinstance(error, StandbyError):
         return errors(500, NO_ACTIVE_NODE)
-    if isinstance(error, Disconnected):
-        return errors(400, "the client closed the connection")
     fields = {
         "request_id": request.request_id,
         "method": request.method,

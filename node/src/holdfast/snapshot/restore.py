@@ -32,6 +32,10 @@ FOREIGN = (
     "the snapshot contains a state of OpenBao's or Vault's layout, which this server cannot serve; nothing was changed. "
     "Restore it into OpenBao or Vault, and copy the secrets over"
 )
+TOO_EARLY = (
+    "the snapshot has auth methods or audit devices, which an earlier version would not enforce; nothing was changed. "
+    "When every server runs the new version, run 'holdfast operator raft finish-upgrade', and restore it then"
+)
 _GONE = "the upload was broken off by its client, or by the server that it came through; send the snapshot again"
 MISMATCH = (
     "could not verify hash file, possibly the snapshot is using a different set of unseal keys; "
@@ -93,11 +97,12 @@ class Restorer:
             for entry in self._spool.glob("restore-*.bin"):
                 entry.unlink(missing_ok=True)
 
-    async def restore(self, chunks: AsyncIterator[bytes], force: bool) -> int:
+    async def restore(self, chunks: AsyncIterator[bytes], force: bool, later: tuple[str, ...] = ()) -> int:
         """Restore the archive that `chunks` yields; returns the index once the new state is visible here.
 
         Nothing has changed when this raises SnapshotError or NoSpace. Without `force` the archive must have been sealed
-        with this cluster's seal key (reference/api.md: Snapshots and restores).
+        with this cluster's seal key (reference/api.md: Snapshots and restores). `later`: how keys begin that have to wait
+        for the end of an upgrade.
         """
         if self._running:
             raise SnapshotError("a restore is running already; see sys/storage/raft/snapshot-status for its progress")
@@ -105,7 +110,7 @@ class Restorer:
         self.status = Status("receiving", started=time.time())
         path = self._spool / f"restore-{uuid.uuid4()}.bin"
         try:
-            verified = await self._receive(chunks, path)
+            verified = await self._receive(chunks, path, later)
             self.status.stage = "verifying"
             if not force:
                 await self._check_seal(verified)
@@ -130,9 +135,9 @@ class Restorer:
         self._logger.info("snapshot restored", extra={"fields": {"index": index, "bytes": verified.state_size}})
         return index
 
-    async def _receive(self, chunks: AsyncIterator[bytes], path: Path) -> Verified:
+    async def _receive(self, chunks: AsyncIterator[bytes], path: Path, later: tuple[str, ...]) -> Verified:
         """Verify the stream while its state.bin goes to `path`."""
-        sink = await asyncio.to_thread(_Sink, path, self._required, self.snapshots)
+        sink = await asyncio.to_thread(_Sink, path, self._required, later, self.snapshots)
         try:
             batch: list[bytes] = []
             size = 0
@@ -177,7 +182,8 @@ class Restorer:
 class _Sink:
     """The worker thread's side: archive reader, record check and spool file."""
 
-    def __init__(self, path: Path, required: frozenset[str], snapshots: Snapshots) -> None:
+    def __init__(self, path: Path, required: frozenset[str], later: tuple[str, ...], snapshots: Snapshots) -> None:
+        self._later, self._too_early = later, False  # told at the end: a foreign state has such keys too
         self._snapshots = snapshots
         self._size = self._entries = 0  # of the state
         self._missing = set(required)
@@ -224,6 +230,7 @@ class _Sink:
             self._entries += 1
             if key.startswith(_FOREIGN) or key in _FOREIGN_TABLES:
                 raise SnapshotError(FOREIGN)
+            self._too_early = self._too_early or key.startswith(self._later)
 
     def _check_memory(self) -> None:
         if not self._snapshots.fits(self._size, self._entries):
@@ -231,6 +238,8 @@ class _Sink:
 
     def finish(self) -> Verified:
         verified = self._reader.finish()
+        if self._too_early:
+            raise SnapshotError(TOO_EARLY)
         self._check_memory()
         try:
             self._decoder.finish()

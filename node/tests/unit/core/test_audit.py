@@ -287,3 +287,15 @@ async def test_a_standby_takes_up_a_device_unasked(leader: Any, standby: Any, lo
         await asyncio.sleep(0.01)
     assert (await standby.call("GET", "kv/a", token="s.unknown"))[0] == 403
     assert entries(log)[-1]["request"]["client_token"] == await hash_of(leader, "s.unknown")
+
+
+@pytest.mark.parametrize(
+    "body", [{"password": 73918264}, {'\'{"password":"73918264"}\'': ""}, {"password": "a", "73918264": ""}]
+)
+async def test_what_may_be_a_password_is_hashed(node: Any, log: Path, body: Any) -> None:
+    await node.done("POST", "sys/auth/userpass", {"type": "userpass"})
+    await enable(node, log)
+    for path in ("users", "login"):
+        await node.call("POST", f"auth/userpass/{path}/ann", {**body, "token_ttl": 77})
+    assert "73918264" not in log.read_text()
+    assert entries(log)[-1]["request"]["data"]["token_ttl"] == 77

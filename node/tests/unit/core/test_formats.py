@@ -8,7 +8,7 @@ from typing import Any, cast
 
 import pytest
 
-from holdfast.core.formats import OTHER_KEYS, needs_format
+from holdfast.core.formats import MARK, OTHER_KEYS, needs_format
 from holdfast.logical.answer import ApiError
 
 
@@ -45,3 +45,4 @@ async def test_what_an_earlier_version_would_not_enforce_waits(leader: Any, path
     assert await leader.stored() == before
     leader.cluster.format = 3
     await leader.done("POST", path, body, wrap=wrap)
+    assert bool(await leader.stored(MARK)) is ("/auth/" in path)

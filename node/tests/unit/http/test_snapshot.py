@@ -12,10 +12,12 @@ from collections.abc import Callable, Iterator
 from contextlib import asynccontextmanager
 from dataclasses import dataclass, field
 from pathlib import Path
+from types import SimpleNamespace
 from typing import Any
 
 import pytest
 
+from holdfast.core.formats import MARK
 from holdfast.core.keys import REQUIRED
 from holdfast.logical.answer import ApiError, StandbyError
 from holdfast.seals.types import OtherKey
@@ -280,6 +282,20 @@ async def test_a_state_of_a_foreign_layout_is_refused(setup: Any, key: str, monk
                 assert (answer.status, answer.json()) == (400, {"errors": [FOREIGN]})
         assert found.cluster.restored == []
         assert list(found.spool.iterdir()) == []
+
+
+@pytest.mark.parametrize("key", ["audit/1/salt", MARK])
+async def test_safeguards_are_not_restored_before_the_upgrade_is_finished(
+    setup: Any, key: str, monkeypatch: Any
+) -> None:
+    """They were in force until a server of the earlier version led."""
+    async with setup() as found:
+        monkeypatch.setitem(globals(), "ENTRIES", sorted([*ENTRIES, (key, b"x")]))
+        data = await download(found)
+        for written, status in ((2, 400), (3, 204)):
+            assert found.cluster.restored == []
+            found.running.core.cluster = SimpleNamespace(format=written)
+            assert (await found.connection.ask("POST", PATH + "-force", data)).status == status
 
 
 @pytest.mark.parametrize("kind", ["empty", "garbage", "truncated", "last byte", "no keyring"])
