@@ -4,6 +4,7 @@
 from __future__ import annotations
 
 from holdfast.core.core import HoldfastCore
+from holdfast.core.locked_users import identifier
 from holdfast.core.request import Request
 from holdfast.core.route import Route
 from holdfast.logical import fields
@@ -27,7 +28,7 @@ async def _list(core: HoldfastCore, request: Request) -> Answer:
 
 async def _unlock(core: HoldfastCore, request: Request) -> None:
     opened, accessor, alias = core.unsealed(), request.params["mount_accessor"], request.params["alias_identifier"]
-    await opened.logins.locked.unlock(accessor, alias)
+    await opened.logins.locked.unlock(accessor, identifier(alias))
 
 
 ROUTES = (

@@ -3,6 +3,7 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Mapping
 from dataclasses import replace
 from typing import Any
@@ -91,10 +92,10 @@ def config_of(entry: MountEntry, data: dict[str, Any], limits: Limits | None = N
         if data.get(name) == "system":
             config[name] = 0
         elif data.get(name) not in (None, ""):
-            seconds = int(fields.plain_duration(data, name))
+            seconds = fields.plain_duration(data, name)
             if seconds < 0:
                 raise ApiError(400, f"{name} must not be negative")
-            config[name] = seconds
+            config[name] = int(seconds) or math.ceil(seconds)  # 0 would be the server's
     default, longest = config.get("default_lease_ttl", 0), config.get("max_lease_ttl", 0)
     if longest and default > longest:
         if limits:

@@ -26,8 +26,8 @@ def random_text(length: int = 24) -> str:
 class TokenEntry:
     """What is stored of a token. Times are Unix seconds; `expires` None means never; ttls in seconds, 0 for none.
 
-    `parent` is the salted id of the parent, "" for an orphan. `internal_meta` is never shown: after a login it has the
-    `mount_accessor` of the auth method.
+    `parent` is the salted id of the parent, "" for an orphan. `internal_meta` is never shown: after a login, and for a
+    wrapped answer, it has the `mount_accessor` of the mount.
     """
 
     accessor: str

@@ -3,22 +3,36 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from functools import lru_cache
 from ipaddress import IPv4Network, IPv6Network, ip_address, ip_network
+from typing import Any
 
+from holdfast.logical import fields
 from holdfast.logical.answer import ApiError
 
 MOST = 256  # networks in one list: each request of a token is compared with all of them
+
+
+def _unmapped(text: str) -> str:
+    """One IPv4 address in the form of IPv6 as clients are known by it."""
+    single = text.removesuffix("/128")
+    return plain(single) if "." in single and "/" not in single and ":" in single else text
 
 
 @lru_cache(maxsize=4096)
 def _network(text: str) -> IPv4Network | IPv6Network | None:
     """None for what is none, such as the path of a socket in OpenBao's data: no address lies in it."""
     try:
-        return ip_network(text.strip(), strict=False)
+        return ip_network(_unmapped(text.strip()), strict=False)
     except ValueError:
         return None
+
+
+def given(data: Mapping[str, Any], name: str, *, masked: bool) -> list[str]:
+    """The networks in a field of a request, `checked`. An empty one means none; a blank one is a mistake, which would open all."""
+    texts = fields.strings(data, name) or []
+    return checked([data[name]] if data.get(name) and not texts else texts, name, masked=masked)
 
 
 def checked(texts: list[str], name: str, *, masked: bool) -> list[str]:
@@ -35,7 +49,11 @@ def checked(texts: list[str], name: str, *, masked: bool) -> list[str]:
         if network is None or (slash and not bits.isdigit()) or (masked and not slash) or "%" in text:
             raise ApiError(400, f'{name}: invalid CIDR address: "{text[:100]}"; write it as 10.0.0.0/8 or 10.1.2.3/32')
         single = network.prefixlen == network.max_prefixlen
-        found.append(text.strip() if masked else str(ip_address(address)) + ("" if single else f"/{network.prefixlen}"))
+        found.append(
+            text.strip()
+            if masked
+            else str(ip_address(plain(address) if single else address)) + ("" if single else f"/{network.prefixlen}")
+        )
     return found
 
 

@@ -124,7 +124,7 @@ def _read(data: Mapping[str, Any], name: str, kind: str) -> Any:
             raise ApiError(400, f"'{name}' cannot be negative")
         return number
     if name.endswith("bound_cidrs"):
-        return networks.checked(texts(data, name), name, masked=False) or None
+        return networks.given(data, name, masked=False) or None
     if kind == "[]string":
         return texts(data, name)
     text = fields.string(data, name) or "default"

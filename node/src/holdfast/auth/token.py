@@ -14,7 +14,7 @@ import hmac
 import json
 import secrets
 import time
-from collections.abc import Awaitable, Callable, Mapping
+from collections.abc import Awaitable, Callable, Collection, Mapping
 
 from holdfast.auth.entry import ALPHABET, Client, TokenEntry
 from holdfast.auth.expiries import Expiries, WallClock
@@ -34,6 +34,7 @@ ACCESSOR_PREFIX = "sys/token/accessor/"
 PARENT_PREFIX = "sys/token/parent/"
 SALT_KEY = "sys/token/salt"
 _ATTEMPTS = 5
+_TOGETHER = 50  # tokens of a mount that are revoked at the same time, and so share their commits
 # What `num_uses` of an entry says when it is negative: nobody may use the token any more.
 _SPENT = -1  # on its last use
 _REVOKED = -2  # being removed with its descendants
@@ -226,39 +227,50 @@ class TokenStore:
             return False
         return True
 
-    async def exchange(self, old: str, new: tuple[str, TokenEntry] | None, values: Mapping[str, bytes]) -> bool:
-        """In one transaction: remove the token with the salted id `old`, if any, which has one use, and store a `new` orphan with
-        these `values`. False when that use is gone: nothing is changed then."""
-        conditions, puts, gone = {}, dict(values), []
-        if old:
-            loaded = await self._load(old)
-            if loaded is None or loaded[0].num_uses != 1 or loaded[0].expired():
-                return False
-            conditions[ID_PREFIX + old] = loaded[1]
-            gone = await self._keys(old, loaded[0])
-        if new is not None:
-            assert self._salt is not None
-            puts |= _records(self._salt, self.salted(new[0]), new[1])
+    async def add(
+        self,
+        token: str,
+        entry: TokenEntry,
+        conditions: Mapping[str, Version],
+        puts: Mapping[str, bytes],
+        deletes: Collection[str],
+    ) -> None:
+        """Store a token without a parent, whose id was made at random, in one transaction with other changes."""
+        salted = self.salted(token)
+        assert self._salt is not None
+        await self._barrier.transaction(conditions, {**puts, **_records(self._salt, salted, entry)}, deletes)
+        self._watch(salted, entry)
+
+    async def take(self, salted: str, commit: Callable[[Mapping[str, Version], list[str]], Awaitable[object]]) -> bool:
+        """Remove a token that has one use in one transaction, which `commit(conditions, deletes)` makes. False when that use is
+        gone: nothing is changed then."""
+        loaded = await self._load(salted)
+        if loaded is None or loaded[0].num_uses != 1 or loaded[0].expired():
+            return False
         try:
-            await self._barrier.transaction(conditions, puts, gone)
+            await commit({ID_PREFIX + salted: loaded[1]}, await self._keys(salted, loaded[0]))
         except PreconditionFailed:
             return False
-        self._cache.pop(old, None)
-        self._expiries.drop(old)
-        if new is not None:
-            self._watch(self.salted(new[0]), new[1])
+        self._cache.pop(salted, None)
+        self._expiries.drop(salted)
         return True
 
     async def revoke_issued_by(self, prefix: str, accessor: str) -> None:
         """Revoke every token that was issued below the path `prefix`, but not those of a later mount than `accessor` there."""
+        found = []
         with Turns() as rest:
             async for page in self._barrier.scan(ID_PREFIX):
                 for key in page:
                     await rest()
-                    salted = key[len(ID_PREFIX) :]
-                    loaded = await self._load(salted)
+                    loaded = await self._load(key[len(ID_PREFIX) :])
                     if loaded is not None and loaded[0].path.startswith(prefix) and loaded[0].issued_by(accessor):
-                        await self.revoke(salted)
+                        found.append(key[len(ID_PREFIX) :])
+        for start in range(0, len(found), _TOGETHER):
+            for failure in await asyncio.gather(
+                *map(self.revoke, found[start : start + _TOGETHER]), return_exceptions=True
+            ):
+                if failure is not None:
+                    raise failure
 
     async def update(self, salted: str, change: Callable[[TokenEntry], None]) -> TokenEntry:
         """Load, change and store an entry on condition that nobody else did. Raises ApiError 403 when it is gone."""

@@ -3,13 +3,18 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Awaitable, Callable, Collection, Mapping
 from dataclasses import dataclass, field
 
 from holdfast.auth.entry import Client, TokenEntry
 from holdfast.logical.answer import Answer, ApiError
 from holdfast.mount.kind import MountKind
 from holdfast.mount.routes import MountRequest
+from holdfast.storage.types import Version
+
+Commit = Callable[
+    [Mapping[str, Version], Mapping[str, bytes], Collection[str]], Awaitable[None]
+]  # as `View.transaction`
 
 
 @dataclass(slots=True)
@@ -47,9 +52,13 @@ class Authentication:
 
 @dataclass(slots=True, kw_only=True)
 class LoggedIn(Answer):
-    """What the handler of a login answers; the core makes the token."""
+    """What the handler of a login answers; the core makes the token. The handler itself stores nothing, for it may be cut off.
+
+    `spend`: uses the credentials up, with the function that it is given; that stores the token in the same transaction.
+    """
 
     who: Authentication
+    spend: Callable[[Commit], Awaitable[None]] | None = None
 
 
 class WrongCredentials(ApiError):

@@ -53,19 +53,19 @@ class Entries:
         if data and self._style.elide_lists and request.operation is Operation.LIST:
             counted = {name: data.get(name) for name in ("keys", "key_info")}
             data = data | {name: len(value) for name, value in counted.items() if isinstance(value, list | dict)}
+        sent = self._sent(request)
+        hidden = sent is not request.data and sent.keys() != request.data.keys()  # a warning would repeat such a name
         entry["response"] = _filled(
             auth=answer.auth and self._issued(answer.auth),
             **_mount(mount, "mount_running_plugin_version"),
             secret=_filled(lease_id=answer.lease_id),
             data=_place(data),
-            warnings=answer.warnings,
+            warnings=[self._hash(text) for text in answer.warnings or ()] if hidden else answer.warnings,
             wrap_info=answer.wrap_info and self._wrapping(answer.wrap_info),
         )
         if outcome.errors or outcome.status >= 500:
             entry["error"] = wrapped(_error(outcome))
-        return await self._line(
-            entry, (self._sent(request), _clear(mount, "request")), (data, _clear(mount, "response"))
-        )
+        return await self._line(entry, (sent, _clear(mount, "request")), (data, _clear(mount, "response")))
 
     async def _line(self, entry: dict[str, Any], *data: tuple[Any, Container[str]]) -> list[bytes]:
         """`entry` with the `data` that are not empty in their places."""

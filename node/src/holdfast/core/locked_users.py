@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import contextlib
 import gzip
+import hashlib
 import logging
 import time
 from collections.abc import AsyncIterator
@@ -21,6 +22,7 @@ from holdfast.storage.room import makes_room
 from holdfast.storage.types import ABSENT, PreconditionFailed
 
 PREFIX = "core/login/lockedUsers/"
+_LONGEST = 256  # characters of an alias in a key
 _LOGGER = logging.getLogger("holdfast.core")
 
 
@@ -98,6 +100,12 @@ class LockedUsers:
         self._failures.pop(entry.accessor, None)
         for batch in batches([_key(entry.accessor, alias) async for alias in self._stored(entry.accessor)]):
             await self._barrier.transaction({}, {}, batch)
+
+
+def identifier(alias: str) -> str:
+    """What somebody is listed and unlocked by: the alias itself, or its hash where that can be no key, or no part of a path."""
+    fits = len(alias) <= _LONGEST and alias.isprintable() and not {"", ".", ".."} & set(alias.split("/"))
+    return alias if fits else hashlib.sha256(alias.encode()).hexdigest()
 
 
 def _key(accessor: str, alias: str) -> str:

@@ -3,16 +3,18 @@
 
 from __future__ import annotations
 
+import asyncio
 import time
+from collections.abc import Collection, Mapping
 
 from holdfast.auth.entry import WRAPPING, TokenEntry, auth_body, random_text
 from holdfast.auth.token import TokenStore
 from holdfast.auth.types import Authentication, AuthMethod, AuthRequest, Lifetime, LoggedIn, WrongCredentials
-from holdfast.core.locked_users import LockedUsers
-from holdfast.core.mount_entry import MountEntry
+from holdfast.core.locked_users import LockedUsers, identifier
 from holdfast.core.mounts import Mount, MountTable
-from holdfast.logical.answer import Answer, ApiError, denied
+from holdfast.logical.answer import Answer, ApiError, StandbyError, denied
 from holdfast.logical.lease import Limits, time_to_live
+from holdfast.storage.types import Version
 
 
 class Logins:
@@ -22,14 +24,33 @@ class Logins:
         self._mounts = mounts
         self._tokens = tokens
         self.locked = locked
+        self._checks: set[asyncio.Task[Answer | None]] = set()
+
+    def stop(self) -> None:
+        """This server leads no longer. Who waits for a password to be checked is passed on at once: a standby does not wait long."""
+        self.locked.forget()
+        for check in self._checks:
+            check.cancel()
+
+    async def _checked(self, method: AuthMethod, request: AuthRequest) -> Answer | None:
+        check, waiting = asyncio.create_task(method.handle(request)), asyncio.current_task()
+        self._checks.add(check)
+        try:
+            return await check
+        except asyncio.CancelledError:
+            if waiting is None or waiting.cancelling():
+                raise
+            raise StandbyError from None
+        finally:
+            self._checks.remove(check)
 
     async def login(self, mount: Mount, method: AuthMethod, request: AuthRequest) -> Answer | None:
         """The answer of a path that needs no token, with a new one where the method has recognised somebody. Raises ApiError."""
-        alias = method.alias(request)
+        alias = (claimed := method.alias(request)) and identifier(claimed)
         await self._check(mount, alias)
         # Once more afterwards: of passwords that are tried all at once, no more are judged than of those that come one by one.
         try:
-            answer = await method.handle(request)
+            answer = await self._checked(method, request)
         except WrongCredentials:
             await self._check(mount, alias)
             if alias:
@@ -41,7 +62,14 @@ class Logins:
             return answer
         entry, warnings = _token_for(answer.who, mount, request.path)
         token = "s." + random_text()
-        await self._tokens.create(token, entry)
+        below = mount.entry.data
+
+        async def commit(expected: Mapping[str, Version], puts: Mapping[str, bytes], deletes: Collection[str]) -> None:
+            conditions = {below + key: version for key, version in expected.items()}
+            values = {below + key: value for key, value in puts.items()}
+            await self._tokens.add(token, entry, conditions, values, [below + key for key in deletes])
+
+        await (answer.spend(commit) if answer.spend is not None else commit({}, {}, ()))
         return Answer(auth=auth_body(token, entry), warnings=[*(answer.warnings or ()), *warnings] or None)
 
     async def _check(self, mount: Mount, alias: str) -> None:
@@ -59,11 +87,6 @@ class Logins:
         if mount is None or not isinstance(mount.engine, AuthMethod) or not token.issued_by(mount.entry.accessor):
             raise ApiError(400, "the auth method of this token has been disabled; log in again")
         return mount.limits, await mount.engine.renewal(token)
-
-    async def retire(self, entry: MountEntry) -> None:
-        """An auth method has been disabled: end what it has left elsewhere."""
-        await self._tokens.revoke_issued_by(entry.prefix, entry.accessor)
-        await self.locked.retire(entry)
 
 
 def _token_for(who: Authentication, mount: Mount, path: str) -> tuple[TokenEntry, list[str]]:

@@ -83,7 +83,7 @@ class MountTable:
         interrupted: Callable[[], None],
         tokens: Callable[[View, Limits], MountKind],
     ) -> None:
-        """`retire(entry)` ends what an unmounted entry has left elsewhere: the tokens of an auth method.
+        """`retire(entry)` ends what an unmounted entry has left elsewhere: its tokens.
 
         `interrupted()`: an unmount did not come to its end, so `finish` has to be run. `tokens` opens `auth/token/`.
         """
@@ -233,15 +233,16 @@ class MountTable:
         async with self._lock:
             await self.convert()
             mount = (self.auth if auth else self.mounts).get(path)
-            if mount is None:
-                return
-            entry = mount.entry
-            mark = UNMOUNTED_PREFIX + entry.uuid
-            version = await self._barrier.transaction({}, {mark: entry.to_bytes()}, (entry.key,))
-            if await self._stands(mark, version):
-                self._table_of(entry).pop(path, None)
+            if mount is not None:
+                entry = mount.entry
+                mark = UNMOUNTED_PREFIX + entry.uuid
+                version = await self._barrier.transaction({}, {mark: entry.to_bytes()}, (entry.key,))
+                if await self._stands(mark, version):
+                    self._table_of(entry).pop(path, None)
         try:
-            await self._purge(entry.uuid)
+            # Also what an earlier request has begun: nobody hears that a mount is gone while its tokens work.
+            for mount_uuid in await self._barrier.list(UNMOUNTED_PREFIX):
+                await self._purge(mount_uuid, (AUTH_PATH if auth else "") + path)
         except NotLeader:  # the next one does it
             raise
         except (asyncio.CancelledError, StorageError):  # it took too long, or the disk is full
@@ -260,16 +261,19 @@ class MountTable:
             if self.mounts is table:
                 return stands
 
-    async def _purge(self, mount_uuid: str) -> None:
+    async def _purge(self, mount_uuid: str, prefix: str = "") -> None:
         """Delete the data of an unmounted mount and then its mark; ends when the mark is another or gone.
 
         Every batch depends on the mark: a restore in the middle may have brought the mount back.
+        `prefix`: only if the mount was there.
         """
         mark = UNMOUNTED_PREFIX + mount_uuid
         item = await self._barrier.get(mark)
         if item is None:
             return
         entry, version = MountEntry.from_bytes(item.value), item.version
+        if prefix not in ("", entry.prefix) or self.now(entry) is not None:
+            return
         try:
             await self.running.over(mount_uuid)  # requests that had found the mount; a login among them leaves a token
             await self._retire(entry)

@@ -187,6 +187,11 @@ class Pipeline:
                 client = await self._admit(opened, request, route, current=current)
         elif request.asks is Token.REQUIRED:
             await self._admit_here(request, route)
+        if request.wrap_ttl and request.client is None and not (request.inner and request.inner.login):
+            raise ApiError(
+                400,
+                "only the answer to a token or to a login can be wrapped; send this request without X-Vault-Wrap-TTL",
+            )
         try:
             if self.audit.devices:
                 await self._record(request, follows=follows)

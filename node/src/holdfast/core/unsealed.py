@@ -139,8 +139,9 @@ class Unsealed:
             self.rotation = Rotation(cluster, lambda: self.ca, self._read_ca, self._replace_ca, ha.transfer_leadership)
 
     async def _retire(self, entry: MountEntry) -> None:
-        if entry.table == "auth":
-            await self.logins.retire(entry)
+        """What a mount has left elsewhere: tokens of logins and of wrapped answers, and lockouts."""
+        await self.tokens.revoke_issued_by(entry.prefix, entry.accessor)
+        await self.logins.locked.retire(entry)
 
     def _token_paths(self, view: View, limits: Limits) -> TokenPaths:
         return TokenPaths(view, limits, self.tokens, self.policies.get, self.logins.renewal)
@@ -310,7 +311,7 @@ class Unsealed:
         """End the leader's work."""
         for attempts in (self.root_generation, self.rekey, self.recovery_rekey):
             attempts.forget()
-        self.logins.locked.forget()
+        self.logins.stop()
         for task in list(self._tasks):
             task.cancel()
         self._tasks.clear()

@@ -37,11 +37,19 @@ class Wrapping:
 
     async def wrap(self, answer: Answer, request: Request) -> Answer:
         """The answer that stands for `answer`."""
-        body, most = answer.envelope(request.request_id), self._barrier.value_limit or _MOST
+        most = self._barrier.value_limit or _MOST
+        too_large = EntryTooLarge(f"the answer is too large to be wrapped: as a text in JSON it may have {most} bytes")
         if await exceeds(answer.data, most):
-            raise EntryTooLarge(f"the answer is too large to be wrapped: a value may have {most} bytes")
-        stored = {_RESPONSE: numbers.encode(body).decode(), **({_STATUS: answer.status} if answer.status else {})}
-        info = await self._store(numbers.encode(stored), request.wrap_ttl, request.path, request.path)
+            raise too_large
+        text = numbers.encode(answer.envelope(request.request_id)).decode()
+        response = numbers.encode({_RESPONSE: text, **({_STATUS: answer.status} if answer.status else {})})
+        token, entry, values, info = self._new(response, request.wrap_ttl, request.path, request.path)
+        if request.mount is not None:
+            entry.internal_meta = {"mount_accessor": request.mount.entry.accessor}
+        try:
+            await self._tokens.add(token, entry, {}, values, ())
+        except EntryTooLarge:
+            raise too_large from None
         if accessor := (answer.auth or {}).get("accessor") or answer.accessor:
             info["wrapped_accessor"] = accessor
         return Answer(wrap_info=info)
@@ -63,19 +71,22 @@ class Wrapping:
         """The answer that the token stands for, once. Raises ApiError 400."""
         client = await self.holder(token)
         stored = numbers.decode_stored(await self._read(client, _RESPONSE))
-        if not await self._tokens.exchange(client.salted, None, {}):
+        if not await self._tokens.take(
+            client.salted, lambda expected, gone: self._barrier.transaction(expected, {}, gone)
+        ):
             raise _invalid()
         return Answer(**numbers.decode_stored(stored[_RESPONSE].encode()), status=stored.get(_STATUS))
 
     async def rewrap(self, token: str, path: str) -> Answer:
         """A new token for the same answer, for as long again, in the place of this one. Raises ApiError 400."""
         client = await self.holder(token)
-        response, info = await self._read(client, _RESPONSE), numbers.decode_stored(await self._read(client, _INFO))
-        return Answer(
-            wrap_info=await self._store(
-                response, info["creation_ttl"] / SECOND, path, info["creation_path"], client.salted
-            )
-        )
+        response, old = await self._read(client, _RESPONSE), numbers.decode_stored(await self._read(client, _INFO))
+        new, entry, values, info = self._new(response, old["creation_ttl"] / SECOND, path, old["creation_path"])
+        if not await self._tokens.take(
+            client.salted, lambda expected, gone: self._tokens.add(new, entry, expected, values, gone)
+        ):
+            raise _invalid()
+        return Answer(wrap_info=info)
 
     async def _read(self, client: Client, name: str) -> bytes:
         item = await self._barrier.get(self._mounts.cubbyhole(client.entry.cubbyhole_id) + name)
@@ -83,8 +94,11 @@ class Wrapping:
             raise _invalid()
         return item.value
 
-    async def _store(self, response: bytes, ttl: float, path: str, origin: str, instead_of: str = "") -> dict[str, Any]:
-        """The `wrap_info` of a new token. `path`: of this request; `origin`: of that whose answer it is."""
+    def _new(
+        self, response: bytes, ttl: float, path: str, origin: str
+    ) -> tuple[str, TokenEntry, dict[str, bytes], dict[str, Any]]:
+        """A token, its entry, what its cubbyhole holds, and its `wrap_info`. `path`: of this request; `origin`: of that whose answer
+        it is."""
         token, now = "s." + random_text(), time.time()
         entry = TokenEntry(
             random_text(), "", [WRAPPING], path, "", now, ttl, explicit_max_ttl=ttl, num_uses=1, expires=now + ttl
@@ -95,9 +109,7 @@ class Wrapping:
             place + _RESPONSE: response,
             place + _INFO: numbers.encode({**about, "creation_ttl": round(ttl * SECOND)}),
         }
-        if not await self._tokens.exchange(instead_of, (token, entry), values):
-            raise _invalid()
-        return {"token": token, "accessor": entry.accessor, "ttl": int(ttl), **about}
+        return token, entry, values, {"token": token, "accessor": entry.accessor, "ttl": int(ttl), **about}
 
 
 def _invalid() -> ApiError:

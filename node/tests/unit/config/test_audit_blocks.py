@@ -76,6 +76,6 @@ def test_what_is_allowed_and_what_is_misspelled(tmp_path: Path) -> None:
 
 
 def test_what_is_no_boolean_allows_nothing_and_is_a_warning(tmp_path: Path) -> None:
-    config = load(tmp_path, minimal(top='allow_audit_log_prefixing = "on"\nunsafe_allow_api_audit_creation = 2'))
+    config = load(tmp_path, 'allow_audit_log_prefixing = "on"\nunsafe_allow_api_audit_creation = 2')
     assert (config.audit.by_api, config.audit.prefixing) == (False, False)
     assert sum("the default counts" in warning for warning in config.warnings) == 2

@@ -70,7 +70,7 @@ class Node:
         token: str | None = None,
         *,
         wrap: float = 0,
-        address: str = "127.0.0.1",
+        address: str = "",
     ) -> tuple[int, Any]:
         body, token = body or {}, self.token if token is None else token
         request = Request(

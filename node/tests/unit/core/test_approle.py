@@ -11,7 +11,7 @@ import pytest
 from holdfast.auth.approle.store import Store
 from holdfast.auth.entry import TokenEntry
 from holdfast.storage.inmem import InmemStorage
-from holdfast.storage.types import Unavailable
+from holdfast.storage.types import NotLeader, Unavailable
 from tests.stores import Slow
 
 ROLE, LOGIN = "auth/approle/role/web", "auth/approle/login"
@@ -143,6 +143,8 @@ async def test_an_accessor_counts_for_its_own_role_only(node: Any) -> None:
         ({"token_bound_cidrs": "10.0.0.0/8"}, {"token_bound_cidrs": "10.0.0.0/24"}, "::ffff:10.0.0.9", "10.9.9.9"),
         ({"token_bound_cidrs": "fd00::/8"}, {}, "fd00::1%eth0", "10.0.0.1"),
         ({"token_strictly_bind_ip": True}, {}, "10.0.0.1", "10.0.0.2"),
+        ({"token_strictly_bind_ip": True}, {"token_bound_cidrs": "0.0.0.0/0"}, "10.0.0.1", "10.0.0.2"),
+        ({"token_bound_cidrs": "::ffff:10.0.0.1"}, {}, "10.0.0.1", "10.0.0.2"),
         ({"token_bound_cidrs": "0.0.0.0/0"}, {}, "10.0.0.1", "unknown"),
     ],
 )
@@ -245,7 +247,9 @@ async def test_the_end_of_an_earlier_mount_leaves_the_tokens_of_a_later_one(node
     await node.done("POST", "sys/auth/approle", {"type": "approle"})
     await node.done("POST", ROLE, {"role_id": "web"})
     token = await token_of(node)
-    await opened.logins.retire(earlier)  # as a new leader does that finds the unmount unfinished
+    wrapped = (await node.done("POST", ROLE + "/secret-id", wrap=60))["wrap_info"]["token"]
+    await opened._retire(earlier)  # as a new leader does that finds the unmount unfinished
+    await node.done("POST", "sys/wrapping/unwrap", None, wrapped)
     await node.done("GET", "auth/token/lookup-self", None, token)
 
 
@@ -256,6 +260,10 @@ async def test_the_end_of_an_earlier_mount_leaves_the_tokens_of_a_later_one(node
         ("", {"token_ttl": 5, "token_policies": {"a": 1}}, "expected a list of strings"),
         ("", {"token_bound_cidrs": "10.0.0.0/255.0.0.0"}, "invalid CIDR address"),
         ("", {"token_bound_cidrs": ["10.0.0.1"] * 257}, "more than 256 networks"),
+        ("", {"token_bound_cidrs": " "}, "invalid CIDR address"),
+        ("", {"secret_id_bound_cidrs": "\n"}, "invalid CIDR address"),
+        ("/secret-id", {"cidr_list": ","}, "invalid CIDR address"),
+        ("/secret-id", {"metadata": "0"}, "failed to parse metadata"),
         ("", {"role_id": "x" * 4097}, "longer than maximum of 4096 bytes"),
         ("/bind-secret-id", {"bind_secret_id": False}, "at least one constraint"),
         ("/token-num-uses", {"token_num_uses": -1}, "cannot be negative"),
@@ -269,3 +277,32 @@ async def test_bad_input_changes_nothing(node: Any, path: str, body: Any, text: 
     status, answer = await node.call("POST", ROLE + path, body)
     assert (status, text in answer["errors"][0]) == (400, True), answer
     assert await node.stored("auth/") == before
+
+
+async def test_a_use_and_its_token_are_one_commit(node: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Else a leader that goes in between leaves a program with neither."""
+    body, real = await credentials(node, num_uses=1), node.storage.transaction
+
+    async def without_tokens(expected: Any, puts: Any, *more: Any) -> Any:
+        if any(key.startswith("sys/token/") for key in puts):
+            raise NotLeader("not leader")
+        return await real(expected, puts, *more)
+
+    with monkeypatch.context() as patch:
+        patch.setattr(node.storage, "transaction", without_tokens)
+        assert (await node.call("POST", LOGIN, body, ""))[0] == 307
+    assert [(await node.call("POST", LOGIN, body, ""))[0] for _ in range(2)] == [200, 400]
+
+
+async def test_nobody_hears_that_a_method_is_gone_while_its_tokens_work(
+    node: Any, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    async def away(*_: Any, **__: Any) -> None:
+        raise Unavailable("away")
+
+    tokens = await asyncio.gather(*(token_of(node) for _ in range(60)))
+    with monkeypatch.context() as patch:
+        patch.setattr(node.core.unsealed().tokens, "revoke", away)
+        assert (await node.call("DELETE", "sys/auth/approle"))[0] == 503
+    await node.done("DELETE", "sys/auth/approle")
+    assert {(await node.call("GET", "auth/token/lookup-self", None, token))[0] for token in tokens} == {403}

@@ -46,7 +46,7 @@ async def test_logins_with_what_openbao_has_stored(dev: Any) -> None:
         ("approle/login", {"role_id": "id-of-near", "secret_id": secret}, 768 * 3600, {"role_name": "near"}),
         ("userpass/login/ann", {"password": secret}, 60, {"username": "ann"}),
     ):
-        auth = (await dev.call("POST", "auth/" + path, body, ""))[1]["auth"]
+        auth = (await dev.call("POST", "auth/" + path, body, "", address="127.0.0.1"))[1]["auth"]
         assert (auth["lease_duration"], auth["metadata"]) == (seconds, metadata)
     for role, left in (("web", 2), ("near", 0)):
         (accessor,) = (await dev.call("LIST", f"auth/approle/role/{role}/secret-id"))[1]["data"]["keys"]

@@ -124,13 +124,16 @@ async def test_a_mount_has_its_own_rule_and_takes_its_lockouts_with_it(node: Any
     assert await node.stored(PREFIX) == {}
 
 
-async def test_wrong_secret_ids_lock_their_role_out(leader: Any) -> None:
+@pytest.mark.parametrize("role_id", ["a/b", "/a//b/", "a\0b", "x" * 4000])
+async def test_wrong_secret_ids_lock_their_role_out(leader: Any, role_id: str) -> None:
     await leader.done("POST", "sys/auth/approle", {"type": "approle"})
-    await leader.done("POST", "auth/approle/role/web", {"role_id": "a/b"})
+    await leader.done("POST", "auth/approle/role/web", {"role_id": role_id})
     await leader.done("POST", "auth/approle/role/web/custom-secret-id", {"secret_id": RIGHT, "num_uses": 1})
 
     async def login(secret_id: str) -> int:
-        return int((await leader.call("POST", "auth/approle/login", {"role_id": "a/b", "secret_id": secret_id}, ""))[0])
+        return int(
+            (await leader.call("POST", "auth/approle/login", {"role_id": role_id, "secret_id": secret_id}, ""))[0]
+        )
 
     assert [await login(one) for one in (*[WRONG] * 5, RIGHT)] == [400] * 5 + [403]
     (mount,) = (await leader.done("GET", "sys/locked-users"))["data"]["by_namespace"][0]["mount_accessors"]
@@ -155,3 +158,15 @@ async def test_a_password_that_is_changed_while_it_is_checked_does_not_count(
 async def test_a_password_is_taken_as_it_is(node: Any, password: str) -> None:
     await node.done("POST", "auth/userpass/users/ann", {"password": password})
     assert await logins(node, password[:-1], "x" * 1000, password) == [400, 400, 200]
+
+
+async def test_who_waits_for_a_password_is_passed_on_when_leadership_goes(
+    node: Any, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    async def for_ever(*_: Any) -> None:
+        node.cluster.world.elect(None)
+        await asyncio.Event().wait()
+
+    monkeypatch.setattr(passwords, "matches", for_ever)
+    async with asyncio.timeout(10):
+        assert await logins(node, RIGHT) == [307]

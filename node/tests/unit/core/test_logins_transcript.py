@@ -33,7 +33,7 @@ async def test_as_recorded(dev: Any, scenario: str, monkeypatch: pytest.MonkeyPa
 
     for method, path, body, options, status, expected in RECORDS[scenario]:
         token, wrap = fill(options.get("token")), options.get("wrap", 0)
-        ours, answer = await dev.call(method, fill(path), fill(body), token, wrap=wrap)
+        ours, answer = await dev.call(method, fill(path), fill(body), token, wrap=wrap, address="127.0.0.1")
         for name, place in options.get("keep", {}).items():
             known[name] = answer[place.split(".")[0]][place.split(".")[1]]
         if "ours" in options:

@@ -141,3 +141,16 @@ async def test_policies_ask_for_it(leader: Any, rules: list[str], allowed: list[
     assert [
         ttl for ttl in (0, 5, 10, 20, 99) if (await leader.call("GET", "sys/mounts", None, token, wrap=ttl))[0] == 200
     ] == allowed
+
+
+async def test_it_ends_with_the_mount_that_it_is_of(leader: Any) -> None:
+    await leader.done("POST", "sys/mounts/kv", {"type": "kv"})
+    await leader.done("POST", "kv/a", SECRET)
+    token, other = (await leader.done("GET", "kv/a", wrap=60))["wrap_info"]["token"], await wrapped(leader)
+    await leader.done("DELETE", "sys/mounts/kv")
+    assert [(await leader.call("POST", UNWRAP, None, one))[0] for one in (token, other)] == [400, 200]
+
+
+async def test_a_stranger_stores_nothing(leader: Any) -> None:
+    assert (await leader.call("GET", "sys/internal/ui/mounts", None, "", wrap=60))[0] == 400
+    assert len(await leader.stored("sys/token/id/")) == 1

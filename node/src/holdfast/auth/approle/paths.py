@@ -16,7 +16,7 @@ from holdfast.auth.approle.store import ROLES, Role, SecretId, Store
 from holdfast.auth.entry import TokenEntry
 from holdfast.auth.expiries import WallClock
 from holdfast.auth.records import Record, seconds, texts
-from holdfast.auth.types import AuthMethod, AuthRequest, Lifetime, LoggedIn, WrongCredentials
+from holdfast.auth.types import AuthMethod, AuthRequest, Commit, Lifetime, LoggedIn, WrongCredentials
 from holdfast.logical import fields
 from holdfast.logical.answer import Answer, ApiError, Operation, unsupported_path
 from holdfast.logical.lease import Limits
@@ -92,11 +92,16 @@ class AppRole(AuthMethod):
         secret_ids.check_address(role.record, record, request.address)
         metadata = {**(record.get("metadata") or {}), "role_name": role.name}
         who = roles.SETTINGS.authentication(role.record, request.address, "", metadata)
-        if own := record.get("token_cidr_list"):
+        if (own := record.get("token_cidr_list")) and not role.record.get("token_strictly_bind_ip"):
             who = replace(who, bound_cidrs=tuple(networks.checked(own, "token_bound_cidrs", masked=False)))
-        if secret is not None and not await self._store.use(secret):  # last: a refusal costs no use
-            raise ApiError(400, _INVALID)
-        return LoggedIn(who=who)
+        if secret is None or not record["secret_id_num_uses"]:
+            return LoggedIn(who=who)
+
+        async def spend(commit: Commit) -> None:
+            if not await self._store.use(secret, commit):
+                raise ApiError(400, _INVALID)
+
+        return LoggedIn(who=who, spend=spend)
 
     async def renewal(self, token: TokenEntry) -> Lifetime:
         """The times of the role as it is now."""

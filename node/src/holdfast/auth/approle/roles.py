@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from holdfast.auth import networks
-from holdfast.auth.records import SECOND, Record, given, nanoseconds, seconds, texts
+from holdfast.auth.records import SECOND, Record, given, nanoseconds, seconds
 from holdfast.auth.settings import Settings
 from holdfast.logical import fields
 from holdfast.logical.answer import ApiError
@@ -93,7 +93,7 @@ def changed(role: Record, data: Mapping[str, Any], limits: Limits) -> tuple[Reco
         role["bind_secret_id"] = fields.boolean(data, "bind_secret_id")
     for name in ("bound_cidr_list", "secret_id_bound_cidrs"):
         if name in data:
-            bound = None if data[name] is None else networks.checked(texts(data, name), name, masked=True)
+            bound = None if data[name] is None else networks.given(data, name, masked=True)
             role |= {"secret_id_bound_cidrs": bound, "bound_cidr_list_list": None}
     if "secret_id_num_uses" in data:
         role["secret_id_num_uses"] = fields.integer(data, "secret_id_num_uses")

@@ -12,7 +12,7 @@ from typing import Any
 
 from holdfast.auth import networks
 from holdfast.auth.approle import roles
-from holdfast.auth.records import SECOND, Record, given, nanoseconds, seconds, texts
+from holdfast.auth.records import SECOND, Record, given, nanoseconds, seconds
 from holdfast.logical import fields, numbers
 from holdfast.logical.answer import ApiError
 from holdfast.logical.lease import Limits
@@ -34,9 +34,9 @@ def new(role: Record, data: Mapping[str, Any], limits: Limits, now: float) -> Re
     """The record of a secret id that a request asks for. Raises ApiError 400."""
     if not role["bind_secret_id"]:
         raise ApiError(400, "bind_secret_id is not set on the role")
-    bound = networks.checked(texts(data, "cidr_list"), "cidr_list", masked=True)
+    bound = networks.given(data, "cidr_list", masked=True)
     _check_within(bound, roles.bound_cidrs(role))
-    tokens_bound = networks.checked(texts(data, "token_bound_cidrs"), "token_bound_cidrs", masked=True)
+    tokens_bound = networks.given(data, "token_bound_cidrs", masked=True)
     _check_within(tokens_bound, role["token_bound_cidrs"] or [])
     most, longest = role["secret_id_num_uses"], role["secret_id_ttl"]
     uses = fields.integer(data, "num_uses") if "num_uses" in data else most
@@ -74,9 +74,14 @@ def _listed(blocks: list[str]) -> str:
     return "[" + " ".join(f'"{block}"' for block in blocks) + "]"
 
 
-def check_address(role: Record, secret: Record | None, address: str) -> None:
+def check_address(role: Record, secret: Record, address: str) -> None:
     """Raises ApiError 400 unless a login may come from `address`. The role counts as it is now."""
-    for bound, what in (((secret or {}).get("cidr_list"), "secret ID"), (roles.bound_cidrs(role), "role")):
+    of_token = secret.get("token_cidr_list") if role.get("token_strictly_bind_ip") else None  # it gets this address
+    for bound, what in (
+        (secret.get("cidr_list"), "secret ID"),
+        (of_token, "secret ID"),
+        (roles.bound_cidrs(role), "role"),
+    ):
         if bound and not networks.holds(bound, address):
             raise ApiError(
                 400, f'source address "{networks.plain(address)}" unauthorized by CIDR restrictions on the {what}'
@@ -89,7 +94,7 @@ def metadata_of(text: str) -> dict[str, str]:
     with contextlib.suppress(ValueError):
         text = base64.b64decode(text, validate=True).decode()
     try:
-        found = numbers.decode(text.encode()) or {}
+        found = numbers.decode(text.encode())
     except (ValueError, RecursionError):
         pairs = [part.lower().split("=") for part in fields.parts(text, "metadata")]
         found = {pair[0].strip(): pair[1].strip() for pair in pairs} if all(len(pair) == 2 for pair in pairs) else None

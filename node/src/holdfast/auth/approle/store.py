@@ -15,6 +15,7 @@ from dataclasses import dataclass, field
 
 from holdfast.auth.approle import roles, secret_ids
 from holdfast.auth.records import Record, encode, load
+from holdfast.auth.types import Commit
 from holdfast.eventloop.queues import Queues
 from holdfast.eventloop.turns import Turns
 from holdfast.logical import fields
@@ -170,9 +171,8 @@ class Store:
             [_accessor_key(salt, key, before["secret_id_accessor"])] if before else [],
         )
 
-    @makes_room
-    async def use(self, secret: SecretId) -> bool:
-        """Count a login, where they are counted; the last one removes it. False when there was none left."""
+    async def use(self, secret: SecretId, commit: Commit) -> bool:
+        """Count a login by `commit`; the last one removes the secret id. False when there was none left."""
 
         async def count() -> bool:
             now = await self._valid(secret.key)
@@ -184,13 +184,11 @@ class Store:
                     "secret_id_num_uses": left,
                     "last_updated_time": fields.format_time(time.time()),
                 }
-                await self._view.transaction({now.key: now.version}, {now.key: encode(record)})
+                await commit({now.key: now.version}, {now.key: encode(record)}, ())
             else:
-                await self.remove([now])
+                await commit({now.key: now.version}, {}, await self._keys([now]))
             return True
 
-        if not secret.record["secret_id_num_uses"]:
-            return True
         async with self._queues.turn(secret.key):
             return await repeated("the secret id", count)
 
@@ -207,10 +205,16 @@ class Store:
     @makes_room
     async def remove(self, secrets: list[SecretId], state: Version | None = None) -> None:
         """Raises PreconditionFailed when one of them has changed, or the salt has another version than `state`."""
-        salt = await self._salt()
         expected = {item.key: item.version for item in secrets} | ({} if state is None else {_SALT: state})
-        accessors = [_accessor_key(salt, item.key, item.record["secret_id_accessor"]) for item in secrets]
-        await self._view.transaction(expected, {}, [*(item.key for item in secrets), *accessors])
+        await self._view.transaction(expected, {}, await self._keys(secrets))
+
+    async def _keys(self, secrets: list[SecretId]) -> list[str]:
+        salt = await self._salt()
+        return [
+            key
+            for item in secrets
+            for key in (item.key, _accessor_key(salt, item.key, item.record["secret_id_accessor"]))
+        ]
 
     async def _remove_where(self, folder: str, ended: Callable[[SecretId], bool], state: Version) -> int:
         """How many were removed. What changes meanwhile is left for the next time; a restore, which gives the salt another
