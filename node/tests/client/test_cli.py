@@ -155,9 +155,9 @@ def test_variables_that_change_what_is_shown_or_sent(cli: Any) -> None:
     cli("operator", "unseal", "-", stdin=keys["unseal_keys_b64"][0])
     token = keys["root_token"]
     wrapped = cli("token", "create", BAO_TOKEN=token, VAULT_WRAP_TTL="5m")
-    assert wrapped.returncode == 2
-    assert "response wrapping is not supported" in wrapped.stderr
-    assert not wrapped.stdout
+    assert wrapped.returncode == 0
+    assert "\nwrapping_token: " in wrapped.stdout
+    assert "\ntoken " not in wrapped.stdout
     assert cli("status", VAULT_WRAP_TTL="5m").returncode == 0
     broken = cli("token", "lookup", BAO_TOKEN=f"{token}\n")
     assert "BAO_TOKEN has a character that cannot be sent" in broken.stderr

@@ -4,6 +4,7 @@
 from __future__ import annotations
 
 import functools
+import re
 import sys
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
@@ -17,6 +18,7 @@ from holdfast.cli.yaml import yaml_text
 from holdfast.logical import fields, numbers
 
 _DURATIONS = ("period", "ttl", "duration")
+_TIME = re.compile(r"(.+)T(.+?)(?:Z|([+-]\d\d):(\d\d))")
 
 
 @dataclass(frozen=True, slots=True)
@@ -63,6 +65,9 @@ class Printer:
 
     def keys(self, answer: Mapping[str, Any] | None, path: str) -> None:
         """A listing. Raises Nothing when there is none."""
+        if answer and wrapped(answer):
+            self.answer(answer)
+            return
         found = ((answer or {}).get("data") or {}).get("keys")
         if not found:
             if self.form:
@@ -101,6 +106,29 @@ def warn(answer: Mapping[str, Any]) -> None:
             click.echo(f"  * {warning}\n", err=True)
 
 
+def wrapped(answer: Mapping[str, Any]) -> dict[str, Any]:
+    """What stands for an answer that is wrapped, by the names of -field; empty for any other."""
+    info = answer.get("wrap_info")
+    if not info:
+        return {}
+    return {
+        "wrapping_token": info["token"],
+        "wrapping_accessor": info["accessor"],
+        "wrapping_token_ttl": info["ttl"],
+        "wrapping_token_creation_time": info["creation_time"],
+        "wrapping_token_creation_path": info["creation_path"],
+    } | ({"wrapped_accessor": info["wrapped_accessor"]} if info.get("wrapped_accessor") else {})
+
+
+def _go_time(text: str) -> str:
+    """A time of RFC 3339 as Go prints it."""
+    found = _TIME.fullmatch(text)
+    if not found:
+        return text
+    offset = f"{found[3]}{found[4]}" if found[3] else ""
+    return f"{found[1]} {found[2]} {offset or '+0000'} {offset or 'UTC'}"
+
+
 def _auth(answer: Mapping[str, Any]) -> dict[str, Any]:
     auth = answer.get("auth")
     if not auth:
@@ -118,6 +146,8 @@ def _auth(answer: Mapping[str, Any]) -> dict[str, Any]:
 
 def _fields(answer: Mapping[str, Any]) -> dict[str, Any]:
     """Everything that -field can name."""
+    if wrapping := wrapped(answer):
+        return wrapping
     data = answer.get("data") or {}
     lease = {name: answer.get(name) for name in ("lease_duration", "lease_id", "request_id", "renewable")}
     return {**lease, "refresh_interval": answer.get("lease_duration"), "data": data, **data, **_auth(answer)}
@@ -144,6 +174,10 @@ def _rows(answer: Mapping[str, Any]) -> list[tuple[str, Any]]:
             rows.append((name, value))
     rows += [
         (f"token_meta_{name}", value) for name, value in ((answer.get("auth") or {}).get("metadata") or {}).items()
+    ]
+    rows += [
+        (f"{name}:", _go_time(value) if name.endswith("_time") else _cell(name, value))
+        for name, value in wrapped(answer).items()
     ]
     return rows + _data_rows(answer.get("data") or {})
 

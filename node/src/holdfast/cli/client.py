@@ -28,6 +28,7 @@ _CERTIFICATE = re.compile(rb"-----BEGIN CERTIFICATE-----[A-Za-z0-9+/=\s]+-----EN
 _UNKNOWN_ISSUER = (18, 19, 20, 21)  # of X509_V_ERR_…
 _PREFLIGHT = "sys/internal/ui/mounts/"  # only finds out the path of the next request
 _HEADER = re.compile(r"(?!x-vault-)[\w-]+=[ -~]*", re.ASCII | re.IGNORECASE)
+_LOGIN = re.compile(r"auth/.+/login(/[^/]+)?")
 _USER = re.compile(r"[^/]*@")  # name and password in an address
 
 
@@ -78,6 +79,7 @@ class Settings:
     skip_verify: bool = False
     namespace: str = ""
     wrap_ttl: str = ""
+    wrap_sys: bool = False  # below sys/ too, where most commands need the answer themselves
     headers: tuple[str, ...] = ()  # NAME=VALUE
     stay: bool = False  # follow no redirect
     as_curl: bool = False  # print the request, and send nothing
@@ -147,6 +149,10 @@ class Client:
         if parts.scheme == "https":
             self._options |= _tls(settings)
         self._pools: dict[str, urllib3.PoolManager] = {}  # by proxy
+
+    def but(self, **settings: Any) -> Client:
+        """A client with some other settings. Raises ClientError."""
+        return Client(replace(self.settings, **settings))
 
     def get(self, path: str) -> Any:
         """The decoded answer, None for an empty one. Raises ClientError."""
@@ -280,7 +286,11 @@ class Client:
         except (ValueError, AttributeError):
             answer, errors = None, ()
         reason = "; ".join(" ".join(text.split()) for text in errors) or "no reason given"
-        if status == 403 and not self.settings.token:
+        if status == 403 and _LOGIN.fullmatch(path):
+            reason += (
+                "; no auth method is at this path, the login is locked after failures, or this address may not use it"
+            )
+        elif status == 403 and not self.settings.token:
             reason += "; no token was given: set BAO_TOKEN, or run holdfast login"
         elif (
             status == 403 and errors and set(errors) <= {"permission denied", "invalid token"}
@@ -297,8 +307,7 @@ class Client:
             headers["X-Vault-Token"] = self.settings.token
         if self.settings.namespace:
             headers["X-Vault-Namespace"] = self.settings.namespace
-        # The server refuses what it cannot wrap: better than to show it. What it says of itself is no secret.
-        if self.settings.wrap_ttl and not path.startswith("sys/"):
+        if self.settings.wrap_ttl and (self.settings.wrap_sys or not path.startswith("sys/")):
             headers["X-Vault-Wrap-TTL"] = self.settings.wrap_ttl
         if isinstance(body, bytes):
             headers["Content-Type"] = "application/merge-patch+json" if method == "PATCH" else "application/json"

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""`holdfast read|write|patch|delete|list`: any path of the API."""
+"""`holdfast read|write|patch|delete|list`: any path of the API; and `unwrap`, for their answers that were wrapped."""
 
 from __future__ import annotations
 
@@ -7,13 +7,21 @@ from typing import Any
 
 import click
 
-from holdfast.cli import pairs
+from holdfast.cli import pairs, standard
 from holdfast.cli.answers import Nothing, Printer, answer_options
-from holdfast.cli.client import Client
+from holdfast.cli.client import Client, ClientError
 from holdfast.cli.flags import Command, any_format
 from holdfast.cli.options import client_command, format_option
 
 _PAIRS = click.argument("data", nargs=-1, metavar="[KEY=VALUE]...")
+_WRAP, _WRAP_TTL = "sys/wrapping/wrap", "5m"  # it cannot answer without a time
+
+
+def _at(client: Client, path: str) -> Client:
+    """The client for a path that the user has given: whatever it answers can be wrapped."""
+    return client.but(
+        wrap_sys=True, wrap_ttl=client.settings.wrap_ttl or (_WRAP_TTL if path.strip("/") == _WRAP else "")
+    )
 
 
 @click.command(cls=Command, short_help="Read data.")
@@ -23,7 +31,7 @@ _PAIRS = click.argument("data", nargs=-1, metavar="[KEY=VALUE]...")
 @answer_options
 def read(client: Client, printer: Printer, path: str, data: tuple[str, ...]) -> None:
     """Read what is at PATH. Data are parameters of the request."""
-    answer = client.read(path, pairs.parse(data))
+    answer = _at(client, path).read(path, pairs.parse(data))
     if answer is None:
         raise Nothing(f"No value found at {path.strip('/')}")
     printer.answer(answer)
@@ -33,7 +41,8 @@ def _update(method: str) -> Any:
     def run(client: Client, printer: Printer, path: str, data: tuple[str, ...], force: bool) -> None:
         if not data and not force:
             raise click.ClickException("there are no data: give KEY=VALUE, or -force to write without any")
-        printer.answer(client.send(method, path, pairs.parse(data)), f"Success! Data written to: {path.strip('/')}")
+        answer = _at(client, path).send(method, path, pairs.parse(data))
+        printer.answer(answer, f"Success! Data written to: {path.strip('/')}")
 
     return run
 
@@ -61,7 +70,7 @@ patch = _update_command("patch", "PATCH", "Change some fields of data. PATH is a
 @answer_options
 def delete(client: Client, printer: Printer, path: str, data: tuple[str, ...]) -> None:
     """Delete what is at PATH. Data are parameters of the request."""
-    answer = client.send("DELETE", path, parameters=pairs.parse(data))
+    answer = _at(client, path).send("DELETE", path, parameters=pairs.parse(data))
     printer.answer(answer, f"Success! Data deleted (if it existed) at: {path.strip('/')}")
 
 
@@ -71,7 +80,8 @@ def delete(client: Client, printer: Printer, path: str, data: tuple[str, ...]) -
 @client_command
 def path_help(client: Client, path: str) -> None:
     """Say what PATH does, and which parameters it takes."""
-    click.echo((client.read(path, {"help": "1"}) or {"data": {"help": ""}})["data"]["help"].rstrip())
+    answer = client.but(wrap_ttl="").read(path, {"help": "1"})
+    click.echo((answer or {"data": {"help": ""}})["data"]["help"].rstrip())
 
 
 @click.command("list", cls=Command, short_help="List keys.")
@@ -82,5 +92,31 @@ def path_help(client: Client, path: str) -> None:
 @format_option
 def list_keys(client: Client, path: str, after: str, limit: int | None, form: str) -> None:
     """List the keys below PATH."""
-    answer = client.read(path, {"list": "true", "after": after, "limit": limit})
+    answer = _at(client, path).read(path, {"list": "true", "after": after, "limit": limit})
     Printer(form).keys(answer, path.strip("/"))
+
+
+@click.command(cls=Command, short_help="Get an answer that was wrapped.")
+@click.argument("token", required=False)
+@client_command
+@answer_options
+def unwrap(client: Client, printer: Printer, token: str | None) -> None:
+    """Print the answer that a wrapping TOKEN stands for. This works once.
+
+    Without TOKEN the one in use is meant; `-` reads it from standard input.
+    """
+    own = client.settings.token
+    token = own if token is None else standard.read_line() if token == "-" else token.strip()  # noqa: S105
+    if not token:
+        raise click.UsageError("say which wrapping token")
+    body = {"token": token} if own not in ("", token) else {}
+    try:
+        answer = client.but(token=own or token).send("PUT", "sys/wrapping/unwrap", body)
+    except ClientError as error:
+        if error.status != 404 or error.errors or not error.answer.get("data"):
+            raise
+        answer = error.answer  # of a deleted version
+    if not printer.field and isinstance((answer.get("data") or {}).get("keys"), list) and answer["data"]["keys"]:
+        printer.keys(answer, "")
+    else:
+        printer.answer(answer, "Successfully unwrapped. There was no data in the wrapped secret.")

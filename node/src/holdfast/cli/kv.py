@@ -10,7 +10,7 @@ from typing import Any
 import click
 
 from holdfast.cli import pairs
-from holdfast.cli.answers import Nothing, Printer, answer_options, warn
+from holdfast.cli.answers import Nothing, Printer, answer_options, warn, wrapped
 from holdfast.cli.client import Client, ClientError
 from holdfast.cli.flags import Group, any_format
 from holdfast.cli.options import client_command
@@ -70,15 +70,15 @@ def _command(name: str, help_text: str, *parameters: Callable[..., Any]) -> Call
         def run(client: Client, path: str | None, mount: str, **given: Any) -> None:
             function(client=client, place=find(client, path or "", mount), **given)
 
-        wrapped = answer_options(client_command(run))
+        command = answer_options(client_command(run))
         mount = click.option(
             "--mount", default="", metavar="PATH", help="Where the engine is; PATH is then a key in it."
         )
         for parameter in reversed((click.argument("path", required=name != "list"), *parameters, mount)):
-            wrapped = parameter(wrapped)
+            command = parameter(command)
         group, _, word = name.rpartition(" ")
         target = metadata if group else kv
-        target.command(word, short_help=help_text.partition(".")[0] + ".", help=help_text)(wrapped)
+        target.command(word, short_help=help_text.partition(".")[0] + ".", help=help_text)(command)
         return function
 
     return add
@@ -103,7 +103,9 @@ def _get(client: Client, printer: Printer, place: Place, version: int | None) ->
     if answer is None:
         raise Nothing(f"No value found at {path}")
     data = answer.get("data") or {}
-    if printer.field:
+    if wrapped(answer):
+        printer.answer(answer)
+    elif printer.field:
         values = data if place.version == 1 else data.get("data")
         if values is None:
             raise Nothing(f"No data found at {path}")
@@ -160,7 +162,7 @@ def _patch(
             if method or error.status not in (403, 405):
                 raise
     path = place.path("data")
-    found = (client.read(path) or {}).get("data") or {}
+    found = (client.but(wrap_ttl="").read(path) or {}).get("data") or {}
     if found.get("data") is None:
         raise Nothing(f"No value found at {path}")
     values = {name: value for name, value in (found["data"] | changes).items() if value is not None}
@@ -201,7 +203,8 @@ _on_versions("destroy", "Remove versions for good.")
 def _rollback(client: Client, printer: Printer, place: Place, version: int) -> None:
     place.versioned("rollback")
     path = place.path("data")
-    now, then = ((client.read(path, given) or {}).get("data") or {} for given in ({}, {"version": version}))
+    plain = client.but(wrap_ttl="")
+    now, then = ((plain.read(path, given) or {}).get("data") or {} for given in ({}, {"version": version}))
     if not now or then.get("data") is None:
         raise Nothing(f"version {version} of {path} is deleted, destroyed, or was never there")
     printer.answer(client.put(path, {"data": then["data"], "options": {"cas": now["metadata"]["version"]}}))
@@ -231,7 +234,7 @@ def _get_metadata(client: Client, printer: Printer, place: Place) -> None:
     answer = client.read(path)
     if answer is None:
         raise Nothing(f"No value found at {path}")
-    if printer.field or printer.form:
+    if printer.field or printer.form or wrapped(answer):
         printer.answer(answer)
         return
     settings = dict(answer["data"])
@@ -294,7 +297,7 @@ def _write(
     if place.version == 2:
         body = {"data": values, "options": {} if cas is None else {"cas": cas}}
     answer = client.send(method, path, body)
-    if place.version == 1 or printer.field or printer.form or not answer:
+    if place.version == 1 or printer.field or printer.form or not answer or wrapped(answer):
         printer.answer(answer, f"Success! Data written to: {path}")
         return
     warn(answer)

@@ -32,6 +32,7 @@ _COMMANDS = {
     "snapshot": "holdfast.cli.snapshot:snapshot",
     "status": "holdfast.cli.status:status",
     "token": "holdfast.cli.tokens:token",
+    "unwrap": "holdfast.cli.data:unwrap",
     "write": "holdfast.cli.data:write",
 }
 

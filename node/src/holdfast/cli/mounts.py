@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""`holdfast secrets …` and `holdfast auth list`: the engines and the auth methods of a server."""
+"""`holdfast secrets …` and `holdfast auth …`: the engines and the auth methods of a server."""
 
 from __future__ import annotations
 
@@ -9,6 +9,7 @@ from typing import Any
 import click
 
 from holdfast.cli import pairs
+from holdfast.cli.answers import warn
 from holdfast.cli.client import Client
 from holdfast.cli.flags import Group
 from holdfast.cli.options import client_command, format_option
@@ -24,13 +25,29 @@ _DETAILS: tuple[Column, ...] = (
     ("Version", lambda mount: mount.get("plugin_version")),
     ("Running Version", lambda mount: mount.get("running_plugin_version")),
 )
+_METHOD_DETAILS: tuple[Column, ...] = (
+    ("Default TTL", lambda mount: mount["config"].get("default_lease_ttl") or "system"),
+    ("Max TTL", lambda mount: mount["config"].get("max_lease_ttl") or "system"),
+    ("Token Type", lambda mount: mount["config"].get("token_type")),
+    *_DETAILS[:2],
+    ("External Entropy Access", lambda mount: bool(mount.get("external_entropy_access"))),
+    *_DETAILS[2:],
+    ("Running SHA256", lambda mount: mount.get("running_sha256")),
+    ("Deprecation Status", lambda mount: mount.get("deprecation_status")),
+)
 _SETTINGS = (
     click.option("--description", help="What it is for."),
     click.option("--default-lease-ttl", metavar="TIME"),
     click.option("--max-lease-ttl", metavar="TIME"),
-    click.option("--options", multiple=True, metavar="KEY=VALUE", help="Of the engine; may be given several times."),
-    click.option("--version", type=click.IntRange(min=1), help="Of the engine: 2 for kv with versions."),
+    click.option("--options", multiple=True, metavar="KEY=VALUE", help="Of its type; may be given several times."),
+    click.option("--version", type=click.IntRange(min=1), help="Of its type: 2 for kv with versions."),
+    click.option("--listing-visibility", metavar="hidden|unauth", help="Whether it is listed without a token."),
+    click.option(
+        "--audit-non-hmac-request-keys", multiple=True, metavar="KEY", help="In clear in audit logs; repeatable."
+    ),
+    click.option("--audit-non-hmac-response-keys", multiple=True, metavar="KEY", help="The same for answers."),
 )
+_TOKEN_TYPE = click.option("--token-type", metavar="TYPE", help="Of its tokens, such as service.")
 
 
 @click.group(cls=Group, short_help="The secrets engines.")
@@ -48,8 +65,15 @@ def _body(settings: dict[str, Any]) -> dict[str, Any]:
     options = pairs.parse(settings.pop("options"))
     if version := settings.pop("version"):
         options["version"] = str(version)
-    given = {name: value for name, value in settings.items() if value is not None}
+    given = {name: value for name, value in settings.items() if value not in (None, ())}
     return given | ({"options": options} if options else {})
+
+
+def _new(kind: str, local: bool, settings: dict[str, Any]) -> dict[str, Any]:
+    """The body for a new mount, which has most of the settings in `config`."""
+    config = _body(settings)
+    beside: dict[str, Any] = {name: config.pop(name) for name in ("description", "options") if name in config}
+    return {"type": kind, "local": local, "config": config, **beside}
 
 
 @secrets.command("enable", short_help="Enable an engine.")
@@ -61,9 +85,7 @@ def _body(settings: dict[str, Any]) -> dict[str, Any]:
 def enable(client: Client, engine: str, path: str | None, local: bool, **settings: Any) -> None:
     """Enable an engine of a TYPE such as kv-v2."""
     path = f"{(path or engine).strip('/')}/"
-    body = _body(settings)
-    times = {name: body.pop(name) for name in ("default_lease_ttl", "max_lease_ttl") if name in body}
-    client.send("POST", f"sys/mounts/{path}", {"type": engine, "local": local, "config": times, **body})
+    client.send("POST", f"sys/mounts/{path}", _new(engine, local, settings))
     click.echo(f"Success! Enabled the {engine} secrets engine at: {path}")
 
 
@@ -94,12 +116,61 @@ def disable(client: Client, path: str) -> None:
 @format_option
 def list_engines(client: Client, detailed: bool, form: str) -> None:
     """List the engines."""
-    _show(client.get("sys/mounts")["data"], detailed, form, _DETAILS[3])
+    _show(client.get("sys/mounts")["data"], detailed, form, _DETAILS if detailed else (_DETAILS[3],))
 
 
 @click.group(cls=Group, short_help="The auth methods.")
 def auth() -> None:
-    """List the auth methods. A server of this software has tokens only."""
+    """Enable, tune, disable and list auth methods."""
+
+
+@auth.command("enable", short_help="Enable an auth method.")
+@click.argument("method", metavar="TYPE")
+@click.option("--path", help="Where it is to be below auth/; as its type when it is not given.")
+@_settings
+@_TOKEN_TYPE
+@click.option("--local", is_flag=True)
+@client_command
+def enable_method(client: Client, method: str, path: str | None, local: bool, **settings: Any) -> None:
+    """Enable an auth method of a TYPE such as approle or userpass."""
+    path = f"{(path or method).strip('/')}/"
+    client.send("POST", f"sys/auth/{path}", _new(method, local, settings))
+    click.echo(f"Success! Enabled {method} auth method at: {path}")
+
+
+@auth.command("tune", short_help="Change the settings of an auth method.")
+@click.argument("path")
+@_settings
+@_TOKEN_TYPE
+@click.option("--user-lockout-threshold", "lockout_threshold", metavar="N", help="So many failed logins lock a user.")
+@click.option("--user-lockout-duration", "lockout_duration", metavar="TIME", help="For how long.")
+@click.option(
+    "--user-lockout-counter-reset-duration",
+    "lockout_counter_reset_duration",
+    metavar="TIME",
+    help="When failed logins are forgotten.",
+)
+@click.option("--user-lockout-disable/--user-lockout-enable", "lockout_disable", default=None, help="Lock nobody.")
+@client_command
+def tune_method(client: Client, path: str, **settings: Any) -> None:
+    """Change the settings of the auth method at PATH."""
+    path = f"{path.strip('/')}/"
+    body = _body(settings)
+    if lockout := {name: body.pop(name) for name in list(body) if name.startswith("lockout_")}:
+        body["user_lockout_config"] = lockout
+    # As bao does: sys/auth/…/tune needs sudo, and policies are written for this path.
+    warn(client.send("POST", f"sys/mounts/auth/{path}tune", body))
+    click.echo(f"Success! Tuned the auth method at: {path}")
+
+
+@auth.command("disable", short_help="Remove an auth method, and end its tokens.")
+@click.argument("path")
+@client_command
+def disable_method(client: Client, path: str) -> None:
+    """Remove the auth method at PATH with its roles or users for good, and end the tokens that it has made."""
+    path = f"{path.strip('/')}/"
+    client.send("DELETE", f"sys/auth/{path}")
+    click.echo(f"Success! Disabled the auth method (if it existed) at: {path}")
 
 
 @auth.command("list", short_help="List the auth methods.")
@@ -108,15 +179,13 @@ def auth() -> None:
 @format_option
 def list_methods(client: Client, detailed: bool, form: str) -> None:
     """List the auth methods."""
-    _show(client.get("sys/auth")["data"], detailed, form, _DETAILS[3], _DETAILS[5])
+    _show(client.get("sys/auth")["data"], detailed, form, _METHOD_DETAILS if detailed else (_DETAILS[3], _DETAILS[5]))
 
 
-def _show(mounts: dict[str, Any], detailed: bool, form: str, *columns: Column) -> None:
-    """With `columns`, or with all of them."""
+def _show(mounts: dict[str, Any], detailed: bool, form: str, more: tuple[Column, ...]) -> None:
     if form:
         show(mounts, form)
         return
-    more = _DETAILS if detailed else columns
     rows = [
         (path, mounts[path]["type"], mounts[path]["accessor"], *(value(mounts[path]) for _, value in more))
         for path in sorted(mounts)

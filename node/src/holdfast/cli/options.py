@@ -28,7 +28,9 @@ _CLIENT_OPTIONS = {  # by the setting that each makes
         help="Do not verify the certificate; for tests (BAO_SKIP_VERIFY).",
     ),
     "namespace": click.option("--namespace", "--ns", metavar="PATH", help="For servers that have any (BAO_NAMESPACE)."),
-    "wrap_ttl": click.option("--wrap-ttl", metavar="TIME", help="For servers that wrap answers (BAO_WRAP_TTL)."),
+    "wrap_ttl": click.option(
+        "--wrap-ttl", metavar="TIME", help="Get a token that unwraps the answer once, within TIME (BAO_WRAP_TTL)."
+    ),
     "headers": click.option(
         "--header", "headers", multiple=True, metavar="NAME=VALUE", help="A further header; repeatable."
     ),

@@ -4,14 +4,13 @@
 from __future__ import annotations
 
 import os
-from dataclasses import replace
 from typing import Any
 
 import click
 
 from holdfast.cli import pairs, standard
-from holdfast.cli.answers import Printer, answer_options
-from holdfast.cli.client import Client, token_file, variable
+from holdfast.cli.answers import Printer, answer_options, wrapped
+from holdfast.cli.client import Client, ClientError, token_file, variable
 from holdfast.cli.flags import Command, Group, any_format
 from holdfast.cli.options import client_command, format_option
 from holdfast.cli.output import show
@@ -133,10 +132,13 @@ def _needed(text: str) -> str:
     return text
 
 
-@click.command(cls=Command, short_help="Keep a token for the next commands.")
-@click.argument("words", nargs=-1, metavar="[TOKEN]")
-@click.option("--method", type=click.Choice(["token"]), default="token", help="Of the others use the API.")
-@click.option("--no-store", is_flag=True, help="Only look it up.")
+@click.command(cls=Command, short_help="Log in, and keep the token for the next commands.")
+@click.argument("words", nargs=-1, metavar="[TOKEN | username=NAME [password=-]]")
+@click.option(
+    "--method", type=click.Choice(["token", "userpass"]), default="token", help="For AppRole: write auth/approle/login."
+)
+@click.option("--path", default="", help="Where the method is below auth/; as its name when it is not given.")
+@click.option("--no-store", is_flag=True, help="Do not keep it.")
 @click.option("--no-print", is_flag=True, help="Do not show it.")
 @click.option("--token-only", is_flag=True, help="Print nothing else, and keep nothing.")
 @client_command
@@ -146,25 +148,46 @@ def login(
     printer: Printer,
     words: tuple[str, ...],
     method: str,
+    path: str,
     no_store: bool,
     no_print: bool,
     token_only: bool,
 ) -> None:
-    """Look a TOKEN up, and keep it in ~/.vault-token (BAO_TOKEN_PATH) for the next commands.
+    """Look a TOKEN up, or get one for a password, and keep it in ~/.vault-token (BAO_TOKEN_PATH) for the next commands.
 
-    Without TOKEN it is asked for without echo; `-` reads it from standard input.
+    A token or password that is not given is asked for without echo; `-` reads it from standard input.
     """
     if no_store and no_print:
         raise click.UsageError("-no-store and -no-print together do nothing")
-    given = _given(words[0].removeprefix("token=")) if words else ""
-    given = given or click.prompt("Token (will be hidden)", hide_input=True, err=True).strip()
-    found = Client(replace(client.settings, token=given)).get("auth/token/lookup-self")["data"]
-    if not (no_store or token_only):
-        _keep(given)
+    keep = not (no_store or token_only)
+    if method == "token":
+        answer = _by_token(client.but(wrap_ttl=""), words)
+    else:  # a token that is kept has to be unwrapped
+        answer = _by_password(
+            client.but(token="", wrap_ttl="" if keep else client.settings.wrap_ttl), path or method, words
+        )
+    if keep:
+        _keep(answer["auth"]["client_token"])
         if variable("TOKEN"):
             click.echo("WARNING! BAO_TOKEN is set and wins over the token that was kept: unset it.", err=True)
     if no_print:
         return
+    if token_only:
+        printer = Printer(field="wrapping_token" if wrapped(answer) else "token")
+    elif keep and not printer.field:
+        printer.done(
+            "Success! You are now authenticated. The next commands use this token; there is no need to log in again.\n"
+        )
+    printer.answer(answer)
+
+
+def _by_token(client: Client, words: tuple[str, ...]) -> dict[str, Any]:
+    """What is known of a token, as the answer to a login. Raises ClickException."""
+    if words and words[0].startswith(("username=", "password=")):  # or it would be sent as a token
+        raise click.UsageError("a name and a password need -method=userpass")
+    given = _given(words[0].removeprefix("token=")) if words else ""
+    given = given or click.prompt("Token (will be hidden)", hide_input=True, err=True).strip()
+    found = client.but(token=given).get("auth/token/lookup-self")["data"]
     auth = {
         "client_token": given,
         "accessor": found["accessor"],
@@ -174,21 +197,29 @@ def login(
         "policies": found["policies"],
         "metadata": found.get("meta"),
     }
-    if token_only:
-        printer = Printer(field="token")
-    elif not (no_store or printer.field):
-        printer.done(
-            "Success! You are now authenticated. The next commands use this token; there is no need to log in again.\n"
-        )
-    nothing = {
-        "request_id": "",
-        "lease_id": "",
-        "lease_duration": 0,
-        "renewable": False,
-        "data": None,
-        "warnings": None,
-    }
-    printer.answer({**nothing, "auth": auth})
+    lease = {"request_id": "", "lease_id": "", "lease_duration": 0, "renewable": False}
+    return {**lease, "data": None, "warnings": None, "auth": auth}
+
+
+def _by_password(client: Client, path: str, words: tuple[str, ...]) -> dict[str, Any]:
+    """The answer to a login by userpass. Raises ClickException, which shows no word: any may be the password."""
+    known = all(word == "-" or word.startswith(("username=", "password=", "mount=", "@")) for word in words)
+    given = pairs.parse(words) if known else {}
+    if not given.get("username") or not all(isinstance(value, str) for value in given.values()):
+        raise click.UsageError("userpass takes username=NAME, and password=- unless it is to ask; each of them once")
+    password = given.get("password") or click.prompt("Password (will be hidden)", hide_input=True, err=True)
+    place = f"auth/{given.get('mount', path).strip('/')}/login/{given['username']}"
+    try:
+        answer: dict[str, Any] = client.send("PUT", place, {"password": password})
+    except ClientError as error:
+        if error.status == 400 and password.endswith("\n"):
+            raise ClientError(
+                f"{error.message}; the line break at its end is a part of the password: use printf %s"
+            ) from None
+        raise
+    if not (answer.get("auth") or (client.settings.wrap_ttl and wrapped(answer))):
+        raise ClientError(f"the answer of {place} has no token: -path has to name a method of the type userpass")
+    return answer
 
 
 def _keep(text: str) -> None:

@@ -98,6 +98,40 @@ def test_an_answer(capsys: Any) -> None:
         Printer(field="nope").answer({"auth": AUTH})
 
 
+@pytest.mark.parametrize(("time", "shown"), [
+    ("2026-12-25T18:23:05.123456789Z", "2026-12-25 18:23:05.123456789 +0000 UTC"),
+    ("2026-12-25T18:23:05-03:30", "2026-12-25 18:23:05 -0330 -0330"),
+])  # fmt: skip
+def test_a_wrapped_answer(capsys: Any, time: str, shown: str) -> None:
+    info = {"token": "s.w", "accessor": "acc", "ttl": 120, "creation_time": time, "creation_path": "a/b"}
+    Printer().answer({"data": None, "wrap_info": info})
+    assert capsys.readouterr().out.splitlines()[2:] == [
+        "wrapping_token:                  s.w",
+        "wrapping_accessor:               acc",
+        "wrapping_token_ttl:              2m",
+        f"wrapping_token_creation_time:    {shown}",
+        "wrapping_token_creation_path:    a/b",
+    ]
+    Printer(field="wrapping_token_creation_time").answer({"wrap_info": info})
+    assert capsys.readouterr().out == time
+
+
+@pytest.mark.parametrize(("words", "reason"), [
+    ("login -method=userpass", "takes username=NAME"),
+    ("login -method=userpass username=ann planted", "takes username=NAME"),
+    ("login -method=userpass username=ann planted=x", "takes username=NAME"),
+    ("login -method=userpass username=ann password=planted password=b", "each of them once"),
+    ("login password=planted username=ann", "need -method=userpass"),
+    ("unwrap", "say which wrapping token"),
+])  # fmt: skip
+def test_logins_that_are_not_sent(capsys: Any, monkeypatch: Any, tmp_path: Path, words: str, reason: str) -> None:
+    monkeypatch.setattr("os.environ", {"HOME": str(tmp_path), "BAO_ADDR": "http://127.0.0.1:1"})
+    assert run(words.split()) == 1
+    shown = capsys.readouterr().err
+    assert reason in shown
+    assert "planted" not in shown
+
+
 def test_nothing_in_a_listing(capsys: Any) -> None:
     answers: tuple[dict[str, Any] | None, ...] = (None, {"data": {}}, {"data": {"keys": []}})
     for answer in answers:
