@@ -15,6 +15,8 @@ from pathlib import Path
 
 import pytest
 
+from tests.client.ways import WAYS, Cluster, Way, filled
+
 SOURCE = Path(__file__).parents[2] / "src"
 
 
@@ -123,3 +125,23 @@ def server(start_server: Callable[..., Server]) -> Server:
 def cli(server: Server) -> Cli:
     """The command line, with BAO_ADDR set to `server`."""
     return Cli(environment(BAO_ADDR=server.address, HOME="/nonexistent"))
+
+
+@pytest.fixture(scope="module")
+def three(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
+    """The cluster of the tests of one file, as the last of them has left it."""
+    with filled(tmp_path_factory.mktemp("cluster")) as found:
+        yield found
+
+
+@pytest.fixture
+def cluster(three: Cluster) -> Cluster:
+    """The same when all its servers serve."""
+    three.mend()
+    return three
+
+
+@pytest.fixture(params=WAYS)
+def way(three: Cluster, request: pytest.FixtureRequest) -> Way:
+    """The test runs once for each."""
+    return Way.to(three, request.param)
