@@ -210,7 +210,7 @@ hosts: venv ## Scenarios on real hosts (systemd-nspawn, needs root); SCENARIO=bu
 	cd tests && ../$(BIN)/python -m hosts $(SCENARIO)
 
 .PHONY: gates
-gates: venv ## What a release has to pass besides: ansible-test sanity, Galaxy's importer, web pages, AWX, other ansible-core; GATE=sanity runs one
+gates: venv ## What a release has to pass besides: ansible-test sanity, Galaxy's importer, web pages, AWX, real clients, other ansible-core; GATE=sanity runs one
 	$(BIN)/python tools/gates.py $(GATE)
 
 .PHONY: test-hosts

@@ -6,6 +6,7 @@ importer    Galaxy's own importer, on the artefact
 site        the documentation of all plugins is linted, and made to web pages in build/site/html
 licences    each file has one (REUSE)
 awx         awx/configure.yml with the real modules of awx.awx
+clients     hvac's own tests (from the checkout that HVAC_SOURCE names), community.hashi_vault, vault agent and bao on real servers
 integration ansible-test integration: the modules on servers of this machine
 live        the modules on servers of the OpenBao or Vault that BAO_BIN names, else on a Vault of conda-forge
 units       ansible-test units of the plugins, with what tests/unit/requirements.txt names
@@ -27,6 +28,7 @@ import tarfile
 import tempfile
 import typing as t
 
+import live_server
 import site_pages as site
 from artefact import build as build_artefact
 from local_cluster import build_archive
@@ -45,7 +47,8 @@ words = [word for word in sys.argv[1:] if word not in ("--no-setuptools", "--no-
 sys.exit(subprocess.run([sys.executable, "-m", "pip", "install", *words]).returncode)
 """
 BUILDER = "ansible-builder==3.2.0"
-AWX = "ansible==12.3.0"  # it has awx.awx 24.6.1
+COLLECTIONS = "ansible==12.3.0"  # it has awx.awx 24.6.1 and community.hashi_vault 7.1.0
+HVAC_TESTS = ("pytest==7.4.4", "parameterized==0.8.1", "pyhcl==0.4.5", "packaging==23.2", "requests")  # as hvac 2.4.0 asks for them
 
 
 def run(*command: str | pathlib.Path, directory: pathlib.Path = ROOT, **environment: str) -> bool:
@@ -148,11 +151,24 @@ def importer() -> bool:
     )
 
 
-def awx() -> bool:
+def collections() -> str:
+    """The folder with the collections of others, installed once. Raises CalledProcessError."""
     place = PLACE / "collections"
     if not place.exists():
-        subprocess.run([sys.executable, "-m", "pip", "install", "--quiet", "--no-deps", "--target", str(place), AWX], check=True)
-    return run(sys.executable, "-m", "pytest", "-q", "tests/awx", HOLDFAST_AWX_COLLECTIONS=str(place))
+        subprocess.run([sys.executable, "-m", "pip", "install", "--quiet", "--no-deps", "--target", str(place), COLLECTIONS], check=True)
+    return str(place)
+
+
+def awx() -> bool:
+    return run(sys.executable, "-m", "pytest", "-q", "tests/awx", HOLDFAST_AWX_COLLECTIONS=collections())
+
+
+def clients() -> bool:
+    """The tests of a client that is not to be had are skipped, and say why."""
+    found = {"HOLDFAST_CLIENT_COLLECTIONS": collections(), "VAULT_BIN": os.environ.get("VAULT_BIN") or live_server.vault()}
+    if os.environ.get("HVAC_SOURCE"):
+        found["HVAC_PYTHON"] = str(venv("hvac", *HVAC_TESTS) / "python")
+    return run(sys.executable, "-m", "pytest", "-q", "-rfEs", "-n", "2", "--dist", "loadfile", "tests/clients", **found)
 
 
 def number(version: str) -> tuple[int, ...]:
@@ -213,6 +229,7 @@ GATES: dict[str, t.Callable[[], bool]] = {
     "site": documents,
     "licences": licences,
     "awx": awx,
+    "clients": clients,
     "integration": integration,
     "live": live,
     "units": lambda: ansible_test("units", checkout(), "tests/unit/plugins/", packages=UNIT),

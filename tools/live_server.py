@@ -26,10 +26,17 @@ NONE_OLDER = "no BAO_BIN_OLDER names the program of an earlier release than that
 def program(older: bool = False) -> str:
     """Its path; empty where there is none."""
     given = os.environ.get("BAO_BIN_OLDER" if older else "BAO_BIN", "")
-    if given or (older and os.environ.get("BAO_BIN")) or not (_conda() or PLACE.exists()):
+    if given or (older and os.environ.get("BAO_BIN")):
         return given
+    return vault(OLDER if older else VERSION)
+
+
+def vault(version: str = VERSION) -> str:
+    """The program of a Vault of conda-forge; empty where it is not to be had."""
+    if not (_conda() or PLACE.exists()):
+        return ""
     try:
-        return installed(OLDER if older else VERSION)
+        return installed(version)
     except OSError as exc:
         print(exc, file=sys.stderr)
         return ""

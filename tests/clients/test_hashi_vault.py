@@ -1,0 +1,51 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The modules and lookups of community.hashi_vault, which comes with the package `ansible`."""
+
+from __future__ import annotations
+
+import json
+import os
+import pathlib
+import subprocess
+import sys
+
+import pytest
+from tests.client.ways import Way, fresh
+from tests.process.harness import Server
+
+COLLECTIONS = os.environ.get("HOLDFAST_CLIENT_COLLECTIONS", "")
+pytestmark = pytest.mark.skipif(not COLLECTIONS, reason="no HOLDFAST_CLIENT_COLLECTIONS names a folder with community.hashi_vault")
+
+
+def test_what_one_play_prepares_another_uses(way: Way, environment: dict[str, str]) -> None:
+    home = environment["HOME"]
+    variables = json.dumps({"team": fresh(), "home": home, "ansible_remote_tmp": home, "ansible_python_interpreter": sys.executable})
+
+    def play(playbook: str, server: Server, **more: str) -> None:
+        command = [
+            sys.executable,
+            "-m",
+            "ansible",
+            "playbook",
+            "-i",
+            "localhost,",
+            "-e",
+            variables,
+            pathlib.Path(__file__).with_name(playbook),
+        ]
+        settings = {"ANSIBLE_COLLECTIONS_PATH": COLLECTIONS, "ANSIBLE_PIPELINING": "1"}
+        done = subprocess.run(
+            [str(word) for word in command],
+            cwd=home,
+            env={**environment, **settings, "VAULT_ADDR": server.address, **more},
+            stdin=subprocess.DEVNULL,
+            capture_output=True,
+            text=True,
+            timeout=600,
+            check=False,
+        )
+        assert done.returncode == 0, done.stdout[-4000:] + done.stderr
+        assert " failed=0 " in done.stdout
+
+    play("prepare.yml", way.first, VAULT_TOKEN=way.cluster.token)
+    play("use.yml", way.then())
