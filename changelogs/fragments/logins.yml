@@ -7,3 +7,4 @@ minor_changes:
   - node - response wrapping with C(X-Vault-Wrap-TTL) and C(sys/wrapping), and C(min_wrapping_ttl) and C(max_wrapping_ttl) in policies.
     The policy C(default) of a cluster that is upgraded does not get the rules for C(sys/wrapping) by itself.
   - node - C(?help=1) explains the paths of mounts.
+  - node - the commands C(auth enable), C(auth tune), C(auth disable), C(login -method=userpass) and C(unwrap); C(-wrap-ttl) has an effect.
