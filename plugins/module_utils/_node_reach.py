@@ -67,7 +67,7 @@ def _directories(options: Options, unit: bool) -> t.Iterator[str]:
 
 
 def _mounted(name: str, path: str, flag: int, word: str) -> t.Iterator[str]:
-    there = next(filter(os.path.isdir, [path, *reversed(_above(path))]))
+    there = next(filter(os.path.isdir, [path, *reversed(_above(path))]), "/")
     if os.statvfs(there).f_flag & flag:
         yield f"{name}: {path} is on a file system that is mounted {word}: mount it otherwise, or choose another place"
 

@@ -107,7 +107,7 @@ def test_a_template_follows_its_secret_and_the_token_is_renewed(way: Way, enviro
 
 def test_it_logs_in_again_when_its_token_ends(way: Way, environment: dict[str, str]) -> None:
     home = pathlib.Path(environment["HOME"])
-    _, login = role(way.cluster.root(), token_ttl="4s", token_max_ttl="8s")
+    _name, login = role(way.cluster.root(), token_ttl="4s", token_max_ttl="8s")
     with agent(way, environment, login):
         text(home / "token")
         server = way.then()

@@ -62,7 +62,7 @@ def test_userpass(way: Way, environment: dict[str, str]) -> None:
     assert json.loads(admin(f"list -format=json auth/{path}/users")) == ["ann"]
     ann(login, "secret")
     assert re.search(r"token_duration +20m\n", ann("token renew -increment=20m"))
-    for _ in range(2):
+    for _turn in range(2):
         assert "invalid username or password" in ann.refused(login, "wrong")
     assert "permission denied" in ann.refused(login, "secret")
     admin(f"auth disable {path}")
@@ -147,5 +147,5 @@ def test_holdfast_prints_what_bao_prints(three: Cluster, environment: dict[str, 
         expected, found = shapes(*lines)
         assert found == expected
     for path in ("secret/data/app", "sys/policies/acl?list=true"):
-        tokens = [three.leader().get(path, headers={"X-Vault-Wrap-TTL": "1m"}).json["wrap_info"]["token"] for _ in range(2)]
+        tokens = [three.leader().get(path, headers={"X-Vault-Wrap-TTL": "1m"}).json["wrap_info"]["token"] for _turn in range(2)]
         assert ours(f"unwrap {tokens[0]}") == theirs(f"unwrap {tokens[1]}")

@@ -83,7 +83,7 @@ def test_each_playbook_with_its_own_policy(cluster: Installed) -> None:
 
 def test_what_the_page_has_everybody_type(cluster: Installed) -> None:
     """With its inventory, on the hosts and files of this cluster."""
-    inventory, _ = blocks("yaml")
+    inventory, _other = blocks("yaml")
     (group,) = yaml.safe_load(inventory).values()
     assert set(group["vars"]) - {"holdfast_service"} <= set(cluster.variables)
     cluster.settle()

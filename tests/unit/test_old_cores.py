@@ -41,7 +41,7 @@ def faults(key: str, text: str) -> list[str]:
         if isinstance(node, nodes.Compare):
             ordered = any(operand.op in ("gt", "gteq", "lt", "lteq") for operand in node.ops)
             sides = [node.expr, *(operand.expr for operand in node.ops)]
-            numbers = ordered or any(isinstance(side, nodes.Const) and type(side.value) is int for side in sides)
+            numbers = ordered or any(isinstance(side, nodes.Const) and side.value.__class__ is int for side in sides)
         else:
             numbers, sides = True, list(node.iter_child_nodes())
         found += [f"{side.name} may be a text: add | int" for side in sides if numbers and isinstance(side, nodes.Name)]

@@ -41,4 +41,6 @@ def test_members_on_one_machine() -> None:
     for lost, urls in (({"n8202"}, []), ({"n8201", "n8202"}, ["http://localhost:8202", "http://localhost:8201"])):
         told = {name: ("" if name in lost else api, cluster) for name, (api, cluster) in members.items()}
         found = located(told, urls, lambda _host: set())
-        assert {name: endpoint(address) for name, address in found.items()} == {name: endpoint(api) for name, (api, _) in members.items()}
+        assert {name: endpoint(address) for name, address in found.items()} == {
+            name: endpoint(api) for name, (api, _cluster) in members.items()
+        }

@@ -242,8 +242,7 @@ def test_what_was_sealed_is_told_with_what_was_not(lab: Lab, cluster: FakeCluste
     cluster.holdfast = True
     for name in ("n2", "n3"):
         answer = lab.nodes[name].answer
-        refuse = lambda m, p, t, r, a=answer: (500, ["no"]) if p == "sys/seal" else a(m, p, t, r)  # noqa: E731
-        monkeypatch.setattr(lab.nodes[name], "answer", refuse)
+        monkeypatch.setattr(lab.nodes[name], "answer", lambda m, p, t, r, a=answer: (500, ["no"]) if p == "sys/seal" else a(m, p, t, r))
     with pytest.raises(ModuleFailed, match=r"not every server could be sealed: .*Restart those: they come up sealed") as caught:
         run_module(raft_seal.main, lab.params(cluster))
     assert (caught.value.result["changed"], caught.value.result["sealed"]) == (True, [lab.nodes["n1"].url])
