@@ -15,7 +15,7 @@ from holdfast.logical.answer import Answer, ApiError
 # A minus next to a brace, with white space behind it, takes the white space of the text beside the field away, as in Go.
 _SPACE = " \t\r\n"
 _OPEN = re.compile(r"\{\{(-(?=[ \t\r\n]))?[ \t\r\n]*+\.(path|key)")
-_TEXT = r'"((?:[^"\\\n]|\\["\\])*+)"'  # of Go's other escapes none is known here
+_TEXT = r'"([^"\\\n]*+(?:\\["\\][^"\\\n]*+)*)"'  # of Go's other escapes none is known here
 _FUNCTION = re.compile(
     rf"[ \t\r\n]*+\|[ \t\r\n]*+(?:(lowercase|uppercase)|replace[ \t\r\n]++{_TEXT}[ \t\r\n]++{_TEXT})"
 )

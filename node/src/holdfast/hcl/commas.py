@@ -5,7 +5,7 @@ from __future__ import annotations
 
 import re
 
-_COMMA = re.compile(r'"(?:[^"\\]|\\.)*+"?|,(?=\s*[\]}])', re.DOTALL)
+_COMMA = re.compile(r'"[^"\\]*(?:\\.[^"\\]*)*"?|,(?=\s*[\]}])', re.DOTALL)
 
 
 def without_last_commas(text: str) -> str:

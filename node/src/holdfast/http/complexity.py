@@ -15,8 +15,9 @@ MAX_DEPTH = 100
 _ARRAY, _OBJECT, _NUMBER, _WORD, _STRING = 40, 88, 24, 17, 32  # bytes that a value is taken to need
 _PIECE = 32 * 1024  # of structure that is counted at once
 STRING_PIECE = 256 * 1024  # of a string
-# The inside of a string as far as it goes; it never ends within an escape.
-STRING = re.compile(rb'[^"\\]*+(?:\\(?:u[0-9a-fA-F]{4}|[^u])[^"\\]*+)*+', re.DOTALL)
+# Matches the next part of a string's content, and never ends within an escape. Each repetition of the group costs memory, so their
+# number is limited. The group must not be possessive: Python 3.11.2 then keeps the start of an incomplete escape.
+STRING = re.compile(rb'[^"\\]*(?:\\(?:u[0-9a-fA-F]{4}|[^u])[^"\\]*){0,4096}')
 _TO_SPACE = bytes.maketrans(b",:[]{}\t\n\r", b"         ")
 _NOT_BRACKETS = bytes(set(range(256)) - set(b"[]{}"))
 _DELTA = {ord("["): 1, ord("{"): 1, ord("]"): -1, ord("}"): -1}
