@@ -11,10 +11,12 @@ def main() -> None:
     """Run the command line and end the process with its status."""
     gc.disable()  # nothing that is loaded now is garbage; the server enables it again (cli/server.py)
     from holdfast.cli.main import run
-    from holdfast.cli.standard import as_bao
+    from holdfast.cli.standard import as_bao, flush_log
 
     as_bao()
-    sys.exit(run(sys.argv[1:]))
+    status = run(sys.argv[1:])
+    flush_log()
+    sys.exit(status)
 
 
 if __name__ == "__main__":

@@ -23,7 +23,7 @@ SOURCE = Path(__file__).parents[2] / "src"
 def environment(**more: str) -> dict[str, str]:
     """The environment without anybody's BAO_* and VAULT_* settings."""
     kept = {name: value for name, value in os.environ.items() if not name.startswith(("BAO_", "VAULT_"))}
-    return kept | {"PYTHONPATH": str(SOURCE), "PYTHONUNBUFFERED": "1"} | more
+    return kept | {"PYTHONPATH": str(SOURCE)} | more
 
 
 @dataclass

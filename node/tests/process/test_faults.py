@@ -244,6 +244,7 @@ def test_deletions_go_on_where_a_full_disk_copies_on_write(tmp_path: Path, copyi
 def test_a_server_whose_log_is_on_a_full_disk_starts(tmp_path: Path) -> None:
     server = Server(tmp_path / "n1", "n1")
     server.wrapper = ["sh", "-c", 'exec "$@" > /dev/full 2>&1', "sh"]
+    server.environment = {"PYTHONUNBUFFERED": ""}  # Buffered output is written again when the process exits.
     server.start()
     assert server.post("sys/init", {"secret_shares": 1, "secret_threshold": 1}).status == 200
     assert server.stop() == 0
