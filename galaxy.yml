@@ -29,7 +29,9 @@ build_ignore:
   - .state
   - build
   - dist
-  - node
+  - node/.*
+  - node/tests
+  - node/typings
   - bench
   - tools
   - requirements
@@ -38,6 +40,7 @@ build_ignore:
   - tests
   - extensions
   - Makefile
+  - pytest.ini
   - ruff.toml
   - ansible.cfg
   - '*.tar.gz'

@@ -27,3 +27,5 @@ additional_build_steps:
     - >-
       RUN dnf install -y "https://download.postgresql.org/pub/repos/yum/reporpms/EL-9-$(uname -m)/pgdg-redhat-repo-latest.noarch.rpm"
       && dnf module disable -y postgresql
+  prepend_galaxy:
+    - RUN dnf install -y git-core  # for a collection that comes from git

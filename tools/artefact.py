@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""`python tools/artefact.py [--without-node] DIRECTORY`: the Galaxy artefact of this checkout, made there.
+"""`python tools/artefact.py [--without-wheels] DIRECTORY`: the Galaxy artefact of this checkout, made there.
 
 `ansible-galaxy collection build` packs whatever lies about, such as inventories with tokens. So it gets a copy of what git knows, with
 the wheels that `make dist` has made."""
@@ -25,8 +25,8 @@ def known(root: pathlib.Path, *options: str) -> list[str]:
     return [name for name in done.stdout.split("\0") if (root / name).is_file()]
 
 
-def build(root: pathlib.Path, place: pathlib.Path, node: bool = True) -> pathlib.Path:
-    """The new artefact in C(place), with the wheels of the node unless not C(node). Raises CalledProcessError."""
+def build(root: pathlib.Path, place: pathlib.Path, wheels: bool = True) -> pathlib.Path:
+    """The new artefact in C(place), with the wheels of `make dist` if C(wheels) is set. Raises CalledProcessError."""
     program = shutil.which("ansible-galaxy", path=f"{pathlib.Path(sys.executable).parent}:{os.environ.get('PATH', '')}")
     if not program:
         sys.exit("ansible-galaxy is missing: pip install ansible-core")
@@ -35,7 +35,7 @@ def build(root: pathlib.Path, place: pathlib.Path, node: bool = True) -> pathlib
         print(f"not packed, since git does not know them: {', '.join(places)}", file=sys.stderr)
     with tempfile.TemporaryDirectory() as work:
         copy = pathlib.Path(work, "collection")
-        for name in (*known(root), *(str(path.relative_to(root)) for path in root.glob(WHEELS) if node)):
+        for name in (*known(root), *(str(path.relative_to(root)) for path in root.glob(WHEELS) if wheels)):
             (copy / name).parent.mkdir(parents=True, exist_ok=True)
             shutil.copy(root / name, copy / name)
         made = pathlib.Path(work, "made")
@@ -46,4 +46,4 @@ def build(root: pathlib.Path, place: pathlib.Path, node: bool = True) -> pathlib
 
 
 if __name__ == "__main__":
-    print(build(ROOT, pathlib.Path(sys.argv[-1]), node="--without-node" not in sys.argv))
+    print(build(ROOT, pathlib.Path(sys.argv[-1]), wheels="--without-wheels" not in sys.argv))

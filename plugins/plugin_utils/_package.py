@@ -83,10 +83,7 @@ class Packages:
 
     def _build(self, targets: list[str], check: bool) -> Package:
         self._check_cache()
-        source = COLLECTION / "node"
-        return _package(
-            lambda: _builder().build(targets, self._cache, source if (source / "pyproject.toml").exists() else None, check, self._extras)
-        )
+        return _package(lambda: _builder().build(targets, self._cache, _builder().SOURCE, check, self._extras))
 
 
 def _package(made: t.Callable[[], dict[str, t.Any]]) -> Package:

@@ -14,7 +14,7 @@ from ansible_collections.holdfast.raft.tests.unit.conftest import program
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 LINK = re.compile(r"\]\((?!https?://|#)([^)#]+)")
-BELONGS = {"plugins", "roles", "playbooks", "meta", "monitoring", "docs", "inventories", "awx", "changelogs", "LICENSES"}
+BELONGS = {"plugins", "roles", "playbooks", "meta", "monitoring", "docs", "inventories", "awx", "changelogs", "LICENSES", "node"}
 
 
 @pytest.fixture(scope="module")
@@ -66,3 +66,8 @@ def test_nothing_is_packed_that_only_a_checkout_can_use(packed: dict[str, bytes]
     pages = {"README.md", "CHANGELOG.md", "CONTRIBUTING.md", "SECURITY.md", "CODE_OF_CONDUCT.md"}
     assert files <= pages | {"MANIFEST.json", "FILES.json", "REUSE.toml"}
     assert [name for name in packed if name.startswith("inventories/")] == ["inventories/example.yml"]
+
+
+def test_the_server_source_is_packed_without_its_tests(packed: dict[str, bytes]) -> None:
+    source = program("tools", "artefact.py").known(ROOT, "node/src", "node/pyproject.toml")
+    assert {name for name in packed if name.startswith("node/")} == set(source)

@@ -1,13 +1,15 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Builds the one archive that brings the node to hosts without internet. Runs on the controller, where pip is.
 
-    python3 build_archive.py --target cp311-x86_64-glibc2.36 [--target ...] --cache DIR [--source node/] [--extra aws ...] [--check]
+    python3 build_archive.py --target cp311-x86_64-glibc2.36 [--target ...] --cache DIR [--source DIR] [--extra aws ...]
+                             [--check] [--progress]
     python3 build_archive.py --describe FILE
 
 An extra adds what an optional part of the node needs, of which there is one lock below extras/ each. A target is (Python, machine, libc)
-as the module holdfast_node finds it on a host. Every wheel comes from requirements.lock by its hash. The node and pysyncobj, which has
-no wheel in the index, are built with C(--source); without it they are taken as the wheels that lie beside this file, where `make dist`
-has put them. The archive's name holds a hash of all that went into it, so an unchanged one is found in the cache.
+as the module holdfast_node finds it on a host. Every wheel comes from requirements.lock by its hash. The server's wheel is built from
+the collection's node/ directory, and pysyncobj's from its source distribution. `make dist` puts both wheels beside this file; they are
+used while they match, so that a controller needs no build tools from the index.
+The archive's name holds a hash of all that went into it, so an unchanged one is found in the cache.
 Prints one JSON object: {"path", "version", "extras", "changed"}.
 """
 
@@ -20,6 +22,7 @@ import hashlib
 import importlib.util
 import io
 import json
+import logging
 import os
 import pathlib
 import re
@@ -32,6 +35,8 @@ import zipfile
 from collections.abc import Sequence
 
 HERE = pathlib.Path(__file__).resolve().parent
+SOURCE = HERE.parents[2] / "node"
+LOG = logging.getLogger("holdfast.archive")
 EPOCH = "1767225600"  # fixed, so that the same sources make the same wheel
 GLIBC = ((2, 5), (2, 12), (2, 17), (2, 24), (2, 26), (2, 27), (2, 28), (2, 31), (2, 34), (2, 35), (2, 38), (2, 39))
 # Of pip's variables: where the index is, and how it is reached.
@@ -46,12 +51,12 @@ class Failed(Exception):
     """Ends the run with one sentence."""
 
 
-def build(
-    targets: list[str], cache: pathlib.Path, source: pathlib.Path | None, check: bool, extras: Sequence[str] = ()
-) -> dict[str, object]:
+def build(targets: list[str], cache: pathlib.Path, source: pathlib.Path, check: bool, extras: Sequence[str] = ()) -> dict[str, object]:
     """The archive for C(targets) with C(extras), built unless the cache has it; with C(check) it is only looked for."""
     lock = locked(extras)
-    own = own_hash(source)
+    if not (source / "pyproject.toml").exists():
+        raise Failed(f"the server's source is missing in {source}: install the collection again, or set holdfast_node_archive")
+    own = digest(source_files(source))
     parts = [lock.encode(), own.encode(), *[(HERE / name).read_bytes() for name in (*ADDED, "build_archive.py")]]
     key = hashlib.sha256(b"".join([*parts, " ".join(sorted(targets)).encode()])).hexdigest()[:8]
     # The environment's name has nothing of the targets: hosts of one kind need not change when another kind comes.
@@ -105,18 +110,19 @@ def entries(lock: str) -> list[str]:
     return re.split(r"(?m)^(?=[A-Za-z0-9])", re.sub(r"(?m)^#.*\n", "", lock))[1:]
 
 
-def collect(lock: str, targets: list[str], source: pathlib.Path | None, wheels: pathlib.Path) -> None:
+def collect(lock: str, targets: list[str], source: pathlib.Path, wheels: pathlib.Path) -> None:
     """Every wheel of every target, checked against the lock; then the two that the index does not have."""
     with tempfile.TemporaryDirectory() as work:
         binary, sdist = pathlib.Path(work, "binary.txt"), pathlib.Path(work, "sdist.txt")
         binary.write_text("".join(entry for entry in entries(lock) if not entry.startswith("pysyncobj")))
         sdist.write_text("".join(entry for entry in entries(lock) if entry.startswith("pysyncobj")))
-        for target in targets:
+        for number, target in enumerate(targets, 1):
+            LOG.info("Downloading the wheels for %s (%d of %d)", target, number, len(targets))
             pip("download", "--no-deps", "--require-hashes", "-r", str(binary), "-d", str(wheels), *platform(target))
-        if source is not None:
-            pip("wheel", "--no-deps", str(source), "-w", str(wheels))
-        for wheel in [own_wheel(), *HERE.glob("pysyncobj-*.whl")] if source is None else []:
+        for wheel in bundled_wheels(lock, source):
             shutil.copy(wheel, wheels)
+        if not list(wheels.glob("holdfast-*.whl")):
+            pip("wheel", "--no-deps", str(source), "-w", str(wheels))
         if not list(wheels.glob("pysyncobj-*.whl")):
             # An environment of its own has what the build needs; the controller's may lack it.
             pip("wheel", "--use-pep517", "--no-deps", "--require-hashes", "-r", str(sdist), "-w", str(wheels))
@@ -169,34 +175,43 @@ def cause(said: str) -> str:
     return "; ".join(dict.fromkeys([*errors[:1], *connection[-1:], *build[-1:]])) or "".join(lines[-1:]) or "it said nothing"
 
 
-def own_hash(source: pathlib.Path | None) -> str:
-    """Of the files of the node's package, whether they come from its sources or from its wheel: both make the same environment."""
-    if source is None:
-        with zipfile.ZipFile(own_wheel()) as wheel:
-            found = {name: wheel.read(name) for name in wheel.namelist() if name.startswith("holdfast/") and not name.endswith("/")}
-    else:
-        files = [file for file in (source / "src" / "holdfast").rglob("*") if file.is_file() and "__pycache__" not in file.parts]
-        found = {file.relative_to(source / "src").as_posix(): file.read_bytes() for file in files}
-    digest = hashlib.sha256()
-    for name in sorted(found):
-        digest.update(f"{name}\0{len(found[name])}\0".encode() + found[name])
-    return digest.hexdigest()
+def bundled_wheels(lock: str, source: pathlib.Path) -> list[pathlib.Path]:
+    """Return the wheels beside this file that match the lock and the source. A checkout may still have older ones."""
+    pinned = {entry.split()[0] for entry in entries(lock)}
+    pysyncobj = [wheel for wheel in HERE.glob("pysyncobj-*.whl") if "==".join(wheel.name.split("-")[:2]) in pinned]
+    server = [wheel for wheel in HERE.glob(f"holdfast-{own_version(source)}-*.whl") if wheel_files(wheel) == source_files(source)]
+    return [*server, *pysyncobj]
 
 
-def own_version(source: pathlib.Path | None) -> str:
-    if source is None:
-        return own_wheel().name.split("-")[1]
+def source_files(source: pathlib.Path) -> dict[str, bytes]:
+    """Return the files of the server's package, by their names in its wheel."""
+    package = source / "src" / "holdfast"
+    files = [file for file in package.rglob("*") if file.is_file() and "__pycache__" not in file.relative_to(package).parts]
+    return {file.relative_to(package.parent).as_posix(): file.read_bytes() for file in files}
+
+
+def wheel_files(path: pathlib.Path) -> dict[str, bytes]:
+    """Return the files of the server's package in a wheel. A damaged wheel has none."""
+    try:
+        with zipfile.ZipFile(path) as wheel:
+            return {name: wheel.read(name) for name in wheel.namelist() if name.startswith("holdfast/") and not name.endswith("/")}
+    except zipfile.BadZipFile:
+        return {}
+
+
+def digest(files: dict[str, bytes]) -> str:
+    """Return a hash of the files' names and contents."""
+    found = hashlib.sha256()
+    for name in sorted(files):
+        found.update(f"{name}\0{len(files[name])}\0".encode() + files[name])
+    return found.hexdigest()
+
+
+def own_version(source: pathlib.Path) -> str:
     found = re.search(r'(?m)^version = "([^"]+)"', (source / "pyproject.toml").read_text())
     if found is None:
         raise Failed(f"{source / 'pyproject.toml'} names no version")
     return found[1]
-
-
-def own_wheel() -> pathlib.Path:
-    found = sorted(HERE.glob("holdfast-*.whl"))
-    if not found:
-        raise Failed(f"{HERE} holds no wheel of the node: run `make dist` in a checkout, or give holdfast_node_archive a ready tar")
-    return found[-1]
 
 
 def pack(path: pathlib.Path, wheels: pathlib.Path, pip_wheel: pathlib.Path, about: dict[str, object]) -> None:
@@ -226,15 +241,17 @@ def main() -> None:
     parser = argparse.ArgumentParser()
     parser.add_argument("--target", action="append")
     parser.add_argument("--cache", type=pathlib.Path)
-    parser.add_argument("--source", type=pathlib.Path)
+    parser.add_argument("--source", type=pathlib.Path, default=SOURCE)
     parser.add_argument("--extra", action="append", default=[])
     parser.add_argument("--describe", type=pathlib.Path)
     parser.add_argument("--check", action="store_true")
+    parser.add_argument("--progress", action="store_true")
     options = parser.parse_args()
+    logging.basicConfig(format="%(message)s", level=logging.INFO if options.progress else logging.WARNING)
     if options.describe is None and not (options.target and options.cache):
         parser.error("--target and --cache are required, or --describe")
     # Absolute, so that pip cannot take a directory's name for that of a package in the index.
-    source = options.source.resolve() if options.source and (options.source / "pyproject.toml").exists() else None
+    source = options.source.resolve()
     try:
         if options.describe is not None:
             found = describe(options.describe.resolve())

@@ -9,12 +9,14 @@ import json
 import os
 import pathlib
 import re
+import shutil
 import subprocess
 import sys
 import tarfile
 import time
 import types
 import typing as t
+import zipfile
 
 import pytest
 
@@ -72,13 +74,21 @@ def test_archive(builder: types.ModuleType, built: dict[str, t.Any], tmp_path: p
     assert list(tmp_path.glob(".build-*")) == []
 
 
-def test_the_sources_and_their_wheel_make_one_version(
-    builder: types.ModuleType, tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    """`make dist` has the sources, an installed collection the wheel. Each of them restarted what the other had built."""
-    builder.pip("wheel", "--no-deps", str(SOURCE), "-w", str(tmp_path))
-    monkeypatch.setattr(builder, "own_wheel", lambda: next(tmp_path.glob("holdfast-*.whl")))
-    assert (builder.own_version(None), builder.own_hash(None)) == (builder.own_version(SOURCE), builder.own_hash(SOURCE))
+def test_the_wheel_has_all_of_the_source(builder: types.ModuleType, tmp_path: pathlib.Path) -> None:
+    """The collection may be installed inside a user's repository. Its .gitignore must not apply to the server's source."""
+    source = tmp_path / "collections" / "node"
+    shutil.copytree(SOURCE, source, ignore=shutil.ignore_patterns("tests", ".*"))
+    (source / "src" / "holdfast" / "__pycache__").mkdir(exist_ok=True)
+    (source / "src" / "holdfast" / "__pycache__" / "node.cpython-311.pyc").touch()
+    (tmp_path / ".gitignore").write_text("*token*\naudit/\n")
+    builder.pip("wheel", "--no-deps", str(source), "-w", str(tmp_path))
+    assert sorted(builder.wheel_files(next(tmp_path.glob("holdfast-*.whl")))) == sorted(builder.source_files(SOURCE))
+    assert builder.digest(builder.wheel_files(next(tmp_path.glob("holdfast-*.whl")))) == builder.digest(builder.source_files(SOURCE))
+
+
+def test_a_collection_without_the_source(builder: types.ModuleType, tmp_path: pathlib.Path) -> None:
+    with pytest.raises(builder.Failed, match=r"source is missing in .*: install the collection again"):
+        builder.build([], tmp_path, tmp_path / "node", True)
 
 
 def test_an_archive_with_extras(builder: types.ModuleType, built: dict[str, t.Any], tmp_path: pathlib.Path) -> None:
@@ -179,6 +189,7 @@ def test_a_relative_source_is_the_directory_and_no_package_of_that_name(
     """The directory is called "node", and so is a package in the index."""
     asked: list[tuple[str, ...]] = []
     monkeypatch.setattr(builder, "pip", lambda *arguments: asked.append(arguments))
+    monkeypatch.setattr(builder, "bundled_wheels", lambda *_: [])
     monkeypatch.chdir(SOURCE.parent)
     monkeypatch.setattr(sys, "argv", ["x", "--target", "cp311-x86_64-glibc2.36", "--cache", str(tmp_path), "--source", "node"])
     with pytest.raises(SystemExit, match="own wheel is not among"):
@@ -218,28 +229,37 @@ def test_why_pip_failed(builder: types.ModuleType, said: str, cause: str) -> Non
     assert builder.cause(said) == cause
 
 
-@pytest.fixture
-def asked(builder: types.ModuleType, tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> list[str]:
-    """What pip was asked by an installed collection, which has no sources; its wheels lie in C(files)."""
-    found: list[str] = []
-    (tmp_path / "files").mkdir()
-    (tmp_path / "files" / "holdfast-1-py3-none-any.whl").touch()
-    monkeypatch.setattr(builder, "HERE", tmp_path / "files")
-    monkeypatch.setattr(builder, "pip", lambda *arguments: found.append(" ".join(arguments[:2])))
-    return found
-
-
-def test_an_installed_collection_builds_nothing(builder: types.ModuleType, tmp_path: pathlib.Path, asked: list[str]) -> None:
-    """What a build needs is not in every environment that has Ansible."""
-    (tmp_path / "files" / "pysyncobj-1-py3-none-any.whl").touch()
-    builder.collect("a==1\npysyncobj==1\n", ["cp311-x86_64-glibc2.36"], None, tmp_path)
-    assert asked == ["download --no-deps"]
-    assert len(list(tmp_path.glob("*.whl"))) == 2
-
-
-def test_a_build_has_an_environment_of_its_own(builder: types.ModuleType, tmp_path: pathlib.Path, asked: list[str]) -> None:
-    builder.collect("pysyncobj==1\n", [], None, tmp_path)
-    assert asked == ["wheel --use-pep517"]
+@pytest.mark.parametrize(
+    ("server", "pysyncobj", "builds"),
+    [
+        ("current", "1", []),
+        ("missing", "", ["wheel --no-deps", "wheel --use-pep517"]),
+        ("stale", "1", ["wheel --no-deps"]),
+        ("damaged", "1", ["wheel --no-deps"]),
+        ("current", "0.9", ["wheel --use-pep517"]),
+    ],
+)
+def test_bundled_wheels_are_used_while_they_match(
+    builder: types.ModuleType, tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch, server: str, pysyncobj: str, builds: list[str]
+) -> None:
+    """An index that has only the locked wheels is enough for the artefact of `make dist`."""
+    calls: list[str] = []
+    bundled = tmp_path / "files"
+    bundled.mkdir()
+    monkeypatch.setattr(builder, "HERE", bundled)
+    monkeypatch.setattr(builder, "pip", lambda *arguments: calls.append(" ".join(arguments[:2])))
+    path = bundled / f"holdfast-{builder.own_version(SOURCE)}-py3-none-any.whl"
+    if server == "damaged":
+        path.write_bytes(b"PK")
+    elif server != "missing":
+        with zipfile.ZipFile(path, "w") as wheel:
+            for name, content in builder.source_files(SOURCE).items():
+                wheel.writestr(name, content + b"#" * (server == "stale" and name == "holdfast/node.py"))
+    if pysyncobj:
+        (bundled / f"pysyncobj-{pysyncobj}-py3-none-any.whl").touch()
+    builder.collect("a==1\npysyncobj==1\n", ["cp311-x86_64-glibc2.36"], SOURCE, tmp_path)
+    assert calls == ["download --no-deps", *builds]
+    assert len(list(tmp_path.glob("*.whl"))) == 2 - len(builds)
 
 
 def test_settings_of_pip_that_are_for_other_packages(builder: types.ModuleType, monkeypatch: pytest.MonkeyPatch) -> None:
