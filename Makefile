@@ -39,7 +39,7 @@ export PYTEST_ADDOPTS := -p no:cacheprovider
 
 .PHONY: help
 help: ## Show the targets
-	@grep -hE '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sort | awk -F':.*## ' '{printf "  make %-10s %s\n", $$1, $$2}'
+	@grep -hE '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sort | awk -F':.*## ' '{printf "  make %-14s %s\n", $$1, $$2}'
 
 # What the playbooks need on this machine. The other tools are for work on the repository.
 $(BIN)/.plays: requirements/dev.txt
@@ -53,8 +53,8 @@ $(BIN)/.plays: requirements/dev.txt
 	@touch $@
 
 $(BIN)/.ready: $(BIN)/.plays requirements/dev.txt node/pyproject.toml
-	@echo "Setting up the tools in $(VENV), once: some minutes, and 500 MB"
-	@$(BIN)/pip install --quiet --disable-pip-version-check -r requirements/dev.txt
+	@echo "Setting up the development tools in $(VENV), once: a minute or two, and 500 MB"
+	@$(BIN)/pip install --quiet --disable-pip-version-check --use-pep517 -r requirements/dev.txt
 	@$(BIN)/pip install --quiet --disable-pip-version-check --no-deps -e ./node
 	@touch $@
 
@@ -137,9 +137,47 @@ check-collection:
 	ansible-lint --offline
 	antsibull-changelog lint
 
-# Tests of the node that search whole ranges of inputs, or need a database: `make quick` leaves them to `make test`.
-LONG_UNITS := storage/postgresql state/test_files.py \
-  $(foreach name,crash_points power_loss stock_methods transfer wal wire,consensus/test_$(name).py)
+PYTEST := $(CURDIR)/$(BIN)/python -m pytest -q -n 3 --dist loadfile --no-loadscope-reorder
+# A test runs in `make test` unless a marker moves it to `make test-slow` or `make gates`; see CONTRIBUTING.md.
+SLOW := slow or root or postgres
+FAST_NODE_TESTS := -m "not ($(SLOW))"
+SLOW_NODE_TESTS := -m "$(SLOW)" --durations=12
+FAST_TESTS := -m "not (gate or live or $(SLOW))"
+SLOW_TESTS := -m "not (gate or live) and ($(SLOW))" --durations=12
+PARTS := $(BIN)/python tools/parts.py
+
+.PHONY: test
+test: venv ## Linters, types and the fast tests: under 10 minutes, without root; KEEP_GOING=1 continues after a failure
+	@$(PARTS) check test-node-fast test-collection-fast
+
+.PHONY: test-slow
+test-slow: venv ## The other tests of CI; those that need root, PostgreSQL or Vault are skipped without them
+	@$(PARTS) --jobs=2 test-node-slow docs test-released test-sanity test-roles test-live test-collection-slow test-hosts
+
+# These run many playbooks, and save a quarter of their time by compiling each Ansible module only once.
+test-collection-slow test-live test-roles: export PYTHONPATH := $(CURDIR)/tools/bytecode_cache$(PYTHONPATH:%=:%)
+test-collection-slow test-live test-roles: export HOLDFAST_BYTECODE_CACHE := $(CURDIR)/.state/bytecode
+
+.PHONY: test-all
+test-all: venv ## make test, then make test-slow
+	@$(PARTS) test test-slow
+
+.PHONY: test-node-fast
+test-node-fast: venv
+	cd node && $(PYTEST) $(FAST_NODE_TESTS)
+
+.PHONY: test-node-slow
+test-node-slow: venv
+	cd node && $(PYTEST) $(SLOW_NODE_TESTS)
+	$(BIN)/python tools/pythons.py
+
+.PHONY: test-collection-fast
+test-collection-fast: venv
+	$(PYTEST) $(FAST_TESTS) tests/playbooks tests/unit
+
+.PHONY: test-collection-slow
+test-collection-slow: venv
+	$(PYTEST) $(SLOW_TESTS) tests/playbooks tests/unit
 
 .PHONY: quick
 quick: venv ## Linters on what differs from origin/main, and the unit tests that are quick: about three minutes
@@ -151,29 +189,31 @@ quick: venv ## Linters on what differs from origin/main, and the unit tests that
 	  changed 'playbooks/*.yml' 'roles/*.yml' | xargs -r ansible-lint --offline; \
 	  if [ -n "$$(changed 'plugins/*.py')" ]; then ($(TYPES)); fi; \
 	  cd node; changed 'src/*.py' | sed 's|^node/||' | xargs -r mypy
-	cd node && ../$(BIN)/python -m pytest -q -n 3 --dist loadfile --no-loadscope-reorder tests/unit -k 'not postgresql' $(LONG_UNITS:%=--ignore=tests/unit/%)
-	$(BIN)/python -m pytest -q -n 3 --dist loadfile --no-loadscope-reorder $(foreach kind,filter module_utils modules plugin_utils,tests/unit/plugins/$(kind)) \
-	  -k 'not raft_dump and not raft_gate'  # the first needs a database, the second waits
+	cd node && $(PYTEST) $(FAST_NODE_TESTS) tests/unit
+	$(PYTEST) $(FAST_TESTS) tests/unit
 
 .PHONY: test-node
 test-node: venv ## Tests of the node; its unit tests also on every other Python >= 3.11 of this machine
-	cd node && ../$(BIN)/python -m pytest -q -n 3 --dist loadfile --no-loadscope-reorder --durations=12
+	cd node && $(PYTEST) --durations=12
 	$(BIN)/python tools/pythons.py
 
 .PHONY: test-released
 test-released: venv ## Whether all that released versions offered and stored is still there, where RELEASED has it
-	@if [ -d $(RELEASED) ]; then \
-	  python3 $(RELEASED)/check_surface.py . && python3 $(RELEASED)/check_data.py $(BIN)/holdfast; \
-	else echo "test-released: there is no $(RELEASED); not tested"; fi
+	@[ -d $(RELEASED) ] || { echo "test-released: skipped, there is no $(RELEASED)"; exit 0; }; \
+	python3 $(RELEASED)/check_surface.py . || exit 1; \
+	command -v initdb >/dev/null || compgen -G '/usr/lib/postgresql/*/bin/initdb' >/dev/null || \
+	  { echo "released-data: skipped, PostgreSQL is not installed"; exit 0; }; \
+	python3 $(RELEASED)/check_data.py $(BIN)/holdfast
 
 .PHONY: test-units
 test-units: venv ## Unit tests of the collection
-	$(BIN)/python -m pytest -q -rs -n 2 --dist loadfile --no-loadscope-reorder tests/unit
+	$(PYTEST) tests/unit
 
 .PHONY: test-live
 test-live: venv ## The modules on servers of the OpenBao or Vault that BAO_BIN names, else on a Vault of conda-forge
-	@program=$$($(BIN)/python tools/live_server.py) || exit 1; [ -n "$$program" ] || exit 0; \
-	BAO_BIN="$$program" $(BIN)/python -m pytest -q -rs -n 3 --dist loadfile --durations=12 tests/live
+	@program=$$($(BIN)/python tools/live_server.py) || exit 1; \
+	[ -n "$$program" ] || { echo "test-live: skipped, there is no OpenBao or Vault"; exit 0; }; \
+	BAO_BIN="$$program" $(BIN)/python -m pytest -q -n 3 --dist loadfile --durations=12 tests/live
 
 .PHONY: sim
 sim: venv ## The consensus under 500 seeds of crashes, cuts, bad disks and torn writes
@@ -199,11 +239,23 @@ attack: venv ## Inputs that break a parser are searched for, SECONDS (900) for e
 
 .PHONY: test-plays
 test-plays: venv ## Whole plays on local nodes: a cluster from build to clean, what operators get wrong, an AWX job
-	$(BIN)/python -m pytest -q -rs -n 3 --dist loadfile --no-loadscope-reorder --durations=12 -m "not gate" tests/playbooks
+	$(PYTEST) --durations=12 -m "not gate" tests/playbooks
 
 .PHONY: test-molecule
 test-molecule: venv ## The molecule scenarios: a cluster, and each role
 	$(BIN)/python tools/molecule.py test
+
+.PHONY: test-roles
+test-roles: venv
+	$(BIN)/python tools/molecule.py test -s holdfast_node -s holdfast_pki
+
+.PHONY: test-sanity
+test-sanity: venv
+	$(BIN)/python tools/gates.py sanity-checkout
+
+.PHONY: docs
+docs: venv ## Build the documentation site in build/site/html
+	$(BIN)/python tools/gates.py site
 
 .PHONY: hosts
 hosts: venv ## Scenarios on real hosts (systemd-nspawn, needs root); SCENARIO=build runs one, or several
@@ -217,21 +269,22 @@ gates: venv ## What a release has to pass besides: ansible-test sanity, Galaxy's
 test-hosts: venv ## Three of the scenarios of `make hosts`
 	cd tests && ../$(BIN)/python -m hosts --where-possible replace second_controller library
 
-.PHONY: test
-test: venv ## Everything; KEEP_GOING=1 goes on after a failure
-	$(BIN)/python tools/parts.py check test-released test-node test-units test-live test-plays test-molecule test-hosts
+WHEEL = SOURCE_DATE_EPOCH=1767225600 $(BIN)/pip wheel --quiet --disable-pip-version-check --use-pep517 --no-deps -w roles/holdfast_node/files
 
 .PHONY: dist
-dist: venv ## The node's wheel, its archive for hosts without internet, and the Galaxy artefact, in dist/
-	rm -f roles/holdfast_node/files/*.whl dist/holdfast-raft-*.tar.gz && mkdir -p dist
-	SOURCE_DATE_EPOCH=1767225600 $(BIN)/pip wheel --quiet --no-deps -w roles/holdfast_node/files ./node
-	SOURCE_DATE_EPOCH=1767225600 $(BIN)/pip wheel --quiet --no-deps -w roles/holdfast_node/files -c roles/holdfast_node/files/requirements.lock pysyncobj
-	$(BIN)/python roles/holdfast_node/files/build_archive.py --source node --cache dist $(TARGETS:%=--target=%) $(EXTRAS:%=--extra=%)
-	$(BIN)/python tools/artefact.py dist
+dist: plays ## Build the Galaxy artefact and the server's archive for sites without internet, in dist/
+	@rm -f roles/holdfast_node/files/*.whl dist/holdfast-raft-*.tar.gz && mkdir -p dist
+	@echo "Building the wheels of the server and of pysyncobj"
+	@$(WHEEL) ./node
+	@$(WHEEL) -r <(awk '/^[^ ]/ { wanted = /^pysyncobj==/ } wanted' roles/holdfast_node/files/requirements.lock)
+	@echo "Building the server's archive, for holdfast_node_archive on a controller without internet"
+	@$(BIN)/python roles/holdfast_node/files/build_archive.py --progress --cache dist $(TARGETS:%=--target=%) $(EXTRAS:%=--extra=%)
+	@echo "Packing the collection, for ansible-galaxy collection install"
+	@$(BIN)/python tools/artefact.py dist
 
 .PHONY: collection
-collection: ## The Galaxy artefact without the node, in dist/: enough for clusters of OpenBao and Vault that are there
-	@$(PYTHON) tools/artefact.py --without-node dist
+collection: ## Build only the Galaxy artefact, in dist/; needs ansible-galaxy and no internet
+	@$(PYTHON) tools/artefact.py --without-wheels dist
 
 .PHONY: release
 release: venv ## Build what is published from REPOSITORY=https://…, if all places name the same version

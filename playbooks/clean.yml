@@ -3,7 +3,7 @@
 # Stops the cluster's servers and removes their data, configuration, keys and certificates, and the tables of a database. There is no way
 # back, so it asks for the cluster's name as holdfast_clean (an inventory of throw-away clusters may set it). Keys and certificates on the
 # controller may be another cluster's, whose group has the same directories: they go only when they are known to be this one's.
-- name: Refuse without the cluster's name
+- name: Check the cluster's name
   hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true)) }}"
   strategy: linear
   gather_facts: false

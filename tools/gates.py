@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """`python tools/gates.py [GATE…]`: what the collection has to pass before it is published, beside the tests of every day.
 
-sanity      ansible-test sanity, on the artefact and on the checkout, without ignore entries
+sanity      ansible-test sanity, on the artefact and on the checkout, without ignore entries; sanity-checkout is the second half
+molecule    the molecule scenario of a whole cluster
 importer    Galaxy's own importer, on the artefact
 site        the documentation of all plugins is linted, and made to web pages in build/site/html
 licences    each file has one (REUSE)
@@ -90,14 +91,20 @@ def sanity() -> bool:
     with tarfile.open(artefact()) as tar:
         tar.extractall(tree, filter="data")
     prepare(tree)
-    others = [f"--exclude={directory}/" for directory in ("node", "bench", "tools")]
-    return all([ansible_test("sanity", tree, "--requirements"), ansible_test("sanity", checkout(), "--requirements", *others)])
+    return all([ansible_test("sanity", tree, "--requirements", "--exclude=node/"), sanity_of_checkout()])
 
 
-def checkout() -> pathlib.Path:
-    """The files of this checkout, where ansible-test wants a collection."""
-    tree = PLACE / "checkout" / "ansible_collections" / "holdfast" / "raft"
-    shutil.rmtree(PLACE / "checkout", ignore_errors=True)
+def sanity_of_checkout() -> bool:
+    """Run the sanity tests on all files of the collection, its tests included."""
+    if not shutil.which("shellcheck"):
+        print("shellcheck: skipped, it is not installed", flush=True)
+    return ansible_test("sanity", checkout(), "--requirements", *(f"--exclude={directory}/" for directory in ("node", "bench", "tools")))
+
+
+def checkout(place: str = "checkout") -> pathlib.Path:
+    """Copy this checkout to where ansible-test wants a collection. Checks that may run at the same time each name their own place."""
+    tree = PLACE / place / "ansible_collections" / "holdfast" / "raft"
+    shutil.rmtree(PLACE / place, ignore_errors=True)
     names = subprocess.run(
         ["git", "ls-files", "--cached", "--others", "--exclude-standard"], cwd=ROOT, capture_output=True, text=True, check=True
     )
@@ -211,7 +218,9 @@ def documents() -> bool:
     programs = venv("site", *site.NEEDS)
     lint = ("lint-collection-docs", "--plugin-docs", "--validate-collection-refs=all")
     search = f"{programs}{os.pathsep}{os.environ['PATH']}"
-    linted = run(programs / "antsibull-docs", *lint, checkout(), PATH=search, ANSIBLE_COLLECTIONS_PATH=str(PLACE / "checkout"))
+    linted = run(
+        programs / "antsibull-docs", *lint, checkout("documented"), PATH=search, ANSIBLE_COLLECTIONS_PATH=str(PLACE / "documented")
+    )
     return run(programs / "python", ROOT / "tools" / "site_pages.py", ROOT / "build" / "site") and linted
 
 
@@ -225,6 +234,7 @@ def plays() -> bool:
 
 GATES: dict[str, t.Callable[[], bool]] = {
     "sanity": sanity,
+    "molecule": lambda: run(sys.executable, ROOT / "tools" / "molecule.py", "test", "-s", "default"),
     "importer": importer,
     "site": documents,
     "licences": licences,
@@ -242,7 +252,10 @@ GATES: dict[str, t.Callable[[], bool]] = {
 def main() -> int:
     """0 when all gates were passed."""
     PLACE.mkdir(parents=True, exist_ok=True)
-    failed = [name for name in sys.argv[1:] or GATES if not GATES[name]()]
+    checks = {**GATES, "sanity-checkout": sanity_of_checkout}
+    if unknown := [name for name in sys.argv[1:] if name not in checks]:
+        sys.exit(f"there is no gate {unknown[0]}; there are {', '.join(checks)}")
+    failed = [name for name in sys.argv[1:] or GATES if not checks[name]()]
     print("gates: " + (f"not passed: {', '.join(failed)}" if failed else "passed"))
     return 1 if failed else 0
 

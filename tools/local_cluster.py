@@ -19,8 +19,8 @@ import typing as t
 import requests
 
 ROOT = pathlib.Path(__file__).resolve().parents[1]
-WORKERS = 4
-GIVEN: list[int] = []  # by free_base
+RELEASED_PORTS = 26000  # The stored clusters of `make test-released` listen in this range.
+RESERVATIONS: list[socket.socket] = []  # Held until this process ends; see free_base.
 RECAP = re.compile(r"^(\S+)\s+: ok=(\d+)\s+changed=(\d+)\s+unreachable=(\d+)\s+failed=(\d+)", re.MULTILINE)
 
 
@@ -162,20 +162,24 @@ def collections_path() -> pathlib.Path:
 
 
 def free_base() -> int:
-    """A number from which on the ports of five nodes are free, and not another cluster's that is still to be built: each of the processes
-    that run tests at the same time has numbers of its own."""
-    own = int(os.environ.get("PYTEST_XDIST_WORKER", "gw0")[2:]) % WORKERS
-    for _attempt in range(200):
-        base = random.randrange(20000 + 50 * own, 31000, 50 * WORKERS)
-        if base in GIVEN[-5:]:
+    """Return the first port of a free range for five servers.
+
+    The servers start much later. An abstract socket reserves the range against other test processes until then.
+    """
+    bases = range(20000, 31000, 50)
+    for base in random.sample(bases, len(bases)):
+        if base == RELEASED_PORTS:
             continue
+        reservation = socket.socket(socket.AF_UNIX)
         try:
+            reservation.bind(f"\0holdfast-test-ports-{base}")
             for port in (base + 10 * node + offset for node in range(5) for offset in (0, 1)):
                 with socket.socket() as probe:
                     probe.bind(("127.0.0.1", port))
         except OSError:
+            reservation.close()
             continue
-        GIVEN.append(base)
+        RESERVATIONS.append(reservation)
         return base
     raise PlayFailed("no free ports found on 127.0.0.1")
 

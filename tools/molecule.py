@@ -17,11 +17,11 @@ SCENARIOS = ROOT / "extensions" / "molecule"
 def main() -> int:
     """1 when a scenario failed. Without C(-s) each of them is tested, and the first that fails is the last."""
     command, *options = sys.argv[1:]
-    if "-s" in options:
-        scenarios = [options.pop(options.index("-s") + 1)]
+    scenarios = []
+    while "-s" in options:
+        scenarios.append(options.pop(options.index("-s") + 1))
         options.remove("-s")
-    else:
-        scenarios = sorted(path.parent.name for path in SCENARIOS.glob("*/molecule.yml"))
+    scenarios = scenarios or sorted(path.parent.name for path in SCENARIOS.glob("*/molecule.yml"))
     (ROOT / ".state").mkdir(exist_ok=True)
     with tempfile.TemporaryDirectory(dir=ROOT / ".state", prefix="molecule-") as work:
         cluster = LocalCluster(pathlib.Path(work), build_archive(ROOT / ".state" / "cache"))

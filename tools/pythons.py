@@ -52,7 +52,7 @@ def main() -> int:
             continue  # the tests before these ran on it
         python = interpreter(version)
         if not python:
-            print(f"python{version}: not on this machine, not tested", flush=True)
+            print(f"python{version}: skipped, it is not on this machine", flush=True)
             continue
         print(f"python{version}: unit tests of the node", flush=True)
         try:

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """`python tools/site_pages.py DIRECTORY`: the documentation as web pages: all pages of the checkout, and the reference of every plugin.
 
-Run it with a Python that has the packages of NEEDS (`make gates GATE=site` does).
+Run it with a Python that has the packages of NEEDS (`make docs` does).
 """
 
 from __future__ import annotations
@@ -34,9 +34,10 @@ myst_heading_anchors = 4
 suppress_warnings = ["myst.header", "misc.highlighting_failure"]
 exclude_patterns = ["CHANGELOG.md", "node/tests/*"]
 """
+OPERATE = ("operate", "access", "logins", "variables", "server", "audit", "monitoring", "storage", "auto-join", "security")
 PARTS = {
     "Begin": ["README", "docs/first-cluster", "docs/existing-cluster"],
-    "Run": [f"docs/{page}" for page in ("operate", "access", "variables", "server", "audit", "storage", "auto-join", "security")],
+    "Run": [f"docs/{page}" for page in OPERATE],
     "Use with": ["awx/README", "docs/molecule"],
     "Reference": ["reference/index", "roles/holdfast_node/README", "roles/holdfast_pki/README", "docs/compatibility"],
     "How it works": ["docs/architecture", "docs/consensus", "CONTRIBUTING", "SECURITY", "CODE_OF_CONDUCT"],

@@ -15,10 +15,6 @@ sys.path.insert(0, str(ROOT / "tools"))
 from local_cluster import LocalCluster, build_archive
 
 
-def pytest_configure(config: pytest.Config) -> None:
-    config.addinivalue_line("markers", "gate: takes minutes, and is run by `make gates` only")
-
-
 @pytest.fixture(scope="session")
 def archive() -> str:
     """The node's archive, built once, so that no change of the sources in between looks like an upgrade."""

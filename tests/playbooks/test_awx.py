@@ -22,6 +22,8 @@ sys.path.insert(0, str(ROOT / "tools"))
 
 import gates
 
+pytestmark = pytest.mark.slow
+
 IMAGE = ROOT / "awx" / "execution-environment.yml"
 SURVEYS = ROOT / "awx" / "surveys"
 TYPES = {"text", "textarea", "password", "multiplechoice", "multiselect", "integer", "float"}

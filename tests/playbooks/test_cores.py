@@ -13,6 +13,8 @@ sys.path.insert(0, str(ROOT / "tools"))
 
 import gates
 
+pytestmark = pytest.mark.slow
+
 NEEDS = ("requests", "cryptography")
 
 

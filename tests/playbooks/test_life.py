@@ -13,7 +13,7 @@ import typing as t
 import pytest
 from local_cluster import LocalCluster
 
-pytestmark = pytest.mark.usefixtures("cluster")
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("cluster")]
 
 
 def tree(directory: pathlib.Path) -> set[str]:

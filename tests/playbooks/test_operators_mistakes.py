@@ -24,6 +24,8 @@ from ansible_collections.holdfast.raft.plugins.module_utils import _certificate
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_state import Seal
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_state import archive as packed
 
+pytestmark = pytest.mark.slow
+
 OPENBAO = ROOT / "tests" / "unit" / "plugins" / "fixtures" / "openbao-2.6.2.snap"
 
 

@@ -12,7 +12,7 @@ import time
 import pytest
 from local_cluster import LocalCluster
 
-pytestmark = pytest.mark.usefixtures("filled")
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("filled")]
 NAMES = ("n1", "n2", "n3")
 
 

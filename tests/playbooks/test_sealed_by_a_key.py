@@ -5,7 +5,10 @@ from __future__ import annotations
 
 import stat
 
+import pytest
 from local_cluster import LocalCluster
+
+pytestmark = pytest.mark.slow
 
 
 def test_the_key_is_kept_before_there_is_a_cluster_and_stays_with_its_last_snapshot(cluster: LocalCluster) -> None:

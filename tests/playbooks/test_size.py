@@ -7,7 +7,7 @@ import pytest
 import requests
 from local_cluster import LocalCluster
 
-pytestmark = pytest.mark.usefixtures("filled")
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("filled")]
 
 
 def fetch(cluster: LocalCluster, server: str) -> str:

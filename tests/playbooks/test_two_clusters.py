@@ -9,8 +9,7 @@ import typing as t
 
 import pytest
 import yaml
-from conftest import ROOT
-from local_cluster import LocalCluster
+from local_cluster import ROOT, LocalCluster
 
 pytestmark = pytest.mark.gate
 

@@ -15,6 +15,8 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 import pytest
 from local_cluster import ROOT, LocalCluster
 
+pytestmark = pytest.mark.slow
+
 
 @contextlib.contextmanager
 def vault_at(port: int, directory: pathlib.Path) -> t.Iterator[None]:

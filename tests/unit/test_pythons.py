@@ -19,4 +19,4 @@ def test_each_missing_python_is_named(tmp_path: pathlib.Path) -> None:
     name.chmod(0o700)
     done = subprocess.run([sys.executable, str(PROGRAM)], env={"PATH": str(tmp_path)}, capture_output=True, text=True, check=False)
     assert done.returncode == 0, done.stderr
-    assert done.stdout.splitlines() == [f"python{version}: not on this machine, not tested" for version in others]
+    assert done.stdout.splitlines() == [f"python{version}: skipped, it is not on this machine" for version in others]

@@ -15,6 +15,8 @@ import pytest
 from tests.attack.fuzz import CORPUS, TARGETS, WITHOUT_GUIDE, seeds
 from tests.attack.limits import timed
 
+pytestmark = pytest.mark.slow
+
 NODE = Path(__file__).parents[2]
 SECONDS = 20 / len(TARGETS)
 

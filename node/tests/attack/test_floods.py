@@ -23,6 +23,8 @@ from tests.attack.load import Seen, Writer, clients
 from tests.faults.cluster import certificate
 from tests.process.harness import SOURCE, LocalCluster, Server, wait_for
 
+pytestmark = pytest.mark.slow
+
 LONG = os.environ.get("HOLDFAST_ATTACK") == "long"
 SECONDS = 60.0 if LONG else 4.0
 DESCRIPTORS = 1024  # of each server, so that they can be used up

@@ -18,6 +18,8 @@ from tests.attack.flood import KINDS
 from tests.faults.cluster import certificate
 from tests.process.harness import SOURCE, LocalCluster, Server, wait_for
 
+pytestmark = pytest.mark.slow
+
 FEW = 20  # objects of a kind that may wait for it, of hundreds of connections
 
 

@@ -9,6 +9,8 @@ import pytest
 
 from tests.attack.limits import TooSlow, timed
 
+pytestmark = pytest.mark.slow
+
 MANY = 40_000
 PATIENCE = 60.0  # seconds of processor time: a square takes minutes, and what is linear a few seconds
 NAMES = b",".join(b'"k%d": 0' % number for number in range(MANY))

@@ -15,6 +15,8 @@ import pytest
 
 from .conftest import Cli, environment
 
+pytestmark = pytest.mark.slow
+
 FIXTURE = Path(__file__).parents[1] / "fixtures" / "openbao-2.6.2.snap"
 
 

@@ -16,6 +16,8 @@ from tests.client.ways import SECRET, Cluster, fresh, role, user
 
 from .conftest import Cli, environment
 
+pytestmark = pytest.mark.slow
+
 WRAPPING = [
     "wrapping_token:",
     "wrapping_accessor:",

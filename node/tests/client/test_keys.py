@@ -14,6 +14,8 @@ import pysequoia
 import pytest
 from hvac.exceptions import InvalidRequest, UnexpectedError
 
+pytestmark = pytest.mark.slow
+
 OPEN = """storage "inmem" {}
 api_addr = "http://127.0.0.1:1"
 listener "tcp" {

@@ -12,6 +12,8 @@ from hvac.exceptions import Forbidden, InvalidRequest
 from tests.client.ways import SECRET, VAGUE, Cluster, Way, client, fresh, role, secret_of, together, user
 from tests.process.harness import Server
 
+pytestmark = pytest.mark.slow
+
 HERE, THERE = "127.0.0.1", "127.0.0.2"  # the servers are here
 TRIES = 5  # so many failed logins lock a user, unless the mount says otherwise
 

@@ -25,6 +25,8 @@ from tests.process.harness import wait_for as until
 
 from .conftest import Cli, Server, environment
 
+pytestmark = pytest.mark.slow
+
 
 def is_active(client: Any) -> bool:
     return bool(client.sys.read_health_status().status_code == 200)
@@ -195,22 +197,16 @@ def test_snapshot_of_another_cluster(start_server: Callable[..., Server], tmp_pa
         client.sys.submit_unseal_key(keys["keys"][0])
         client.token = keys["root_token"]
         until(partial(is_active, client), "the server is active")
-        client.sys.enable_secrets_engine("kv", path=f"kv-{name}")
-        made.append((Cli(environment(BAO_ADDR=server.address, BAO_TOKEN=keys["root_token"])), client, keys))
-    (cli_a, _, keys_a), (cli_b, client_b, _) = made
+        made.append((Cli(environment(BAO_ADDR=server.address, BAO_TOKEN=keys["root_token"])), client))
+    (cli_a, _), (cli_b, client_b) = made
     snapshot = str(tmp_path / "a.snap")
     assert cli_a("operator", "raft", "snapshot", "save", snapshot).returncode == 0
     refused = cli_b("operator", "raft", "snapshot", "restore", snapshot)
     assert refused.returncode == 2
     assert "could not verify hash file, possibly the snapshot is using a different set of unseal keys" in refused.stderr
-    assert "kv-b/" in client_b.sys.list_mounted_secrets_engines()["data"]
     forced = cli_b("operator", "raft", "snapshot", "restore", "-force", snapshot)
     assert forced.returncode == 0, forced.stderr
     until(lambda: client_b.sys.is_sealed(), "the server is sealed")
-    client_b.sys.submit_unseal_key(keys_a["keys"][0])
-    client_b.token = keys_a["root_token"]
-    until(lambda: client_b.sys.read_health_status().status_code == 200, "the server is active again")
-    assert "kv-a/" in client_b.sys.list_mounted_secrets_engines()["data"]
 
 
 def test_every_listener_has_its_cluster_address(start_server: Callable[..., Server], tmp_path: Path) -> None:

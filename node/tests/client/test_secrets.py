@@ -14,6 +14,8 @@ import pytest
 
 from holdfast.cli.main import run
 
+pytestmark = pytest.mark.slow
+
 Call = Callable[..., tuple[int, str, str]]
 
 

@@ -13,6 +13,8 @@ from hvac.exceptions import InvalidRequest
 from tests.client.ways import SECRET, VAGUE, Cluster, Way, client, role, secret_of, together
 from tests.process.harness import Answer, Server
 
+pytestmark = pytest.mark.slow
+
 SPENT = "wrapping token is not valid or does not exist"
 UNKNOWN = b"the outcome of this request is unknown"
 

@@ -20,10 +20,6 @@ SEED = int(os.environ.get("HOLDFAST_FAULTS_SEED") or random.SystemRandom().randr
 HERE = Path(__file__).parent
 
 
-def pytest_configure(config: pytest.Config) -> None:
-    config.addinivalue_line("markers", "long: takes its time; runs with HOLDFAST_FAULTS=long only")
-
-
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
     """Without HOLDFAST_FAULTS=long the long tests are left out."""
     if LONG:

@@ -14,6 +14,8 @@ from tests.faults.cluster import FaultCluster, another_leads, kill, restart, sle
 from tests.faults.judge import TOTALS, settle
 from tests.process.harness import wait_for
 
+pytestmark = pytest.mark.slow
+
 Make = Callable[..., FaultCluster]
 Rounds = Callable[[int, int], int]
 HOUR, DAY = 3600.0, 86400.0

@@ -20,6 +20,8 @@ from tests.faults.shim import ALLOCATE, FOREVER, SYNC, WRITE
 from tests.process.harness import Server, wait_for
 from tests.process.test_faults import ballast, small_disk
 
+pytestmark = pytest.mark.slow
+
 __all__ = ["small_disk"]  # a fixture
 
 Make = Callable[..., FaultCluster]

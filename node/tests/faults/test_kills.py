@@ -14,6 +14,8 @@ from tests.faults.client import Load
 from tests.faults.cluster import FaultCluster, another_leads, kill, pause, restart, resume, sleep_and_answer
 from tests.faults.judge import settle
 
+pytestmark = pytest.mark.slow
+
 Make = Callable[..., FaultCluster]
 Rounds = Callable[[int, int], int]
 

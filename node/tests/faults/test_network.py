@@ -16,8 +16,10 @@ import pytest
 from tests.faults.client import Load
 from tests.faults.cluster import certificate, configure, kill, mount_both, restart, sleep_and_answer
 from tests.faults.judge import TOTALS, settle
+from tests.faults.namespaces import FarCluster, FarServer, Network, inside, ip
 from tests.process.harness import Server, wait_for
-from tests.process.test_partitions import FarCluster, FarServer, Network, inside, ip
+
+pytestmark = pytest.mark.root(reason="only root can create network namespaces")
 
 Make = Callable[..., FarCluster]
 Rounds = Callable[[int, int], int]
@@ -85,7 +87,6 @@ def steps_down(server: Server) -> None:
     wait_for(lambda: server.get("sys/health", timeout=2.0).status != 200, "the old leader steps down", 30)
 
 
-@pytest.mark.long
 def test_a_leader_alone(make_far: Make, tmp_path: Path, seed: int) -> None:
     """Cut off in both directions, then in one: clients still reach it, and must not be told anything old by it."""
     cluster = make_far(3)
@@ -141,7 +142,24 @@ def test_two_against_three(make_far: Make, tmp_path: Path, seed: int) -> None:
     settle(load, tmp_path)
 
 
-@pytest.mark.long
+def test_a_server_that_cannot_reach_the_leader_starts_no_election(make_far: Make, tmp_path: Path, seed: int) -> None:
+    cluster = make_far(3)
+
+    def term() -> int:
+        servers = cluster.leader().get("sys/storage/raft/autopilot/state").data["servers"]
+        return int(max(server["last_term"] for server in servers.values()))
+
+    with load_on(cluster, seed, 2) as load:
+        leader = cluster.leader().node_id
+        split(cluster, [leader], [next(name for name in cluster.servers if name != leader)])
+        load.progress(15)
+        before = term()
+        load.progress(25)
+        assert term() == before
+        cluster.network.heal()
+    settle(load, tmp_path)
+
+
 def test_a_bridge(make_far: Make, tmp_path: Path, seed: int) -> None:
     """Five servers, two on each side of one that sees all: a majority is only there with the bridge."""
     cluster = make_far(5)

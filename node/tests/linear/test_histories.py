@@ -14,6 +14,8 @@ from tests.linear import Model, Operation, Register, Revisions, Undecided, Versi
 from tests.linear.generate import Shape, register, revisions, versioned
 from tests.linear.search import Search
 
+pytestmark = pytest.mark.slow
+
 
 def op(kind: str, argument: Any, result: Any, invoked: float, returned: float | None, process: str = "p") -> Operation:
     return Operation(process, "k", kind, argument, result, invoked, returned)

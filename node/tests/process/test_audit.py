@@ -15,8 +15,11 @@ from pathlib import Path
 from typing import Any
 
 import hvac
+import pytest
 
 from tests.process.harness import LocalCluster, Server, wait_for
+
+pytestmark = pytest.mark.slow
 
 Make = Callable[[int], LocalCluster]
 

@@ -15,6 +15,8 @@ from moto.moto_server.threaded_moto_server import ThreadedMotoServer
 from tests.process.harness import LocalCluster, Server, wait_for
 from tests.unit.discovery.kube_api import TOKEN, Certificates, KubeApi, pod
 
+pytestmark = pytest.mark.slow
+
 JOIN = "sys/storage/raft/join"
 SECRET = "planted/secret+access=key"
 

@@ -14,6 +14,8 @@ import pytest
 from tests.process.harness import LocalCluster, Server, wait_for
 from tests.process.sharing import Group, enter
 
+pytestmark = pytest.mark.slow
+
 Make = Callable[[int], LocalCluster]
 
 
@@ -122,7 +124,9 @@ def test_from_shares_to_a_key_and_to_another_key(make_cluster: Make, tmp_path: P
         assert "Traceback" not in server.log.read_text()
 
 
-@pytest.mark.parametrize("kind", ["file", "file with ha_storage", "postgresql with ha_enabled"])
+@pytest.mark.parametrize(
+    "kind", ["file", "file with ha_storage", pytest.param("postgresql with ha_enabled", marks=pytest.mark.postgres)]
+)
 def test_on_other_storages(kind: str, tmp_path: Path, request: pytest.FixtureRequest) -> None:
     """Every server opens by itself, also one that was started before somebody has initialised what they share."""
     storage: dict[str, Any] = {"file": {"path": str(tmp_path / "values")}}

@@ -11,8 +11,6 @@ from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 
-import pytest
-
 from tests.process.harness import LocalCluster, Server, wait_for
 
 Make = Callable[[int], LocalCluster]
@@ -216,16 +214,6 @@ def test_a_server_with_data_of_another_cluster_asks_nobody_and_keeps_it(make_clu
     other.unseal(stranger)
     wait_for(lambda: stranger.get("sys/leader").json.get("is_self"), "the stranger leads its own cluster")
     assert set(cluster.configuration()) == {"n1"}
-
-
-def test_second_process_on_a_data_directory_refuses(make_cluster: Make) -> None:
-    cluster = make_cluster(1)
-    server = cluster.leader()
-    twin = Server(cluster.folder / "twin", "n1", data=server.data)
-    with pytest.raises(AssertionError, match="in use by another holdfast process"):
-        twin.start()
-    assert twin.ended()
-    assert server.get("sys/health").status == 200
 
 
 def test_a_server_whose_directory_is_gone_stops_and_counts_as_failed(make_cluster: Make) -> None:

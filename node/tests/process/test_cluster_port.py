@@ -36,6 +36,8 @@ from tests.ports import free_ports
 from tests.process.harness import SOURCE, LocalCluster, wait_for
 from tests.process.host import settings
 
+pytestmark = pytest.mark.slow
+
 HUGE = wire.MAX_NUMBER
 Make = Callable[[int], LocalCluster]
 

@@ -24,7 +24,7 @@ from tests.process.harness import LocalCluster, Server, wait_for
 from tests.process.sharing import Group, filled_by_one
 from tests.process.test_join import certificate
 
-pytestmark = pytest.mark.skipif(shutil.which("curl") is None, reason="curl is not installed")
+pytestmark = [pytest.mark.slow, pytest.mark.skipif(shutil.which("curl") is None, reason="curl is not installed")]
 
 PAGE = Path(os.environ.get("HOLDFAST_API_PAGE") or Path(__file__).parents[1] / "fixtures" / "raft-page.txt")
 SAMPLE = re.compile(r"^### ([^\n]+)|^```shell-session\n\$ (.*?)^```", re.MULTILINE | re.DOTALL)
@@ -158,6 +158,7 @@ def test_the_requests_of_the_page(
     assert not reader.left
 
 
+@pytest.mark.postgres
 def test_the_requests_of_the_page_with_ha_storage(group: Group, reader: Reader) -> None:
     """Raft beside another storage: `bootstrap` forms the cluster, a join names no address, there are no snapshots."""
     leader = filled_by_one(group)

@@ -15,10 +15,12 @@ import pytest
 from tests.postgres import PASSWORD, Postgres
 from tests.process.harness import Server, wait_for
 
+pytestmark = pytest.mark.slow
+
 Start = Callable[[str], Server]
 
 
-@pytest.fixture(params=["file", "postgresql"])
+@pytest.fixture(params=["file", pytest.param("postgresql", marks=pytest.mark.postgres)])
 def start(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[Start]:
     """Start one more server on the same data."""
     servers: list[Server] = []
@@ -146,10 +148,9 @@ def test_a_second_server_on_the_same_data(start: Start, request: pytest.FixtureR
     assert second.get("secret/data/k").data["data"] == {"n": 3}
 
 
-def test_a_restart_of_the_database(postgres: Postgres, start: Start, request: pytest.FixtureRequest) -> None:
+@pytest.mark.parametrize("start", ["postgresql"], indirect=True)
+def test_a_restart_of_the_database(postgres: Postgres, start: Start) -> None:
     server = start("one")
-    if server.get("sys/seal-status").json["storage_type"] == "file":
-        pytest.skip("there is no database to restart")
     ready(server)
     assert server.post("sys/mounts/secret", {"type": "kv", "options": {"version": "2"}}).status == 204
     assert server.post("secret/data/k", {"data": {"n": 1}}).status == 200

@@ -14,6 +14,8 @@ import pytest
 from tests.faults.cluster import certificate
 from tests.process.harness import Server, wait_for
 
+pytestmark = pytest.mark.slow
+
 
 def test_idle_connections_do_not_stop_a_server(tmp_path: Path) -> None:
     server = Server(tmp_path / "n1", "n1")
@@ -40,6 +42,7 @@ def test_idle_connections_do_not_stop_a_server(tmp_path: Path) -> None:
         assert server.stop() == 0
 
 
+@pytest.mark.root(reason="only root can list the open files of a server")
 @pytest.mark.parametrize("encrypted", [False, True])
 def test_connections_that_were_used_give_way_too(tmp_path: Path, encrypted: bool) -> None:
     """What was cancelled as a handshake was an open plain connection, which nobody counted any more."""

@@ -24,6 +24,8 @@ from holdfast.state.machine import State
 from tests.process.harness import Answer, LocalCluster, Server, wait_for
 from tests.process.test_cluster import Writer, put, value_of
 
+pytestmark = pytest.mark.slow
+
 Make = Callable[[int], LocalCluster]
 BIG = "v" * 500_000
 
@@ -138,6 +140,7 @@ def makes_room(server: Server, token: str) -> None:
     assert refused(server.post("secret/data/no", {"data": {"v": "no"}}))
 
 
+@pytest.mark.root(reason="only root can mount file systems")
 def test_full_disk_refuses_writes_and_recovers(
     make_disk_cluster: Callable[[dict[str, Path], int], DiskCluster], small_disk: Path
 ) -> None:
@@ -201,6 +204,7 @@ def copying_disk(tmp_path: Path) -> Iterator[Path]:
 
 
 @pytest.mark.parametrize("storage", ["raft", "file"])
+@pytest.mark.root(reason="only root can mount file systems")
 def test_deletions_go_on_where_a_full_disk_copies_on_write(tmp_path: Path, copying_disk: Path, storage: str) -> None:
     """What is allocated cannot be written again there, and a page of a mapped file even ends the process."""
     server = Server(tmp_path / "n1", "n1", copying_disk / "data")
@@ -251,6 +255,7 @@ def test_a_server_whose_log_is_on_a_full_disk_starts(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("storage", ["raft", "file"])
+@pytest.mark.root(reason="only root can mount file systems")
 def test_no_cluster_begins_on_a_full_disk(tmp_path: Path, small_disk: Path, storage: str) -> None:
     server = Server(tmp_path / "n1", "n1", small_disk / "data")
     if storage == "file":
@@ -268,6 +273,7 @@ def test_no_cluster_begins_on_a_full_disk(tmp_path: Path, small_disk: Path, stor
         server.kill()
 
 
+@pytest.mark.root(reason="only root can mount file systems")
 def test_deletions_make_room_on_a_full_disk(
     make_disk_cluster: Callable[[dict[str, Path], int], DiskCluster], small_disk: Path
 ) -> None:
@@ -283,6 +289,7 @@ def test_deletions_make_room_on_a_full_disk(
     assert server.get("secret/data/d0").json["data"]["data"] == {"fill": BIG}
 
 
+@pytest.mark.root(reason="only root can mount file systems")
 def test_a_leader_with_a_full_disk_hands_over(
     make_disk_cluster: Callable[[dict[str, Path], int], DiskCluster], small_disk: Path
 ) -> None:
@@ -295,6 +302,7 @@ def test_a_leader_with_a_full_disk_hands_over(
     filler.unlink()
 
 
+@pytest.mark.root(reason="only root can mount file systems")
 def test_a_follower_with_a_full_disk_holds_nobody_up_and_catches_up(
     make_disk_cluster: Callable[[dict[str, Path], int], DiskCluster], small_disk: Path
 ) -> None:
@@ -321,6 +329,7 @@ def test_a_follower_with_a_full_disk_holds_nobody_up_and_catches_up(
     assert_same_states(cluster)
 
 
+@pytest.mark.root(reason="only root can mount file systems")
 def test_a_removal_that_would_need_a_full_disk_is_refused(
     make_disk_cluster: Callable[[dict[str, Path], int], DiskCluster], small_disk: Path
 ) -> None:

@@ -17,6 +17,8 @@ import pytest
 from holdfast.snapshot.archive import ArchiveReader
 from tests.process.harness import LocalCluster, Server, wait_for
 
+pytestmark = pytest.mark.slow
+
 MIB = 1024 * 1024
 PATH = "/v1/sys/storage/raft/snapshot"
 Make = Callable[[int], LocalCluster]
@@ -149,6 +151,7 @@ def test_an_upload_ends_with_its_client(make_cluster: Make) -> None:
     cluster.close()
 
 
+@pytest.mark.root(reason="only root can list the open files of a server")
 def test_a_download_ends_with_its_client_and_a_slow_one_is_waited_for(make_cluster: Make) -> None:
     cluster, leader, standby = filled(make_cluster, 40)
     rest = sockets(leader)

@@ -20,6 +20,8 @@ from tests.process.harness import Server, wait_for
 from tests.process.sharing import Group, judge_pauses
 from tests.process.test_keys import rekey
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture
 def group(postgres: Postgres, tmp_path: Path) -> Iterator[Group]:

@@ -14,6 +14,8 @@ from tests.postgres import Postgres
 from tests.process.harness import wait_for
 from tests.process.sharing import Group, enter, filled_by_one, judge_pauses, without_ha_storage
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture
 def group(postgres: Postgres, tmp_path: Path) -> Iterator[Group]:

@@ -26,6 +26,8 @@ from cryptography.x509.oid import NameOID
 from tests.ports import free_ports
 from tests.process.harness import SOURCE, LocalCluster, Server, wait_for
 
+pytestmark = pytest.mark.slow
+
 JOIN, STATUS = "sys/storage/raft/join", "sys/storage/raft/join-status"
 NOT_PENDING: dict[str, Any] = {"pending": False, "since": None, "attempts": 0, "candidates": []}
 UNUSABLE = "no usable answer (unreachable, not TLS, or its certificate is not trusted); the log of this server says why"

@@ -8,8 +8,12 @@ import threading
 from collections.abc import Callable
 from typing import Any
 
+import pytest
+
 from tests.process.harness import LocalCluster, Server, wait_for
 from tests.process.test_cluster import put, value_of
+
+pytestmark = pytest.mark.slow
 
 Make = Callable[[int], LocalCluster]
 

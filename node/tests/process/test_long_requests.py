@@ -16,6 +16,8 @@ from holdfast.logical.answer import Operation
 from holdfast.logical.row import Parameter
 from tests.process.harness import LocalCluster, Server
 
+pytestmark = pytest.mark.slow
+
 HEAD = 60_000  # bytes; 64 KiB are the limit
 PARTS = ("a/", "a", "%41", "%2F", "%2E%2E%2F", "./", "//", "+/", "{{", "a,")
 PLACES = (

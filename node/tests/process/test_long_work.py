@@ -7,7 +7,11 @@ from collections.abc import Callable, Iterable
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
+import pytest
+
 from tests.process.harness import LocalCluster, wait_for
+
+pytestmark = pytest.mark.slow
 
 Make = Callable[[int], LocalCluster]
 

@@ -6,7 +6,11 @@ from __future__ import annotations
 from collections.abc import Callable
 from pathlib import Path
 
+import pytest
+
 from tests.process.harness import LocalCluster, Server, wait_for
+
+pytestmark = pytest.mark.slow
 
 RAFT = "sys/storage/raft/"
 

@@ -5,7 +5,6 @@ from __future__ import annotations
 
 import asyncio
 import io
-import os
 import re
 import tarfile
 from collections.abc import Callable
@@ -22,7 +21,7 @@ from holdfast.state.records import decode_entries
 from holdfast.storage.inmem import InmemStorage
 from tests.process.harness import LocalCluster, Server, wait_for
 
-pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="only root may read the memory of a server")
+pytestmark = pytest.mark.root(reason="only root may read the memory of a server")
 
 
 def secrets(cluster: LocalCluster, snapshot: bytes) -> dict[str, bytes]:

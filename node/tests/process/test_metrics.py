@@ -23,6 +23,8 @@ from tests.process.harness import LocalCluster, Server, wait_for
 from tests.process.sharing import Group
 from tests.promtool import MONITORING, promtool, queries, rules, selectors
 
+pytestmark = pytest.mark.slow
+
 PROMETHEUS = "sys/metrics?format=prometheus"
 SAVED = "holdfast_snapshot_saved_timestamp_seconds"
 Alone = Callable[..., Server]
@@ -254,7 +256,10 @@ def test_a_thousand_mounts_hold_nobody_up(alone: Alone) -> None:
         assert server.get("sys/metrics").status == 200
 
 
-@pytest.mark.parametrize("kind", ["file", "postgresql", "ha_storage", "ha_enabled"])
+@pytest.mark.parametrize(
+    "kind",
+    ["file", *(pytest.param(kind, marks=pytest.mark.postgres) for kind in ("postgresql", "ha_storage", "ha_enabled"))],
+)
 def test_other_storages(kind: str, tmp_path: Path, request: pytest.FixtureRequest) -> None:
     storage: dict[str, Any] = {"file": {"path": str(tmp_path / "values")}}
     environment = {}

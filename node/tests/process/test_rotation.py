@@ -7,10 +7,13 @@ import json
 from collections.abc import Callable
 from typing import Any
 
+import pytest
 from cryptography import x509
 
 from tests.process.harness import LocalCluster, Server, wait_for
 from tests.process.test_cluster import Writer, value_of
+
+pytestmark = pytest.mark.slow
 
 Make = Callable[[int], LocalCluster]
 

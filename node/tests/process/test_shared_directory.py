@@ -11,6 +11,8 @@ import pytest
 from tests.process.harness import wait_for
 from tests.process.sharing import Group, enter, filled_by_one, judge_pauses, without_ha_storage
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture
 def group(tmp_path: Path) -> Iterator[Group]:

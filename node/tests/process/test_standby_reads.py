@@ -6,7 +6,11 @@ from __future__ import annotations
 import sys
 from collections.abc import Callable
 
+import pytest
+
 from tests.process.harness import LocalCluster, Server
+
+pytestmark = pytest.mark.slow
 
 EARLIER = "tests.process.earlier_version"
 

@@ -9,9 +9,13 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
+import pytest
+
 from holdfast.consensus.types import FORMAT
 from tests.process.harness import LocalCluster, Server, wait_for
 from tests.process.test_cluster import Writer, value_of
+
+pytestmark = pytest.mark.slow
 
 NEXT = "tests.process.next_version"
 

@@ -6,8 +6,12 @@ from __future__ import annotations
 import random
 from pathlib import Path
 
+import pytest
+
 from tests.raft.cluster import Cluster
 from tests.raft.kills import run
+
+pytestmark = pytest.mark.slow
 
 
 def test_acknowledged_writes_survive_kills(tmp_path: Path) -> None:

@@ -3,35 +3,18 @@
 
 from __future__ import annotations
 
-import hashlib
 import random
-from pathlib import Path
 
 import pytest
 
 from tests.sim.scenario import run
+from tests.sim.version import source_hash
 
-NODE = Path(__file__).parents[2]
-
-
-def _version() -> bytes:
-    """Of the code that runs here: whoever tests the same code tests the same seeds."""
-    known = hashlib.sha256()
-    for folder in (
-        NODE / "src" / "holdfast" / "consensus",
-        NODE / "src" / "holdfast" / "state",
-        NODE / "tests" / "sim",
-    ):
-        for path in sorted(folder.rglob("*.py")):
-            known.update(path.read_bytes())
-    return known.digest()
-
-
-_RANDOM = random.Random(_version())
+_RANDOM = random.Random(source_hash())  # The same code is tested with the same seeds.
 FRESH = [_RANDOM.randrange(1 << 31) for _ in range(40)]
 
 
-@pytest.mark.parametrize("first", range(1, 61, 10))
+@pytest.mark.parametrize("first", [1, *(pytest.param(first, marks=pytest.mark.slow) for first in range(11, 61, 10))])
 def test_fixed_seeds(first: int) -> None:
     acknowledged = reads = 0
     for seed in range(first, first + 10):
@@ -42,6 +25,7 @@ def test_fixed_seeds(first: int) -> None:
     assert reads > 100
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", FRESH)
 def test_fresh_seeds(seed: int) -> None:
     world = run(seed)

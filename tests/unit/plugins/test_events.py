@@ -10,9 +10,12 @@ import sys
 import typing as t
 
 import ansible_runner
+import pytest
 
 from ansible_collections.holdfast.raft.tests.unit.conftest import COLLECTIONS
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_cluster import Lab
+
+pytestmark = pytest.mark.slow
 
 PLANTED = ("planted-key/1", "planted token", "planted-dr")
 EXPRESSION = 'provider=aws region=eu secret_access_key=planted-key/1 session_token="planted token"'

@@ -16,6 +16,8 @@ from ansible_collections.holdfast.raft.tests.unit.plugins.fake_cluster import RA
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_state import record
 from ansible_collections.holdfast.raft.tests.unit.plugins.lookup.test_cluster_hosts import play
 
+pytestmark = pytest.mark.slow
+
 CUSTODY = """#!{python}
 import pathlib, sys
 kept = pathlib.Path({path!r})
@@ -38,6 +40,7 @@ class Controller:
             "holdfast_home": str(home),
             "holdfast_shares_file": str(self.keys),
             "holdfast_ca_cert": str(lab.tls / "ca.pem"),
+            "holdfast_node_become": False,
             "ansible_connection": "local",
             "ansible_python_interpreter": "{{ ansible_playbook_python }}",
         }

@@ -144,7 +144,7 @@ def test_a_full_disk_ends_no_supervisor(supervised: Supervised) -> None:
     blocked.rmdir()
 
 
-@pytest.mark.skipif(os.getuid() != 0, reason="only root can run the command under another account")
+@pytest.mark.root(reason="only root can run the command under another account")
 def test_directories_of_the_other_account_are_refused(supervised: Supervised) -> None:
     """It could have the supervisor run, write or give away anything."""
     nobody = pwd.getpwnam("nobody").pw_uid

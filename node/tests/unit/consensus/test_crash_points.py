@@ -19,6 +19,8 @@ from tests.sim import world as sim
 from tests.sim.node import Node
 from tests.sim.world import World
 
+pytestmark = pytest.mark.slow
+
 SEGMENT = 8192
 VALUE = 400
 

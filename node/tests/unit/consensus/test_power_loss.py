@@ -36,6 +36,8 @@ from tests.sim.mutants.edit import edit
 from tests.sim.promises import Promises
 from tests.sim.recorder import Recorder, write_out
 
+pytestmark = pytest.mark.slow
+
 TIMING = Timing(compact_bytes=60_000, keep_bytes=4000, chunk=8000, sync_bytes=16_000)
 
 

@@ -15,6 +15,8 @@ from holdfast.consensus import types as t
 from holdfast.consensus import wire
 from holdfast.consensus.transport import Hello
 
+pytestmark = pytest.mark.slow
+
 NUMBERS = st.integers(0, wire.MAX_NUMBER)
 FIELDS: dict[str, st.SearchStrategy[Any]] = {
     "ok": st.booleans(),

@@ -222,6 +222,7 @@ def dnsmasq(tmp_path: Path) -> Iterator[int]:
         process.wait(20)
 
 
+@pytest.mark.slow
 async def test_against_dnsmasq(dnsmasq: int, resolver: Callable[[int], None]) -> None:
     resolver(dnsmasq)
     finder = provider("srv").parse(SETTINGS)

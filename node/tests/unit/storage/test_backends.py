@@ -24,9 +24,10 @@ from tests.postgres import Postgres
 from tests.stores import keys_of, value_of
 
 NAMES = ("a", "a/", "b", "ab", "a\x7f", "ä", "😀", "a0", "-")
+PERSISTENT = ["file", "shared file", pytest.param("postgresql", marks=pytest.mark.postgres)]
 
 
-@pytest.fixture(params=["inmem", "file", "shared file", "postgresql"])
+@pytest.fixture(params=["inmem", *PERSISTENT])
 def make(request: pytest.FixtureRequest, tmp_path: Path) -> Callable[[], Backend]:
     if request.param == "postgresql":
         database: Postgres = request.getfixturevalue("postgres")
@@ -172,17 +173,15 @@ async def test_a_group_of_writes_is_as_if_one_came_after_the_other(storage: Back
     assert await storage.get("k") == (b"4", results[-1])
 
 
+@pytest.mark.parametrize("make", PERSISTENT, indirect=True)
 async def test_refusals(storage: Backend) -> None:
-    if storage.storage_type == "inmem":
-        pytest.skip("in memory there is no limit")
     with pytest.raises(EntryTooLarge):
         await storage.transaction({}, {"ä" * 16_385: b""})
 
 
+@pytest.mark.parametrize("make", PERSISTENT, indirect=True)
 async def test_what_was_written_outlives_the_process(make: Callable[[], Backend]) -> None:
     first = make()
-    if first.storage_type == "inmem":
-        pytest.skip("nothing outlives it here")
     await first.start()
     await first.transaction({}, {"a": b"1", "b/c": b"2"})
     await first.stop()

@@ -8,6 +8,8 @@ import re
 from pathlib import Path
 from typing import Any
 
+import pytest
+
 from tests.promtool import ALERTS, MONITORING, promtool, queries, rules, selectors
 
 _DAY = 86_400
@@ -87,6 +89,7 @@ def _case(name: str, changed: dict[str, str], firing: set[str]) -> dict[str, Any
     return {"name": name, "interval": "1m", "input_series": series, "promql_expr_test": [asked]}
 
 
+@pytest.mark.slow
 def test_alerts_fire_and_stay_quiet(tmp_path: Path) -> None:
     assert {f"Holdfast{alert}" for _, firing in CASES.values() for alert in firing} == {r["alert"] for r in rules()}
     tests = [_case(name, *case) for name, case in CASES.items()]
@@ -95,6 +98,7 @@ def test_alerts_fire_and_stay_quiet(tmp_path: Path) -> None:
     assert done.returncode == 0, done.stdout
 
 
+@pytest.mark.slow
 def test_rules_and_queries_are_valid(tmp_path: Path) -> None:
     recorded = [{"record": f"panel:{number}", "expr": query} for number, query in enumerate(queries())]
     (tmp_path / "panels.json").write_text(json.dumps({"groups": [{"name": "panels", "rules": recorded}]}))

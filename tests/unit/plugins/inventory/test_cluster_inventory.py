@@ -16,6 +16,8 @@ import yaml
 from ansible_collections.holdfast.raft.tests.unit.conftest import COLLECTIONS
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_cluster import FakeCluster, Lab
 
+pytestmark = pytest.mark.slow
+
 HIDDEN = ("ANSIBLE_INVENTORY", "ANSIBLE_CONFIG")
 
 

@@ -13,6 +13,8 @@ import typing as t
 
 import pytest
 
+pytestmark = pytest.mark.slow
+
 ROOT = pathlib.Path(__file__).resolve().parents[4]
 SAYS = "Another playbook is changing the cluster"
 

@@ -175,6 +175,7 @@ def test_the_unit() -> None:
 
 
 @pytest.mark.skipif(shutil.which("systemd-analyze") is None, reason="systemd-analyze is not installed")
+@pytest.mark.slow
 def test_systemd_understands_the_unit(tmp_path: pathlib.Path) -> None:
     program = tmp_path / "bin" / "holdfast"
     program.parent.mkdir(parents=True)

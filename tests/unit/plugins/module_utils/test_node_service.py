@@ -50,7 +50,7 @@ def test_what_runs(monkeypatch: pytest.MonkeyPatch, state: list[str], found: str
     assert ("restart holdfast" in host.calls, "start holdfast" in host.calls) == (found is None, found is not None)
 
 
-@pytest.mark.skipif(os.getuid() != 0, reason="only root can give up its rights")
+@pytest.mark.root(reason="only root can give up its rights")
 @pytest.mark.parametrize(("environment", "found"), [(ENVIRONMENT, "0a-1b"), ("Environment=", "")])
 def test_root_in_a_container(environment: str, found: str) -> None:
     """It may not read what a process of another account was started with; systemd tells it."""

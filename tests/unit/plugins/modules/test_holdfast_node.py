@@ -276,7 +276,7 @@ def test_the_last_instance_takes_what_they_share_along_and_nothing_else(host: Ho
     assert not host.run("absent", instance="b")["changed"]
 
 
-@pytest.mark.skipif(os.getuid() != 0, reason="only root has units")
+@pytest.mark.root(reason="only root has units")
 def test_updates_of_libraries_restart_no_server(host: Host, monkeypatch: pytest.MonkeyPatch) -> None:
     """Each server would come up sealed. What says so stays as long as the host has a unit of ours."""
     monkeypatch.setattr(files, "SYSTEMD", str(host.root))
@@ -300,7 +300,7 @@ def test_updates_of_libraries_restart_no_server(host: Host, monkeypatch: pytest.
     assert not command.is_symlink()
 
 
-@pytest.mark.skipif(os.getuid() != 0, reason="only root has units")
+@pytest.mark.root(reason="only root has units")
 def test_a_command_of_somebody_else_stays(host: Host, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(files, "SYSTEMD", str(host.root))
     monkeypatch.setattr(Systemd, "_call", lambda *_arguments, **_options: "")
@@ -413,7 +413,7 @@ def test_files_come_back_as_they_were(tmp_path: pathlib.Path) -> None:
     assert changed.read_text() == "later"
 
 
-@pytest.mark.skipif(os.getuid() != 0, reason="only root can give directories away")
+@pytest.mark.root(reason="only root can give directories away")
 @pytest.mark.parametrize(("account", "mended"), [("root", False), ("nobody", True)])
 def test_directories_that_are_there_may_be_everybodys(host: Host, monkeypatch: pytest.MonkeyPatch, account: str, mended: bool) -> None:
     """Only those of the supervisor that belong to the node's account, from an earlier version, are taken back."""

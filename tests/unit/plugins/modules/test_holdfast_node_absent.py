@@ -54,6 +54,7 @@ def mount() -> t.Iterator[Mount]:
         ("opt", "disk"),
     ],
 )
+@pytest.mark.root(reason="only root can mount file systems")
 def test_a_directory_that_the_administrator_made(host: Host, mount: Mount, place: str, kind: str) -> None:
     """It is emptied and stays, and all else goes, versions included."""
     directory, other = host.root / place, host.root / "other place"
@@ -86,6 +87,7 @@ def test_a_directory_that_the_administrator_made(host: Host, mount: Mount, place
     assert not host.run("absent")["changed"]
 
 
+@pytest.mark.root(reason="only root can mount file systems")
 def test_what_cannot_be_removed_is_named(host: Host, mount: Mount) -> None:
     """The next run finishes it, and knows from the configuration whose they are."""
     host.run()
@@ -109,7 +111,7 @@ def test_what_cannot_be_removed_is_named(host: Host, mount: Mount) -> None:
     assert list(host.root.iterdir()) == []
 
 
-@pytest.mark.skipif(os.getuid() != 0, reason="only root can give directories away")
+@pytest.mark.root(reason="only root can give directories away")
 def test_a_link_of_the_account_leads_nowhere(host: Host) -> None:
     """Who has broken into the server could have root remove anything."""
     other = host.root / "other"
@@ -125,7 +127,7 @@ def test_a_link_of_the_account_leads_nowhere(host: Host) -> None:
     assert (other / "file").exists()
 
 
-@pytest.mark.skipif(os.getuid() != 0, reason="only root can give directories away")
+@pytest.mark.root(reason="only root can give directories away")
 def test_directories_that_stayed_after_their_account(host: Host, monkeypatch: pytest.MonkeyPatch) -> None:
     """The next account has another number, and could not enter them."""
     monkeypatch.setattr(_node, "out_of_reach", lambda *_arguments: "")  # the Python of the tests may be in a home

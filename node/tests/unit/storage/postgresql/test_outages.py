@@ -21,6 +21,7 @@ from .conftest import database, run
 
 
 @pytest.mark.parametrize("how", [signal.SIGINT, signal.SIGQUIT])
+@pytest.mark.postgres
 async def test_a_restart_of_the_database_under_load_loses_and_doubles_nothing(
     own: Postgres, how: signal.Signals
 ) -> None:
@@ -100,6 +101,7 @@ async def test_a_write_whose_answer_is_lost_is_looked_up(
     assert table._me > name
 
 
+@pytest.mark.postgres
 async def test_a_database_that_stays_away_is_unavailable_and_comes_back(
     own: Postgres, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -129,6 +131,7 @@ async def test_a_database_that_stays_away_is_unavailable_and_comes_back(
     await storage.stop()
 
 
+@pytest.mark.postgres
 async def test_a_database_that_was_away_for_long_is_asked_as_often_as_before(own: Postgres) -> None:
     storage = database(PostgresSettings(own.url()))
     await storage.start()
@@ -157,6 +160,7 @@ async def test_a_database_that_was_away_for_long_is_asked_as_often_as_before(own
     await storage.stop()
 
 
+@pytest.mark.postgres
 async def test_a_read_only_database_says_so(own: Postgres) -> None:
     storage = database(PostgresSettings(own.url()))
     await storage.start()

@@ -1,0 +1,32 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Markers that keep a test out of `make test`. They are registered here because ansible-test does not read pytest.ini."""
+
+from __future__ import annotations
+
+import os
+import pathlib
+
+import pytest
+
+LIVE = pathlib.Path(__file__).parent / "live"
+MARKERS = (
+    "slow: takes several seconds, or needs a program that `make test` must do without",
+    "root(reason): needs root, and is skipped without it",
+    "postgres: needs PostgreSQL; set for every test that uses the fixture `postgres`",
+    "live: needs OpenBao or Vault; set for every test in tests/live",
+    "gate: takes minutes, and runs only in `make gates`",
+)
+
+
+def pytest_configure(config: pytest.Config) -> None:
+    for marker in MARKERS:
+        config.addinivalue_line("markers", marker)
+
+
+def pytest_itemcollected(item: pytest.Item) -> None:
+    if "postgres" in getattr(item, "fixturenames", ()):
+        item.add_marker("postgres")
+    if LIVE in item.path.parents:
+        item.add_marker("live")
+    if root := item.get_closest_marker("root"):
+        item.add_marker(pytest.mark.skipif(os.geteuid() != 0, reason=root.kwargs["reason"]))

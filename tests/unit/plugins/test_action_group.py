@@ -1,0 +1,16 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The action group in meta/runtime.yml matches the documentation of the modules."""
+
+from __future__ import annotations
+
+import pathlib
+
+import yaml
+
+PLUGINS = pathlib.Path(__file__).resolve().parents[3] / "plugins"
+
+
+def test_the_action_group_has_the_modules_that_say_so() -> None:
+    """C(module_defaults) had no effect on one that was left out."""
+    said = {path.stem for path in (PLUGINS / "modules").glob("*.py") if "_attributes.actiongroup_raft" in path.read_text()}
+    assert set(yaml.safe_load((PLUGINS.parent / "meta" / "runtime.yml").read_text())["action_groups"]["raft"]) == said
