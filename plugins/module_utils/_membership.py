@@ -158,7 +158,7 @@ def _heard(cluster: Cluster, view: ClusterView, waiter: Waiter) -> ClusterView:
 
 
 def _proven(cluster: Cluster, view: ClusterView) -> ClusterView:
-    """C(view), in which voters that do not get the log are not healthy. Where the token may write no entry, autopilot's word has to do."""
+    """C(view), in which voters that do not get the log are not healthy. Where no entry can be written, autopilot's word has to do."""
     try:
         return proven(cluster, view)
     except (ApiError, Unreachable):

@@ -14,6 +14,8 @@ import contextlib
 import dataclasses
 import typing as t
 
+from ansible.module_utils.common.warnings import warn
+
 from ansible_collections.holdfast.raft.plugins.module_utils._client import Client
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster import ClusterView
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import ApiError, Forbidden, TimedOut, Unreachable
@@ -29,7 +31,7 @@ def proven(cluster: Cluster, view: ClusterView, urls: t.Mapping[str, str] | None
     """C(view), in which voters that answer and do not get the log are C(behind), and not healthy.
 
     C(urls): node_id -> API address, where it is not the one that the member has. Without C(write) the last entry that there is has to do.
-    Raises Forbidden when the token may not write one, Unreachable or ApiError when nobody does.
+    So it is, with a warning, when the token may not write one. Raises Unreachable or ApiError when no server accepts the entry.
     """
     leader = cluster.leader(confirm=False)
     if write:
@@ -58,14 +60,11 @@ def _write(leader: Client) -> None:
     """An entry of the log that changes nothing: what is removed is not there. It is written also where there is no room for values."""
     try:
         leader.delete(ENTRY)
-    except Forbidden as exc:
-        raise Forbidden(
-            f"the token may not write to {ENTRY}, so it is not known whether every server gets the log: {exc}. Give it the policy "
-            "default, or holdfast-members as the playbook policies writes it",
-            exc.status,
-            exc.url,
-            exc.errors,
-        ) from exc
+    except Forbidden:
+        warn(
+            f"the token may not write to {ENTRY}, so the check that every server receives the log uses the last existing entry. Run the "
+            "playbook policies to update holdfast-members, or give the token the policy default"
+        )
 
 
 def _applied(client: Client) -> int | None:

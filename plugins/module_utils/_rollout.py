@@ -50,7 +50,7 @@ def look(cluster: Cluster, urls: t.Mapping[str, str], waiter: Waiter | None = No
     """Reads membership and seal state. C(urls): node_id -> API address, from the inventory, where a member may have another name than it
     has; other members are asked at the address that the leader names, and not waited for longer than C(waiter) does. C(prove): voters
     that do not get the log are not healthy, with C(write) seen by an entry that is written now. Raises Forbidden when the token may not
-    read the membership (or write the entry), which no waiting mends."""
+    read the membership, which no waiting mends."""
     view, unknown = None, ""
     try:
         view = cluster.view()
@@ -66,8 +66,6 @@ def look(cluster: Cluster, urls: t.Mapping[str, str], waiter: Waiter | None = No
     if prove and view is not None:
         try:
             view = proven(cluster, view, known, write)
-        except Forbidden:
-            raise
         except (Unreachable, ApiError) as exc:
             view, unknown = None, f"no entry can be written to the log: {exc}"
     asked = dict(zip(known, nodes))

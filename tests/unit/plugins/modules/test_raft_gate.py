@@ -103,7 +103,10 @@ def test_the_entry_is_written_for_each_check(lab: Lab, cluster: FakeCluster, mon
         gate(lab, cluster, state)
         assert cluster.index > before
     cluster.denied.add(_replication.ENTRY)
-    refused(lab, cluster, "dispensable", "the token may not write to cubbyhole/.*Give it the policy default")
+    warnings: list[str] = []
+    monkeypatch.setattr(_replication, "warn", warnings.append)
+    gate(lab, cluster, "dispensable")  # The policy holdfast-members of version 0.1.0 does not allow the entry.
+    assert warnings[0].startswith("the token may not write to cubbyhole/holdfast-check")
     members = {name: node.url for name, node in lab.nodes.items()}
     before = cluster.index
     options = lab.params(cluster, url=list(members.values()), members=members, node_id="n2", state="dispensable")
