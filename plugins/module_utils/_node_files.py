@@ -165,10 +165,10 @@ def protected(options: Options, kind: Kind) -> str:
     """The end of a configuration, which may hold secrets: what protects the root key, and where the audit log goes."""
     lines = []
     for name, settings in sorted(json.loads(options["seal"] or "{}").items()):
-        lines += ["", f"seal {json.dumps(name)} {{", *_keys(settings or {}, "  ", ordered=True), "}"]
+        lines += ["", f"seal {_string(name)} {{", *_keys(settings or {}, "  ", ordered=True), "}"]
     for device in devices_in(json.loads(options["audit"] or "[]")) if kind.declares_audit else []:
         given = {"description": device.description or None, "options": device.options}
-        lines += ["", f"audit {json.dumps(device.type)} {json.dumps(device.path)} {{", *_keys(given, "  "), "}"]
+        lines += ["", f"audit {_string(device.type)} {_string(device.path)} {{", *_keys(given, "  "), "}"]
     return "".join(f"{line}\n" for line in lines)
 
 
@@ -206,10 +206,21 @@ def _keys(values: t.Mapping[str, t.Any], indent: str = "", ordered: bool = False
 
 def _value(value: t.Any) -> str:
     if isinstance(value, dict):
-        return "{ " + "".join(f"{json.dumps(str(key))} = {_value(value[key])}, " for key in sorted(value)) + "}"
+        return "{ " + "".join(f"{_string(str(key))} = {_value(value[key])}, " for key in sorted(value)) + "}"
     if isinstance(value, (list, tuple)):
         return f"[{', '.join(_value(item) for item in value)}]"
-    return json.dumps(value)
+    return _string(value) if isinstance(value, str) else json.dumps(value)
+
+
+def _string(text: str) -> str:
+    """Quote a string for HCL. Its escapes are JSON's, except that it has no surrogate pairs and reads none inside `${…}`."""
+    escaped = "".join(f"\\U{ord(character):08x}" if ord(character) > 0xFFFF else json.dumps(character)[1:-1] for character in text)
+    return '"' + re.sub(r"\$(?=\{(?![^{}\\]*\}))", r"\\u0024", escaped) + '"'
+
+
+def _description(text: str) -> str:
+    """Escape a string for the Description line of a unit, where a line break or a final backslash would change the next line."""
+    return re.sub(r"[\x00-\x1f]|\\(?=\s*\Z)", "?", text).replace("%", "%%")
 
 
 def variables(options: Options) -> dict[str, str]:
@@ -243,8 +254,8 @@ def unit(options: Options, places: Places, account: str, home: str, has_environm
     group = options["group"] if options["create_user"] else account
     return UNIT.format(
         managed=MANAGED,
-        node_id=options["node_id"].replace("%", "%%"),
-        cluster_name=options["cluster_name"].replace("%", "%%"),
+        node_id=_description(options["node_id"]),
+        cluster_name=_description(options["cluster_name"]),
         account=account,
         group=group or account,
         digest=digest,
@@ -252,6 +263,7 @@ def unit(options: Options, places: Places, account: str, home: str, has_environm
         command=" ".join(command(places, home)),
         writable=" ".join([places.data, *audit_directories(options)]),
         what=places.kind.name,
+        swap="" if places.kind == HOLDFAST else "MemorySwapMax=0\n",  # Only holdfast locks its keys in memory.
         netlink=" AF_NETLINK" if "mdns" in extras or places.kind != HOLDFAST else "",  # they list the interfaces
     )
 
@@ -294,7 +306,7 @@ TimeoutStartSec=300
 TimeoutStopSec=60
 LimitNOFILE=65536
 LimitCORE=0
-UMask=0077
+{swap}UMask=0077
 
 # What the node never needs, it cannot do.
 NoNewPrivileges=yes

@@ -6,6 +6,7 @@ from __future__ import annotations
 import json
 import os
 import pathlib
+import random
 import shutil
 import subprocess
 import sys
@@ -16,7 +17,7 @@ from ansible.module_utils.common.arg_spec import ArgumentSpecValidator
 
 from ansible_collections.holdfast.raft.plugins.module_utils import _node_files as files
 from ansible_collections.holdfast.raft.plugins.module_utils._node_sight import storage
-from ansible_collections.holdfast.raft.plugins.module_utils._servers import OPENBAO, VAULT
+from ansible_collections.holdfast.raft.plugins.module_utils._servers import OPENBAO, VAULT, Kind
 from ansible_collections.holdfast.raft.plugins.modules.holdfast_node import SPEC
 from ansible_collections.holdfast.raft.tests.unit.conftest import ROOT
 
@@ -228,3 +229,26 @@ def test_two_seals_while_one_takes_over_from_the_other() -> None:
     text = files.protected(wish, OPENBAO)
     assert text.index('seal "awskms" {') < text.index('seal "static" {')
     assert "  disabled = true\n" in text
+
+
+def test_every_string_reaches_the_server_unchanged(tmp_path: pathlib.Path) -> None:
+    """Random strings of the characters that mean something in HCL, as the settings of a seal."""
+    rng = random.Random(18)
+    fragments = ['"', "\\", "${", "$", "{", "}", "%{", "\n", "\t", "\x00", "\x7f", "ü", "\u2028", "🚀", "\\u0041", "#", "//", "/*", "a"]
+    strings = {f"k{number}": "".join(rng.choices(fragments, k=rng.randrange(8))) for number in range(500)}
+    path = written(tmp_path, cluster_name="Prod München 🚀")
+    assert read(path, "config.cluster_name") == "Prod München 🚀"
+    text = files.protected(options(seal=json.dumps({"any": strings})), OPENBAO)
+    program = "import json, sys; from holdfast.hcl.parser import parse_hcl\n"
+    program += "print(json.dumps(dict(parse_hcl(sys.stdin.read(), '')['seal'][0]['any'][0])))"
+    surroundings = {**os.environ, "PYTHONPATH": str(ROOT / "node" / "src")}
+    done = subprocess.run([sys.executable, "-c", program], input=text, env=surroundings, capture_output=True, text=True, check=True)
+    assert json.loads(done.stdout) == strings
+
+
+@pytest.mark.parametrize("kind", [OPENBAO, VAULT], ids=lambda kind: kind.name)
+def test_the_unit_keeps_keys_out_of_swap_and_names_on_their_line(kind: Kind) -> None:
+    wish = options(cluster_name="a\nUser=root\\")
+    lines = files.unit(wish, files.Places.of(wish, kind), "bao", "/opt", False, [], "digest").splitlines()
+    assert "MemorySwapMax=0" in lines
+    assert f"Description={kind.name} node n1 of a?User=root?" in lines
