@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-# Everything is made below .venv/, .state/, build/ and dist/, as snapshots in snapshots/ and as wheels in roles/holdfast_node/files/.
+# Everything is made below .venv/, .state/, build/ and dist/, as snapshots in snapshots/ with their keys in old-keys/, and as wheels in roles/holdfast_node/files/.
 SHELL := /bin/bash
 .DELETE_ON_ERROR:
 .DEFAULT_GOAL := help
@@ -52,10 +52,15 @@ $(BIN)/.plays: requirements/dev.txt
 	@$(BIN)/pip install --quiet --disable-pip-version-check -c requirements/dev.txt ansible-core requests cryptography
 	@touch $@
 
-$(BIN)/.ready: $(BIN)/.plays requirements/dev.txt node/pyproject.toml
+# The command line, .venv/bin/holdfast.
+$(BIN)/.server: $(BIN)/.plays node/pyproject.toml
+	@echo "Installing holdfast in $(VENV), once"
+	@$(BIN)/pip install --quiet --disable-pip-version-check --use-pep517 -c requirements/dev.txt -e ./node
+	@touch $@
+
+$(BIN)/.ready: $(BIN)/.server requirements/dev.txt
 	@echo "Setting up the development tools in $(VENV), once: a minute or two, and 500 MB"
 	@$(BIN)/pip install --quiet --disable-pip-version-check --use-pep517 -r requirements/dev.txt
-	@$(BIN)/pip install --quiet --disable-pip-version-check --no-deps -e ./node
 	@touch $@
 
 $(COLLECTION):
@@ -73,7 +78,7 @@ cluster status grow snapshot clean: export ANSIBLE_STDOUT_CALLBACK ?= holdfast.r
 endif
 
 .PHONY: cluster
-cluster: plays ## Build three nodes on this machine, or bring them up to date
+cluster: plays $(BIN)/.server ## Build three nodes on this machine, or bring them up to date
 	@ansible-playbook -i $(INVENTORY) playbooks/build.yml
 
 .PHONY: status
@@ -209,11 +214,13 @@ test-released: venv ## Whether all that released versions offered and stored is 
 test-units: venv ## Unit tests of the collection
 	$(PYTEST) tests/unit
 
+LIVE_TESTS ?= live and not gate
+
 .PHONY: test-live
 test-live: venv ## The modules on servers of the OpenBao or Vault that BAO_BIN names, else on a Vault of conda-forge
 	@program=$$($(BIN)/python tools/live_server.py) || exit 1; \
 	[ -n "$$program" ] || { echo "test-live: skipped, there is no OpenBao or Vault"; exit 0; }; \
-	BAO_BIN="$$program" $(BIN)/python -m pytest -q -n 3 --dist loadfile --durations=12 tests/live
+	BAO_BIN="$$program" $(BIN)/python -m pytest -q -n 3 --dist loadfile --durations=12 -m "$(LIVE_TESTS)" tests/live tests/playbooks/test_stored_keys.py
 
 .PHONY: sim
 sim: venv ## The consensus under 500 seeds of crashes, cuts, bad disks and torn writes

@@ -37,6 +37,7 @@ build_ignore:
   - requirements
   - inventories/local*.yml
   - snapshots
+  - old-keys
   - tests
   - extensions
   - Makefile

@@ -9,9 +9,10 @@ all:
     holdfast_clean: local
     holdfast_state_dir: "{{ lookup('ansible.builtin.env', 'HOLDFAST_STATE_DIR') | default(inventory_dir ~ '/../.state/local', true) | realpath }}"
     holdfast_home: "{{ holdfast_state_dir }}"
-    # Snapshots outlive the cluster, so they are not below its directory.
+    # Snapshots and their keys outlive the cluster, so they are not below its directory.
     holdfast_snapshot_dir: >-
       {{ holdfast_state_dir ~ '-snapshots' if lookup('ansible.builtin.env', 'HOLDFAST_STATE_DIR') else inventory_dir ~ '/../snapshots' }}
+    holdfast_old_keys_dir: "{{ '' if lookup('ansible.builtin.env', 'HOLDFAST_STATE_DIR') else inventory_dir ~ '/../old-keys' }}"
     # API and cluster ports: 8200 and 8201, 8210 and 8211, and so on, from another number on if the environment says so.
     node_port: "{{ lookup('ansible.builtin.env', 'HOLDFAST_BASE_PORT') | default(8200, true) | int + 10 * node_number }}"
     holdfast_node_api_addr: "https://127.0.0.1:{{ node_port }}"

@@ -11,6 +11,7 @@ action_groups:
     - raft_gate
     - raft_info
     - raft_join
+    - raft_keys_info
     - raft_peer
     - raft_preflight
     - raft_rekey
@@ -35,6 +36,8 @@ plugin_routing:
     raft_gate:
       action_plugin: holdfast.raft.raft_info
     raft_join:
+      action_plugin: holdfast.raft.raft_info
+    raft_keys_info:
       action_plugin: holdfast.raft.raft_info
     raft_peer:
       action_plugin: holdfast.raft.raft_info

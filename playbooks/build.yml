@@ -98,7 +98,7 @@
         allow_ephemeral: "{{ holdfast_plan.new_cluster.allow_ephemeral }}"
         unseal: "{{ not holdfast_plan.leave_sealed }}"
         ha_storage: "{{ holdfast_plan.in_database and not holdfast_plan.leave_sealed }}"
-        wait_timeout: "{{ holdfast_plan.wait_timeout }}"
+        wait_timeout: "{{ _hf_wait_timeout }}"
       register: _hf_bootstrap
       run_once: true
       when: inventory_hostname not in holdfast_plan.predicted
@@ -129,7 +129,7 @@
           holdfast.raft.raft_unseal:
             url: "{{ holdfast_plan.asked }}"
             ignore: "{{ ['uninitialized'] + (['unreachable'] if ansible_check_mode else []) }}"
-            wait_timeout: "{{ holdfast_plan.wait_timeout }}"
+            wait_timeout: "{{ _hf_wait_timeout }}"
           run_once: true
           when: not holdfast_plan.leave_sealed
 
@@ -149,14 +149,14 @@
             shares_file: "{{ '' if holdfast_plan.leave_sealed else holdfast_plan.api.shares_file }}"
             shares_command: "{{ [] if holdfast_plan.leave_sealed else holdfast_plan.api.shares_command }}"
             wait_for: member
-            wait_timeout: "{{ holdfast_plan.wait_timeout }}"
+            wait_timeout: "{{ _hf_wait_timeout }}"
           throttle: 1
           when: inventory_hostname in holdfast_plan.joining
 
         - name: Wait until all of them vote
           holdfast.raft.raft_peer:
             node_ids: "{{ holdfast_plan.voters }}"
-            wait_timeout: "{{ holdfast_plan.wait_timeout }}"
+            wait_timeout: "{{ _hf_wait_timeout }}"
           run_once: true
           when:
             - not ansible_check_mode

@@ -78,6 +78,33 @@
         ansible_python_interpreter: "{{ ansible_playbook_python }}"
         ansible_become: false
       block:
+        - name: Save the keys of the snapshots that stay
+          when:
+            - _hf_rest.saved | length > 0
+            - not ansible_check_mode
+          block:
+            - name: Make their directory
+              ansible.builtin.file:
+                path: "{{ holdfast_plan.old_keys }}"
+                state: directory
+                mode: "0700"
+              when: not holdfast_plan.old_keys is directory
+
+            - name: Copy the keys
+              ansible.builtin.copy:
+                src: "{{ item.src }}"
+                dest: "{{ item.dest }}"
+                decrypt: false
+                mode: "0600"
+              diff: false
+              loop: "{{ _hf_rest.saved }}"
+
+            - name: Say where they are
+              ansible.builtin.debug:
+                msg: >-
+                  The snapshots that stay open only with {{ _hf_rest.saved | map(attribute='dest') | join(' and ') }}. Delete these files
+                  with the last of those snapshots
+
         # By name: other clusters may have theirs in the same directories.
         - name: Remove the certificates
           holdfast.raft.holdfast_pki:

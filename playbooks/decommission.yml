@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
-# Ends a cluster for good: saves a last snapshot (unless holdfast_backup=false) with the keys that open it beside it, then removes servers,
+# Ends a cluster for good: saves a last snapshot (unless holdfast_backup=false) and, in holdfast_old_keys_dir, its keys. Then removes servers,
 # data, installed versions and accounts from all hosts, and keys and certificates from the controller. Asks for the cluster's name.
 - name: Make sure that this cluster is meant
   hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true)) }}"
@@ -32,6 +32,7 @@
         state: checked
         shares_file: "{{ holdfast_plan.api.shares_file }}"
         shares_command: "{{ holdfast_plan.api.shares_command }}"
+        seal_key_file: "{{ holdfast_plan.seal_key if holdfast_plan.seal_key is file else omit }}"
       register: _hf_tried
       failed_when: false
       run_once: true
@@ -59,10 +60,27 @@
         quiet: true
       run_once: true
 
-    - name: Keep the key of the seal beside the snapshot
+    - name: Make the directory for the keys
+      ansible.builtin.file:
+        path: "{{ holdfast_plan.old_keys }}"
+        state: directory
+        mode: "0700"
+      run_once: true
+      delegate_to: localhost
+      become: false
+      vars:
+        ansible_python_interpreter: "{{ ansible_playbook_python }}"
+        ansible_become: false
+      when:
+        - holdfast_plan.seal_key is file or holdfast_plan.api.shares_file is file
+        - not holdfast_plan.old_keys is directory
+
+    - name: Save the seal key of the snapshot
       ansible.builtin.copy:
         src: "{{ holdfast_plan.seal_key }}"
-        dest: "{{ holdfast_plan.snapshot_file }}.seal.key"
+        dest: "{{ holdfast_plan.old_keys }}/{{ holdfast_plan.snapshot_file | basename }}.seal.key"
+        decrypt: false
+        backup: true  # An earlier snapshot in another directory may have the same name.
         mode: "0600"
       diff: false
       register: _hf_seal_key_kept
@@ -76,10 +94,12 @@
         - holdfast_plan.seal_key is file
         - not ansible_check_mode
 
-    - name: Keep the unseal shares and the token beside the snapshot
+    - name: Save the unseal keys and the token of the snapshot
       ansible.builtin.copy:
         src: "{{ holdfast_plan.api.shares_file }}"
-        dest: "{{ holdfast_plan.snapshot_file }}.keys.json"
+        dest: "{{ holdfast_plan.old_keys }}/{{ holdfast_plan.snapshot_file | basename }}.keys.json"
+        decrypt: false
+        backup: true  # An earlier snapshot in another directory may have the same name.
         mode: "0600"
       diff: false
       register: _hf_keys_kept

@@ -2,7 +2,7 @@
 ---
 # Replaces the unseal shares of the cluster (with an automatic seal, the recovery shares) and its keys: a keeper has left, or a share was lost.
 # No server restarts. The present shares are read where the playbooks keep them, and the new ones are kept there before the old ones stop
-# working. The old ones stay in holdfast_snapshot_dir, for they open the snapshots that are there. Every run replaces them.
+# working. The old ones are saved in holdfast_old_keys_dir, since they open the earlier snapshots. Every run replaces them.
 - name: Read the inventory
   hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true)) }}"
   strategy: linear
@@ -26,7 +26,7 @@
   tasks:
     - name: Make the directory for the old shares, on the controller
       ansible.builtin.file:
-        path: "{{ holdfast_plan.snapshots }}"
+        path: "{{ holdfast_plan.old_keys }}"
         state: directory
         mode: "0700"
       run_once: true
@@ -35,11 +35,12 @@
       vars:
         ansible_python_interpreter: "{{ ansible_playbook_python }}"
         ansible_become: false
-      when: not holdfast_plan.snapshots is directory
+      when: not holdfast_plan.old_keys is directory
 
     - name: Replace them, from the controller
       holdfast.raft.raft_rekey:
-        backup_dir: "{{ holdfast_plan.snapshots }}"
+        backup_dir: "{{ holdfast_plan.old_keys }}"
+        key_dirs: ["{{ holdfast_plan.snapshots }}"]  # where earlier versions saved the old shares
         secret_shares: "{{ holdfast_plan.new_cluster.secret_shares or omit }}"
         secret_threshold: "{{ holdfast_plan.new_cluster.secret_threshold or omit }}"
         pgp_key_files: "{{ holdfast_plan.new_cluster.pgp_key_files or omit }}"
@@ -57,5 +58,19 @@
           {% if _hf_rekeyed.share_files %}
           Give each keeper the share that only they can decrypt: {{ _hf_rekeyed.share_files | join(', ') }}.
           {% endif %}
+      run_once: true
+      when: not ansible_check_mode
+
+    - name: Prove the new keys
+      holdfast.raft.cluster_plan:
+        playbook: rekey
+        step: end
+      register: _hf_proven
+      run_once: true
+      when: not ansible_check_mode
+
+    - name: Show the result, and what to back up
+      ansible.builtin.debug:
+        msg: "{{ _hf_proven.said }}"
       run_once: true
       when: not ansible_check_mode

@@ -3,7 +3,7 @@
 # Replaces the cluster's data with that of holdfast_snapshot_file; in a workflow that names none, with what a job before has saved. For a
 # snapshot of another cluster, give that cluster's unseal shares and root token (what its build kept) as holdfast_restore_shares_file: they
 # are this cluster's from then on. They are tried on the snapshot before anything is sent. The present state is saved before every restore,
-# in holdfast_snapshot_dir, unless holdfast_backup=false, and so are the keys that others take the place of. With holdfast_force and
+# in holdfast_snapshot_dir, unless holdfast_backup=false. Replaced keys are saved in holdfast_old_keys_dir. With holdfast_force and
 # holdfast_leave_sealed no shares are needed, and all servers stay sealed.
 #
 # Servers of OpenBao and Vault act on other systems: with the snapshot of another cluster they revoke its leases and change its passwords in
@@ -35,6 +35,9 @@
   vars_files: [vars/plan.yml]
   vars:
     _hf_backup_file: "{{ ((_hf_loaded if holdfast_plan.in_database else _hf_restored) | default({})).backup_file | default('', true) }}"
+    _hf_old_keys_file: >-
+      {{ holdfast_plan.old_keys }}/{{ _hf_backup_file | basename if _hf_backup_file and not holdfast_plan.resumed
+      else now(utc=true, fmt='before-restore-%Y%m%dT%H%M%SZ') }}.keys.json
     _hf_allow_ephemeral: "{{ holdfast_allow_ephemeral | default('') | holdfast.raft.flag(false) }}"
   tasks:
     - name: Find a token that the cluster takes
@@ -59,8 +62,17 @@
             mode: "0700"
           register: _hf_directory
           when:
-            - holdfast_plan.backup or holdfast_plan.in_database or holdfast_plan.other_shares | length > 0
+            - holdfast_plan.backup or holdfast_plan.in_database
             - not holdfast_plan.snapshots is directory
+
+        - name: Make the directory for the keys that others will take the place of
+          ansible.builtin.file:
+            path: "{{ holdfast_plan.old_keys }}"
+            state: directory
+            mode: "0700"
+          when:
+            - holdfast_plan.other_shares | length > 0
+            - not holdfast_plan.old_keys is directory
 
         # Before anything is sent: where they cannot be read, they would be lost.
         - name: Read the keys that others will take the place of
@@ -87,7 +99,7 @@
             - name: Finish an interrupted restore's unsealing
               holdfast.raft.raft_unseal:
                 shares_file: "{{ holdfast_plan.other_shares }}"
-                wait_timeout: "{{ holdfast_plan.wait_timeout }}"
+                wait_timeout: "{{ _hf_wait_timeout }}"
               when: holdfast_plan.unsealing
 
             - name: Restore
@@ -104,6 +116,8 @@
                 backup_dir: "{{ holdfast_plan.snapshots }}"
                 allow_ephemeral: "{{ _hf_allow_ephemeral }}"
                 shares_file: "{{ holdfast_plan.other_shares }}"
+                seal_key_file: "{{ holdfast_plan.seal_key if holdfast_plan.seal_key is file else omit }}"
+                key_dirs: ["{{ holdfast_plan.old_keys }}", "{{ holdfast_plan.snapshots }}"]
                 wait_timeout: "{{ holdfast_restore_timeout | default(600, true) | int }}"
               register: _hf_restored
 
@@ -124,24 +138,32 @@
           register: _hf_loaded
           when: holdfast_plan.in_database
 
-        - name: Save the keys that others take the place of
+        # It is copied as it is, so that one encrypted with Ansible Vault stays encrypted.
+        - name: Save the key file that another one takes the place of
           ansible.builtin.copy:
-            content: "{{ _hf_present_keys | string }}"
-            dest: "{{ _hf_backup_file if _hf_backup_file and not holdfast_plan.resumed else _hf_other_name }}.keys.json"
+            src: "{{ holdfast_plan.api.shares_file }}"
+            dest: "{{ _hf_old_keys_file }}"
+            decrypt: false
+            mode: "0600"
+          diff: false
+          register: _hf_file_saved
+          when:
+            - holdfast_plan.replaces_keys
+            - not ansible_check_mode
+
+        - name: Save the program's keys that others take the place of
+          ansible.builtin.copy:
+            content: "{{ _hf_read_keys.stdout | string }}"
+            dest: "{{ _hf_old_keys_file }}"
             mode: "0600"
           diff: false
           no_log: true
           register: _hf_keys_saved
-          vars:
-            _hf_other_name: "{{ holdfast_plan.snapshots }}/before-restore-{{ now(utc=true, fmt='%Y%m%dT%H%M%SZ') }}"
-            _hf_present_keys: >-
-              {{ (_hf_read_keys.stdout if holdfast_plan.api.shares_command
-                  else lookup('ansible.builtin.file', holdfast_plan.api.shares_file) if holdfast_plan.api.shares_file is file else '') | string }}
           when:
-            - holdfast_plan.other_shares | length > 0
+            - _hf_read_keys is not skipped
             - not ansible_check_mode
-            - _hf_present_keys | trim | length > 0
-            - _hf_present_keys != lookup('ansible.builtin.file', holdfast_plan.other_shares)
+            - _hf_read_keys.stdout | trim | length > 0
+            - _hf_read_keys.stdout != lookup('ansible.builtin.file', holdfast_plan.other_shares)
 
         - name: Make the directory for the keys
           ansible.builtin.file:
@@ -157,6 +179,8 @@
           ansible.builtin.copy:
             src: "{{ holdfast_plan.other_shares }}"
             dest: "{{ holdfast_plan.api.shares_file }}"
+            decrypt: false
+            follow: true
             mode: "0600"
           diff: false
           when:
@@ -183,9 +207,11 @@
         - name: Show where the keys are that open it
           ansible.builtin.debug:
             msg: >-
-              the unseal shares and the token that were kept here before (mode 0600) are in {{ _hf_keys_saved.dest }}. To go back, give this file
-              as holdfast_restore_shares_file; remove it when you will not
-          when: _hf_keys_saved.dest is defined
+              the unseal shares and the token that were kept here before (mode 0600) are in {{ _hf_saved_in }}.
+              To go back, give this file as holdfast_restore_shares_file; remove it when you will not
+          when: _hf_saved_in | length > 0
+          vars:
+            _hf_saved_in: "{{ _hf_file_saved.dest | default('') or _hf_keys_saved.dest | default('') }}"
 
     - name: Find a token that the restored data know
       holdfast.raft.cluster_plan: *plan
@@ -212,6 +238,16 @@
 
     - name: Show the cluster
       ansible.builtin.import_tasks: tasks/show.yml
+
+    - name: Say that retired keys are valid again
+      ansible.builtin.debug:
+        msg: >-
+          WARNING: the snapshot is from before a rekey, so the keys that were retired then are valid again. To retire them, run the playbook
+          holdfast.raft.rekey
+      run_once: true
+      when:
+        - not ansible_check_mode
+        - _hf_restored.retired_keys | default(false)
 
     - name: Fail when nobody here has a token any more
       ansible.builtin.assert:

@@ -25,7 +25,7 @@
         node_id: "{{ _hf_me.node_id }}"
         state: serving
         leave_sealed: "{{ _hf_leave_sealed }}"
-        wait_timeout: "{{ holdfast_plan.wait_timeout }}"
+        wait_timeout: "{{ _hf_wait_timeout }}"
       when:
         - holdfast_plan.service | length > 0
         - not ansible_check_mode

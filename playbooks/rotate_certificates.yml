@@ -52,6 +52,6 @@
     - name: Have the servers make it, and certificates of it
       holdfast.raft.raft_tls:
         older_than: "{{ holdfast_plan.pki.older_than }}"
-        wait_timeout: "{{ holdfast_plan.wait_timeout }}"
+        wait_timeout: "{{ _hf_wait_timeout }}"
       when: holdfast_rotate | default('certificates', true) == 'certificates'
       run_once: true

@@ -36,8 +36,14 @@
         node_ids: "{{ holdfast_plan.leaving }}"
         state: absent
         force: "{{ holdfast_force | default('') | holdfast.raft.flag(false) }}"
-        wait_timeout: "{{ holdfast_plan.wait_timeout }}"
+        wait_timeout: "{{ _hf_wait_timeout }}"
       run_once: true
+
+    - name: Name removed servers that this run does not stop
+      ansible.builtin.debug:
+        msg: "{{ holdfast_plan.not_wiped | map('regex_replace', '^', 'WARNING: ') | list }}"
+      run_once: true
+      when: holdfast_plan.not_wiped | length > 0
 
     - name: Name removed servers of OpenBao, which does not seal them
       ansible.builtin.debug:
@@ -90,6 +96,11 @@
       when:
         - not holdfast_plan.service
         - _hf_reached is not unreachable
+
+    - name: Name a retired host whose server was left in place
+      ansible.builtin.debug:
+        msg: "WARNING: {{ inventory_hostname }} was not wiped: {{ _holdfast_node_seen.kept }}"
+      when: _holdfast_node_seen.kept | default('') | length > 0
 
     - name: Warn of what is left on a host that cannot be reached
       ansible.builtin.debug:

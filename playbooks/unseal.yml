@@ -24,7 +24,7 @@
         url: "{{ holdfast_plan.here }}"
         ignore: "{{ ['uninitialized'] if holdfast_partial | default('') | holdfast.raft.flag(false) else [] }}"
         partial: "{{ holdfast_partial | default('') | holdfast.raft.flag(false) }}"
-        wait_timeout: "{{ holdfast_plan.wait_timeout }}"
+        wait_timeout: "{{ _hf_wait_timeout }}"
       register: _hf_unsealed
       run_once: true
 

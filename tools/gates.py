@@ -130,7 +130,7 @@ def integration() -> bool:
 
 def live() -> bool:
     """What is installed stays in its directory for the next time."""
-    return run("make", "--no-print-directory", "test-live")
+    return run("make", "--no-print-directory", "test-live", "LIVE_TESTS=live")
 
 
 def ee() -> bool:

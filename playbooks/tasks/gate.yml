@@ -8,7 +8,7 @@
     members: "{{ holdfast_plan.url_of }}"
     node_id: "{{ _hf_me.node_id }}"
     state: dispensable
-    wait_timeout: "{{ holdfast_plan.wait_timeout }}"
+    wait_timeout: "{{ _hf_wait_timeout }}"
   register: _hf_gate
   # What check mode has only predicted cannot be seen; the plan has judged it.
   when: not ansible_check_mode
@@ -22,7 +22,7 @@
       - "{{ holdfast_plan.turn.holder }}"
       - "{{ _hf_who }} restarts {{ inventory_hostname }}, since {{ now(utc=true, fmt='%H:%M:%S') }} UTC"
       - "{{ holdfast_plan.turn.seconds }}"
-      - "{{ holdfast_plan.turn.patience }}"
+      - "{{ [_hf_wait_timeout | int, holdfast_plan.turn.seconds + 10] | max }}"
     stdin: "{{ lookup('ansible.builtin.file', 'turn.sh') }}"
   register: _hf_turn
   changed_when: false

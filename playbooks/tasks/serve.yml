@@ -7,7 +7,7 @@
     - name: Unseal it
       holdfast.raft.raft_unseal:
         url: "{{ _hf_me.url }}"
-        wait_timeout: "{{ holdfast_plan.wait_timeout }}"
+        wait_timeout: "{{ _hf_wait_timeout }}"
       when: not _hf_leave_sealed
 
     - name: Wait until it serves again, under the address that it is configured with
@@ -17,4 +17,4 @@
         state: serving
         cluster_addr: "{{ _hf_me.cluster_addr if not holdfast_plan.service else omit }}"  # the configuration of others is not known
         leave_sealed: "{{ _hf_leave_sealed }}"
-        wait_timeout: "{{ holdfast_plan.wait_timeout }}"
+        wait_timeout: "{{ _hf_wait_timeout }}"

@@ -10,3 +10,9 @@
   ansible.builtin.debug:
     msg: "{{ _hf_shown.said }}"
   run_once: true
+
+- name: Fail when the stored keys are not the cluster's
+  ansible.builtin.fail:
+    msg: "{{ _hf_shown.key_fault }}"
+  run_once: true
+  when: _hf_shown.key_fault | length > 0

@@ -7,7 +7,7 @@
 - name: Have another server lead
   holdfast.raft.raft_step_down:
     node_ids: ["{{ _hf_me.node_id }}"]
-    wait_timeout: "{{ holdfast_plan.wait_timeout }}"
+    wait_timeout: "{{ _hf_wait_timeout }}"
   register: _hf_stepped
   when: holdfast_plan.members | length > 1
 

@@ -11,6 +11,7 @@ holdfast_node_seal_key_src: "{{ holdfast_plan.seal_key }}"
 # This host's server, and what may be different for each host.
 _hf_me: "{{ holdfast_plan.members[inventory_hostname] }}"
 _hf_service: "{{ holdfast_service | default(holdfast_plan.service, true) }}"
+_hf_wait_timeout: "{{ holdfast_wait_timeout | default(120, true) | int }}"
 _hf_become: "{{ holdfast_node_become | default('') | holdfast.raft.flag(true) }}"
 _hf_leave_sealed: "{{ holdfast_leave_sealed | default('') | holdfast.raft.flag(false) or holdfast_pgp_keys | default([], true) | length > 0 }}"
 # How the controller reaches the database for a dump; the servers' own address by default.

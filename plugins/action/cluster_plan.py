@@ -17,7 +17,9 @@ from ansible_collections.holdfast.raft.plugins.modules.cluster_plan import SPEC
 from ansible_collections.holdfast.raft.plugins.plugin_utils._controller import Templated, Values, ask, completed, move
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import Plan
 from ansible_collections.holdfast.raft.plugins.plugin_utils._refusals import refused
+from ansible_collections.holdfast.raft.plugins.plugin_utils._settings import used_by
 from ansible_collections.holdfast.raft.plugins.plugin_utils._steps import step
+from ansible_collections.holdfast.raft.plugins.plugin_utils._templates import check_templates
 from ansible_collections.holdfast.raft.plugins.plugin_utils._values import Given
 
 PLANS = ("read", "plan")  # steps whose result is a plan; the others go by the one that is there
@@ -45,9 +47,19 @@ class ActionModule(ActionBase):  # type: ignore[misc]
             check_mode=bool(self._task.check_mode),
         )
         try:
+            if options["step"] in PLANS and earlier.get("playbook") != plan.playbook:
+                self._check_templates(plan, values)
             return {**result, "changed": False, **self._found(plan, options["step"], earlier, move(self, values))}
         except (AnsibleError, RaftError) as exc:
             return {**result, "failed": True, "msg": str(exc)}
+
+    def _check_templates(self, plan: Plan, values: Values) -> None:
+        """Check the variables of every host of the run. This task has only those of the first one, together with the play's."""
+        first, names = values["inventory_hostname"], used_by(plan.playbook)
+        of_first = values["hostvars"].raw_get(first)
+        of_play = {name: value for name, value in values.items() if name not in of_first}
+        for host in plan.here:
+            check_templates(self._templar, host, values if host == first else {**of_play, **values["hostvars"].raw_get(host)}, names)
 
     def _found(self, plan: Plan, name: str, earlier: Values, values: Values) -> Values:
         judged = name == "plan" and earlier.get("playbook") == plan.playbook  # in the play before, and what it looked at may be changed now

@@ -11,6 +11,7 @@ import hashlib
 import hmac
 import json
 import os
+import re
 import secrets
 import shlex
 import typing as t
@@ -23,8 +24,12 @@ from ansible_collections.holdfast.raft.plugins.module_utils._errors import Missi
 from ansible_collections.holdfast.raft.plugins.module_utils._servers import HOLDFAST
 from ansible_collections.holdfast.raft.plugins.modules.holdfast_node import SPEC
 from ansible_collections.holdfast.raft.plugins.plugin_utils import _node_faults as faults
+from ansible_collections.holdfast.raft.plugins.plugin_utils import _vault_files
+from ansible_collections.holdfast.raft.plugins.plugin_utils._checksum import verify
 from ansible_collections.holdfast.raft.plugins.plugin_utils._names import renamed
 from ansible_collections.holdfast.raft.plugins.plugin_utils._package import SUPERVISOR, Package, Packages
+from ansible_collections.holdfast.raft.plugins.plugin_utils._settings import used_by
+from ansible_collections.holdfast.raft.plugins.plugin_utils._templates import check_templates
 
 TLS = ("tls_ca", "tls_cert", "tls_key")
 # What only this side of the module uses.
@@ -51,26 +56,32 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         if found:
             raise RaftError(f"{'; '.join(found)}. Nothing was changed")
         _result, options = self.validate_argument_spec(argument_spec=SPEC)
+        if self._task._role is not None and options["state"] == "present" and "holdfast_plan" not in task_vars:  # the role alone
+            check_templates(self._templar, task_vars["inventory_hostname"], task_vars, used_by("build"))
         arguments = {name: value for name, value in self._task.args.items() if name not in OWN}
         if options["state"] in ("absent", "previous"):
             return self._call(arguments, task_vars)
         dry = bool(self._task.check_mode) or options["state"] == "planned"
-        auto_join, pgp_keys, reboot = (
-            self._templar.template(task_vars.get(f"holdfast_{name}")) for name in ("auto_join", "pgp_keys", "reboot")
+        auto_join, pgp_keys, reboot, checksum = (
+            self._templar.template(task_vars.get(f"holdfast_{name}")) for name in ("auto_join", "pgp_keys", "reboot", "release_checksum")
         )
+        if checksum and options["archive"] == "auto":
+            raise RaftError("holdfast_release_checksum is set, but no holdfast_release names a file to verify. Nothing was changed")
+        if checksum:
+            verify(options["archive"], str(checksum))
         needed = {options["storage"]: options["storage"] != "raft", "pgp": bool(pgp_keys)}
         extras = [*options["extras"], *(extra for extra, wanted in needed.items() if wanted)]
         packages = Packages(options["archive"], extras, options["archive_cache"])
         package = packages.described()
         self._judge(options, package, auto_join, pgp=needed["pgp"])
-        contents = {name: _content(options, name, dry) for name in TLS}
+        contents = {name: _content(self._loader, options, name, dry) for name in TLS}
         if not dry:
             _judge_certificate(options, contents)
         given: Values = {"version": package.version, "extras": package.extras, "path": "", "release": list(package.release or ())}
         # rolling_restart reboots hosts of any server, and installs nothing then.
         given["looks"] = options["state"] == "planned" and boolean(reboot or False, strict=False)
         given.update({short: bool(options[f"{name}_src"] or contents[name]) for short, name in (("ca", "tls_ca"), ("tls", "tls_cert"))})
-        arguments.update(service_environment=options["service_environment"], seal=_seal(options, dry), audit=options["audit"])
+        arguments.update(service_environment=options["service_environment"], seal=_seal(self._loader, options, dry), audit=options["audit"])
         arguments.update({f"{name}_content": contents[name] for name in TLS}, _given=given)
         digest = _digest(arguments)
         seen = options["seen"] or {}
@@ -129,14 +140,13 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         return str(remote)
 
 
-def _content(options: Values, name: str, dry: bool) -> str:
+def _content(loader: t.Any, options: Values, name: str, dry: bool) -> str:
     """The text of a certificate or key. A prediction does without one that is not there yet."""
     path = options[f"{name}_src"]
     if options[f"{name}_content"] or not path:
         return options[f"{name}_content"] or ""
     try:
-        with open(path, encoding="utf-8") as stream:
-            return stream.read()
+        return re.sub(r"\r\n?", "\n", _vault_files.read(loader, path).decode())
     except UnicodeDecodeError:
         with open(path, "rb") as packed:
             reason = _certificate.form(packed.read()).replace("FILE", shlex.quote(path))
@@ -147,15 +157,14 @@ def _content(options: Values, name: str, dry: bool) -> str:
         raise RaftError(f"{path} cannot be read on the controller: {exc}. Nothing was changed") from None
 
 
-def _seal(options: Values, dry: bool) -> str:
+def _seal(loader: t.Any, options: Values, dry: bool) -> str:
     """The option C(seal) with the key that is kept on the controller. A prediction does without one that is not there yet."""
     seal, path = json.loads(options["seal"]), options["seal_key_src"]
     static = seal.get("static") or {}
     if "static" not in seal or static.get("current_key") or not path:
         return str(options["seal"])
     try:
-        with open(path, encoding="utf-8-sig") as stream:
-            key = stream.read().strip()
+        key = _vault_files.read(loader, path).decode("utf-8-sig").strip()
     except UnicodeDecodeError:
         raise RaftError(f"{path} must have its key as text, such as openssl rand -hex 32 prints it. Nothing was changed") from None
     except OSError as exc:

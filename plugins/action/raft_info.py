@@ -16,6 +16,7 @@ from ansible.errors import AnsibleActionFail
 from ansible.plugins.action.normal import ActionModule as NormalAction
 
 from ansible_collections.holdfast.raft.plugins.plugin_utils._controller import Values, completed, move
+from ansible_collections.holdfast.raft.plugins.plugin_utils._vault_files import with_decrypted_files
 
 
 class ActionModule(NormalAction):  # type: ignore[misc]
@@ -30,4 +31,6 @@ class ActionModule(NormalAction):  # type: ignore[misc]
                 if self._task.async_val:
                     raise AnsibleActionFail("with holdfast_api this runs on the controller, where async has no use: set delegate_to")
                 values = move(self, values)
+        if self._connection.transport.rpartition(".")[2] == "local":
+            self._task.args = with_decrypted_files(self._loader, self._task.args)
         return t.cast(Values, super().run(tmp, values))

@@ -28,6 +28,12 @@ options:
       - File of the CA certificates that the servers' certificates are checked with.
       - Default is E(BAO_CACERT) or E(VAULT_CACERT), else the system's CAs (where OpenSSL looks, which E(SSL_CERT_FILE) changes).
     type: path
+  decrypted_files:
+    description:
+      - Do not set this option. The collection uses it to hand in files of keys and tokens that are encrypted with Ansible Vault.
+      - Such files are decrypted when the task runs on the controller.
+    type: dict
+    version_added: 0.3.0
   ca_path:
     description:
       - Directory of CA certificates (hashed as by C(openssl rehash)), used when O(ca_cert) is not set.

@@ -13,7 +13,13 @@ import typing as t
 
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 
-KEYS = ("type", "path", "description", "options")
+# The options of one device, in a module's argument specification.
+SPEC = {
+    "type": {"type": "str", "required": True},
+    "path": {"type": "str"},
+    "description": {"type": "str"},
+    "options": {"type": "dict", "no_log": True},
+}
 
 
 @dataclasses.dataclass(frozen=True)
@@ -33,7 +39,7 @@ class Device:
                 "an audit device is a dictionary with a type, such as {type: file, options: {file_path: /var/log/vault-audit/requests.log}}"
             )
         kind, options = given["type"], given.get("options") or {}
-        unknown = sorted(str(key) for key in given if key not in KEYS)
+        unknown = sorted(str(key) for key in given if key not in SPEC)
         if unknown:
             raise RaftError(f"the audit device {kind} has no key {', '.join(unknown)}: what a device is told belongs below options")
         if not isinstance(options, dict) or any(isinstance(value, (dict, list)) or value is None for value in options.values()):
@@ -76,3 +82,22 @@ def devices_in(given: t.Any) -> list[Device]:
                 f"the file of the audit device {device.path} has a character that systemd reads in its own way: choose another name"
             )
     return found
+
+
+def check_unchanged(wanted: t.Sequence[Device], enabled: t.Mapping[str, t.Any], exactly: bool = False) -> None:
+    """Refuse a change to an audit device that is enabled. `enabled` is the response of sys/audit.
+
+    With `exactly`, the description and the set of options count too. OpenBao cannot become the leader while its configuration differs
+    from the stored device in any of them.
+    """
+    for device in wanted:
+        known = enabled.get(f"{device.path}/")
+        if known is None:
+            continue
+        identical = device.description == (known.get("description") or "") and set(device.options) == set(known.get("options") or {})
+        if not device.is_like(known) or (exactly and not identical):
+            way = "Give the new one another path" if exactly else "Disable it first, or give the new one another path"
+            raise RaftError(
+                f"there is an audit device {device.path}/ with another type or other options{' or description' * exactly}, and none can "
+                f"be changed. {way}. Nothing was changed"
+            )

@@ -19,26 +19,21 @@ import typing as t
 
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import ArchiveError, MissingLibrary, Refused
 from ansible_collections.holdfast.raft.plugins.module_utils._secrets import share_bytes
+from ansible_collections.holdfast.raft.plugins.module_utils._servers import HOLDFAST, OPENBAO, VAULT, Kind
 
 SEAL_CONFIG = b"core/seal-config"
 ROOT_KEY = b"core/hsm/barrier-unseal-keys"
 # Written once, when a cluster is initialised: the ciphertext is the same in all its snapshots, and in those of no other cluster.
 ORIGIN = b"core/cluster/local/info"
-KEPT = (SEAL_CONFIG, ROOT_KEY, ORIGIN)
+RECOVERY_KEY = b"core/recovery-key"  # The secret that the recovery keys are shares of, encrypted by the seal.
+KEPT = (SEAL_CONFIG, ROOT_KEY, ORIGIN, RECOVERY_KEY)
+CIPHERTEXT, IV, KEY_INFO, KEY_ID = 1, 2, 5, 3  # Field numbers of a protobuf BlobInfo, and of the KeyInfo in it.
 KEK_SIZE = 32
 MAX_RECORD = 64 << 20
-# Names that OpenBao and Vault write at their first start, and holdfast never. The last four are tables of Vault and old OpenBao.
-THEIRS = (
-    b"core/versions/",
-    b"core/wrapping/jwtkey\0",
-    b"core/mounts\0",
-    b"core/local-mounts\0",
-    b"core/auth\0",
-    b"core/local-auth\0",
-)
-# A state of theirs has one of these from init on; one of ours has the key-encryption key beside neither.
-THEIR_ROOT = (b"core/root-key", b"core/master")
-OUR_KEK = b"core/shamir-kek"
+# Only Vault, and the first versions of OpenBao, keep a mount table in one record.
+WHOLE_TABLES = (b"core/mounts", b"core/local-mounts", b"core/auth", b"core/local-auth")
+# OpenBao and Vault write these at their first start, and holdfast never does.
+NOT_HOLDFAST = (b"core/versions/", b"core/wrapping/jwtkey", b"core/master")
 
 
 class Contents:
@@ -86,12 +81,13 @@ class Contents:
         self._counts()
 
     @property
-    def layout(self) -> str:
-        """C(openbao) (Vault's too), C(holdfast), or empty where the names do not tell."""
-        if any((name + b"\0").startswith(THEIRS) for name in self._names):
-            return "openbao"
-        ours = OUR_KEK in self._names and not self._names.intersection(THEIR_ROOT)
-        return "holdfast" if ours else ""
+    def product(self) -> Kind | None:
+        """Return the product whose storage layout this state has, or None if its names do not tell."""
+        if self._names.intersection(WHOLE_TABLES):
+            return VAULT
+        if not any(name.startswith(b"core/mounts/") for name in self._names):
+            return None
+        return OPENBAO if any(name.startswith(NOT_HOLDFAST) for name in self._names) else HOLDFAST
 
     @property
     def origin(self) -> str:
@@ -132,9 +128,42 @@ class Contents:
                 f"{self.path} needs {self.threshold} different unseal shares and {len(parts)} were given; nothing was sent. {WAY_OUT}"
             )
         parts = parts[: self.threshold]
-        if not _opens(parts[0] if self.threshold == 1 else combine(parts), _ciphertext(self._values[ROOT_KEY])):
-            raise Refused(f"the unseal shares given do not open {self.path}: it was taken of another cluster; nothing was sent. {WAY_OUT}")
+        if _decrypted(parts[0] if self.threshold == 1 else combine(parts), self._values[ROOT_KEY]) is None:
+            raise Refused(
+                f"the unseal shares given do not open {self.path}: it was taken of another cluster, or before a rekey; "
+                f"nothing was sent. {WAY_OUT}"
+            )
         return [base64.b64encode(part).decode() for part in parts]
+
+    @property
+    def seal_key_id(self) -> str:
+        """Return the ID of the seal key that protects the root key."""
+        return _field(_field(self._values.get(ROOT_KEY, b""), KEY_INFO), KEY_ID).decode("utf-8", "replace")
+
+    def opens_with_seal_key(self, seal_key: bytes) -> bool:
+        """Return True if this static seal key decrypts the root key."""
+        return _decrypted(seal_key, self._values.get(ROOT_KEY, b"")) is not None
+
+    def accepts(self, shares: t.Sequence[str], seal_key: bytes) -> bool | None:
+        """Return whether these are the unseal keys or the recovery keys of this state, or None if that cannot be tried.
+
+        Recovery keys can be tried only with the static seal key.
+        """
+        if self.seal_type == "shamir":
+            try:
+                return bool(self.prove(shares)) if ROOT_KEY in self._values else None
+            except Refused:
+                return False
+        secret = _decrypted(seal_key, self._values.get(RECOVERY_KEY, b""))
+        if secret is None:
+            return None
+        parts = list(dict.fromkeys(share_bytes(share) or b"" for share in shares))
+        return parts == [secret] or ({len(part) for part in parts} == {len(secret) + 1} and combine(parts) == secret)
+
+    def has_recovery_keys_of(self, other: Contents, seal_key: bytes) -> bool:
+        """Return True if both states are known to have the same recovery keys. A new seal key also changes the stored record."""
+        own, theirs = (state._values.get(RECOVERY_KEY, b"") for state in (self, other))
+        return own == theirs or (_decrypted(seal_key, own) or own) == _decrypted(seal_key, theirs)
 
     def _decoded(self, number: int, share: str) -> bytes:
         size = KEK_SIZE if self.threshold == 1 else KEK_SIZE + 1
@@ -203,7 +232,7 @@ class Contents:
 
 WAY_OUT = (
     "Give the unseal shares of the cluster that the snapshot was taken of, with shares_file (in the playbook restore: "
-    "holdfast_restore_shares_file, the file that the build of that cluster kept)."
+    "holdfast_restore_shares_file, the file that the build of that cluster kept, or the one that a later rekey saved)."
 )
 
 
@@ -243,22 +272,22 @@ def _inverse(a: int) -> int:
     return result
 
 
-def _opens(key: bytes, blob: bytes) -> bool:
-    """Whether AES-GCM opens C(blob) (12 bytes of IV, then the ciphertext) with C(key)."""
+def _decrypted(key: bytes, blob: bytes) -> bytes | None:
+    """Decrypt a BlobInfo with AES-GCM. Return None for a wrong key. The Shamir seal puts the IV before the ciphertext."""
     try:
         from cryptography.exceptions import InvalidTag  # pylint: disable=import-outside-toplevel
         from cryptography.hazmat.primitives.ciphers.aead import AESGCM  # pylint: disable=import-outside-toplevel
     except ImportError:
         raise MissingLibrary("cryptography", traceback.format_exc()) from None
+    sealed = _field(blob, IV) + _field(blob, CIPHERTEXT)
     try:
-        AESGCM(key).decrypt(blob[:12], blob[12:], None)
+        return bytes(AESGCM(key).decrypt(sealed[:12], sealed[12:], None))
     except (InvalidTag, ValueError):
-        return False
-    return True
+        return None
 
 
-def _ciphertext(blob: bytes) -> bytes:
-    """Field 1 of a protobuf BlobInfo; empty when there is none."""
+def _field(blob: bytes, wanted: int) -> bytes:
+    """Return the bytes of a protobuf field, or none if it is missing."""
     position = 0
     while position < len(blob):
         tag = _varint(blob, position)
@@ -267,7 +296,7 @@ def _ciphertext(blob: bytes) -> bytes:
             break
         position = number[1]
         if tag[0] & 7 == 2:
-            if tag[0] == 0x0A:
+            if tag[0] >> 3 == wanted:
                 return blob[position : position + number[0]]
             position += number[0]
         elif tag[0] & 7 != 0:

@@ -24,7 +24,7 @@ import typing as t
 from ansible_collections.holdfast.raft.plugins.module_utils import _lasting
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import CustodyError
 from ansible_collections.holdfast.raft.plugins.module_utils._lasting import in_execution_environment
-from ansible_collections.holdfast.raft.plugins.module_utils._secrets import call, fault_of, from_command, parsed, shares_in
+from ansible_collections.holdfast.raft.plugins.module_utils._secrets import call, decrypted, fault_of, from_command, parsed, shares_in
 
 ROOM = 1 << 16  # far more than any answer of sys/init; as blank space it keeps the JSON valid
 STORE_PAUSES = (1, 2, 4, 8)  # seconds between attempts to store an answer that is kept nowhere else yet
@@ -349,7 +349,7 @@ def _rescued(answer: bytes, directory: str, reason: str, place: str) -> CustodyE
 def _bytes(path: str) -> bytes | None:
     try:
         with open(path, "rb") as stream:
-            return stream.read()
+            return decrypted(path, stream.read())
     except (FileNotFoundError, NotADirectoryError):
         return None
     except OSError as exc:

@@ -15,6 +15,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._cluster import Node
 from ansible_collections.holdfast.raft.plugins.module_utils._contents import Contents
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import ApiError, RaftError, Refused, TimedOut, Unreachable
 from ansible_collections.holdfast.raft.plugins.module_utils._postgres import Database, Dump, beside, publish
+from ansible_collections.holdfast.raft.plugins.module_utils._servers import OPENBAO, VAULT
 from ansible_collections.holdfast.raft.plugins.module_utils._session import RAFT, Cluster, read_nodes
 from ansible_collections.holdfast.raft.plugins.module_utils._snapshot import routes, unused
 from ansible_collections.holdfast.raft.plugins.module_utils._unseal import unseal
@@ -44,7 +45,7 @@ class Restore:
         contents = Contents(self.path)
         dump = self.database.read(self.path, contents)
         contents.finish()
-        if contents.layout == "openbao":
+        if contents.product in (OPENBAO, VAULT):
             raise Refused(f"{self.path} is a dump of OpenBao or Vault, whose layout holdfast does not read; nothing was changed")
         if contents.seal_type != "shamir":
             raise Refused(

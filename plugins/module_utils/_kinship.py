@@ -13,26 +13,42 @@ from ansible_collections.holdfast.raft.plugins.module_utils._archive import Enou
 from ansible_collections.holdfast.raft.plugins.module_utils._client import Client
 from ansible_collections.holdfast.raft.plugins.module_utils._contents import Contents
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import ApiError, Refused, Unreachable
+from ansible_collections.holdfast.raft.plugins.module_utils._servers import HOLDFAST, OPENBAO, VAULT, Kind
 
 SHAMIR = "shamir"
 OTHER_KEY = (
     "{} was sealed with another key of {} than {} has, so no server could be unsealed with it, whatever is forced; nothing was changed. "
-    "Restore it into servers whose stanza seal names the key of that cluster"
+    "Restore it into servers whose stanza seal names the key of that cluster. With a key that build made: remove this "
+    "cluster, copy that key to seal.key in holdfast_secrets_dir, and build again"
 )
 
 
-def check_layout(contents: Contents, url: str, holdfast: bool) -> None:
-    """holdfast does not read the state of OpenBao or Vault, nor they that of holdfast."""
-    if holdfast and contents.layout == "openbao":
+def check_product(contents: Contents, url: str, target: Kind | None) -> None:
+    """Refuse a snapshot that the target cannot read. Only OpenBao reads another product's: that of Vault."""
+    source = contents.product
+    if source is None:
+        raise Refused(
+            f"{contents.path} cannot be identified as a snapshot of holdfast, OpenBao or Vault: it has no mount table. Nothing was sent; "
+            "use a snapshot that a running cluster has saved"
+        )
+    if target is None:
+        raise Refused(f"{url} does not say whether it is holdfast, OpenBao or Vault. Nothing was sent; check it with the playbook status")
+    if source == target or (source, target) == (VAULT, OPENBAO):
+        return
+    if target == HOLDFAST:
         raise Refused(
             f"{contents.path} is a snapshot of OpenBao or Vault, and {url} is a holdfast node, which does not read their layout "
             "yet: every token would be refused after it, for good. Nothing was sent; restore it into a cluster of OpenBao or Vault"
         )
-    if not holdfast and contents.layout == "holdfast":
+    if source == HOLDFAST:
         raise Refused(
             f"{contents.path} is a snapshot of holdfast, and {url} is not a holdfast node: it would seal itself for good. "
             "Nothing was sent; restore it into a cluster of holdfast"
         )
+    raise Refused(
+        f"{contents.path} is a snapshot of OpenBao, and {url} is Vault, which cannot read its mount tables: every secrets engine and "
+        "auth method would be lost. Nothing was sent; restore it into a cluster of OpenBao"
+    )
 
 
 def check_seal(contents: Contents, url: str, seal_type: str) -> None:

@@ -7,6 +7,7 @@ Private to holdfast.raft. Each group here has a documentation fragment of the sa
 
 from __future__ import annotations
 
+import base64
 import os
 import time
 import typing as t
@@ -21,6 +22,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._duration import sec
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import CustodyError, Forbidden, MissingLibrary, RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._lists import HOMELESS, tidy
 from ansible_collections.holdfast.raft.plugins.module_utils._secrets import (
+    DECRYPTED,
     damaged_line,
     fault_of,
     from_command,
@@ -74,6 +76,7 @@ def connection(many: bool = True) -> Spec:
         "validate_certs": {"type": "bool", "default": True, "fallback": (_verify_from_env, env("SKIP_VERIFY")[1])},
         "timeout": {"type": "float", "default": 30.0, "fallback": (_timeout_from_env, env("CLIENT_TIMEOUT")[1])},
         "use_proxy": {"type": "bool", "default": False},
+        "decrypted_files": {"type": "dict", "no_log": True},
     }
 
 
@@ -240,6 +243,8 @@ def _check_homes(module: AnsibleModule) -> None:
 def run(module: AnsibleModule, action: t.Callable[[AnsibleModule], dict[str, t.Any]]) -> t.NoReturn:
     """Runs C(action) and ends the module with its result, or with one sentence."""
     try:
+        DECRYPTED.clear()
+        DECRYPTED.update({path: base64.b64decode(text) for path, text in (module.params.get("decrypted_files") or {}).items()})
         tidy(module.params)
         _check_homes(module)
         result = action(module)

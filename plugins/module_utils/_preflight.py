@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import dataclasses
 import importlib.util
-import re
 import sys
 import typing as t
 
@@ -19,7 +18,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._join import taken
 from ansible_collections.holdfast.raft.plugins.module_utils._planner import check_restart, plan
 from ansible_collections.holdfast.raft.plugins.module_utils._rollout import Sight, name_of
 from ansible_collections.holdfast.raft.plugins.module_utils._secrets import share_bytes
-from ansible_collections.holdfast.raft.plugins.module_utils._servers import FOR_OTHERS, HOLDFAST
+from ansible_collections.holdfast.raft.plugins.module_utils._servers import FOR_OTHERS, HOLDFAST, KINDS, version_numbers
 from ansible_collections.holdfast.raft.plugins.module_utils._session import RAFT
 
 SHAMIR = "shamir"
@@ -74,8 +73,9 @@ class Work:
         return "; ".join(f"{', '.join(hosts)} {words}" for words, hosts in named if hosts)
 
 
-def work_of(hosts: t.Sequence[Host], nodes: t.Mapping[str, Node]) -> Work:
+def work_of(hosts: t.Sequence[Host], nodes: t.Mapping[str, Node], no_ca: bool = False) -> Work:
     """What is to be done on the hosts of the run. C(nodes): URL -> what it says; empty when nothing could be asked.
+    C(no_ca): the CA is still to be made, so a host outside of the run cannot be asked later either.
 
     Raises Refused when a new cluster would be made though a host outside of the run may have one.
     """
@@ -83,11 +83,11 @@ def work_of(hosts: t.Sequence[Host], nodes: t.Mapping[str, Node]) -> Work:
     initialized = bool(answers) or any(host.state for host in hosts)
     present = [host for host in hosts if host.present]
     if not initialized:
-        silent = [host.host for host in hosts if not host.present and host.url in nodes and not nodes[host.url].reachable]
+        silent = [host.host for host in hosts if not host.present and (no_ca or (host.url in nodes and not nodes[host.url].reachable))]
         if present and silent:
             raise Refused(
                 f"{', '.join(silent)} of the group do not answer and take no part in this run, so they may have a cluster already; "
-                f"{UNCHANGED}. Run without --limit, or start them first; take those that are lost out of the group"
+                f"{UNCHANGED}. The first build needs all hosts: run it without --limit, and take hosts that are lost out of the group"
             )
         return Work(False, fresh=tuple(host for host in present if host.restart))
     automatic = bool(answers) and all(node.seal_type not in ("", SHAMIR) for node in answers)
@@ -128,7 +128,7 @@ def kind_to_install(servers: t.Sequence[str], nodes: t.Iterable[Node]) -> str:
     than the version that leads: no server of OpenBao or Vault can read what a newer one has written."""
     leading = next((node for node in nodes if node.reachable and node.is_leader), None)
     for kind, _blank, version in (server.partition(" ") for server in servers):
-        if version and leading and leading.product == kind and _numbers(leading.version) > _numbers(version):
+        if version and leading and leading.product == kind and version_numbers(leading.version) > version_numbers(version):
             raise Refused(
                 f"holdfast_release is {kind} {version}, and the cluster is led by {leading.version}, which no older version can follow; "
                 f"{UNCHANGED}. Set it to a release of {leading.version} or later. The way back is a snapshot from before the upgrade, in a "
@@ -143,8 +143,14 @@ def kind_to_install(servers: t.Sequence[str], nodes: t.Iterable[Node]) -> str:
     return kinds[0]
 
 
-def _numbers(version: str) -> list[int]:
-    return [int(number) for number in re.findall(r"\d+", version)[:3]]
+def check_oldest(servers: t.Sequence[str]) -> None:
+    """Refuse a new cluster of a version that is too old. A cluster that exists is not checked, so that it can be upgraded."""
+    for name, _blank, version in (server.partition(" ") for server in servers):
+        if version and version_numbers(version) < KINDS[name].oldest:
+            raise Refused(
+                f"holdfast_release is {name} {version}, and a new cluster needs {'.'.join(map(str, KINDS[name].oldest))} or later; "
+                f"{UNCHANGED}. Use a newer release file"
+            )
 
 
 def check_servers(hosts: t.Sequence[Host], strangers: t.Mapping[str, str], kind: str) -> None:

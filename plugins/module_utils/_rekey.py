@@ -2,14 +2,13 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""Other shares for a cluster. The new ones are kept before the old ones stop working, and the old ones stay beside the snapshots that they
-open. Private to holdfast.raft."""
+"""Other shares for a cluster. The new ones are kept before the old ones stop working, and the old ones are saved for the snapshots that
+they open. Private to holdfast.raft."""
 
 from __future__ import annotations
 
+import base64
 import contextlib
-import glob
-import json
 import os
 import time
 import typing as t
@@ -17,13 +16,13 @@ import typing as t
 from ansible_collections.holdfast.raft.plugins.module_utils._certificate import write
 from ansible_collections.holdfast.raft.plugins.module_utils._client import Client
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import ApiError, CustodyError, Forbidden, RaftError, Refused
+from ansible_collections.holdfast.raft.plugins.module_utils._key_format import check_replaceable, replace_shares
 from ansible_collections.holdfast.raft.plugins.module_utils._secrets import (
-    OF_RECOVERY,
-    OF_UNSEAL,
     call,
     from_command,
     from_file,
-    parsed,
+    is_vault_encrypted,
+    saved_key_files,
     share_bytes,
     shares_in,
 )
@@ -44,21 +43,41 @@ class Kept:
     def read(self) -> bytes:
         return (from_command(self._argv) or b"") if self._argv else from_file(self._path)
 
+    def check_writable(self) -> None:
+        """Raise CustodyError for a file that could not be written back as its owner keeps it."""
+        if self._argv:
+            return
+        if is_vault_encrypted(self._path):
+            raise CustodyError(
+                f"{self._path} is encrypted with Ansible Vault, and the new shares cannot be written back encrypted; nothing was "
+                "changed. Run ansible-vault decrypt on it, then the rekey, then ansible-vault encrypt"
+            )
+        directory = os.path.dirname(os.path.realpath(self._path))
+        if os.path.isdir(directory) and not os.access(directory, os.W_OK):
+            raise CustodyError(f"the new shares could not be kept, since {directory} cannot be written; nothing was changed")
+
     def store(self, content: bytes) -> None:
         """In the place of what was there. Raises CustodyError unless it can be read again."""
         if self._argv:
             call(self._argv, "store", content)
         else:
-            write(self._path, content, 0o600)
+            _rewrite(self._path, content)
         if self.read().strip() != content.strip():
             raise CustodyError(f"{self.place} did not return the data it was given")
 
 
-def replaced(content: bytes, automatic: bool, answer: t.Mapping[str, t.Any]) -> bytes:
-    """What is kept from now on: other shares beside the same token. C(automatic): they are recovery shares."""
-    names = OF_RECOVERY if automatic else OF_UNSEAL
-    old = {name: value for name, value in (parsed(content) or {}).items() if name not in (*OF_UNSEAL, *OF_RECOVERY)}
-    return json.dumps({**old, names[0]: answer["keys_base64"], names[1]: answer["keys"]}).encode()
+def _rewrite(path: str, content: bytes) -> None:
+    """Replace the file that a path or a symbolic link names. It keeps its owner, and its mode unless everybody could read it."""
+    target = os.path.realpath(path)
+    try:
+        before = os.stat(target)
+    except OSError as exc:
+        raise CustodyError(f"{path} cannot be written: {exc.strerror}") from exc
+    write(target, content, 0o600)
+    with contextlib.suppress(OSError):  # It stays private then.
+        os.chown(target, before.st_uid, before.st_gid)
+        if not before.st_mode & 0o007:
+            os.chmod(target, before.st_mode & 0o770)
 
 
 class Rekey:
@@ -108,24 +127,28 @@ class Rekey:
         return True
 
 
-def rekey(job: Rekey, kept: Kept, place: str, wish: t.Mapping[str, t.Any], force: bool = False) -> tuple[dict[str, t.Any], str]:
+def rekey(
+    job: Rekey, kept: Kept, place: str, wish: t.Mapping[str, t.Any], force: bool = False, earlier: t.Sequence[str] = ()
+) -> tuple[dict[str, t.Any], str]:
     """The server's answer with the new shares, and the file in the directory C(place) that has the old ones.
 
     C(wish): the body of the request. Where it has PGP keys, the new shares count at once, for only their keepers could verify them. What a
     run that was cut off has left is taken up: C(force) also ends the attempt of somebody else. Raises RaftError; the old shares are valid
-    then unless it says otherwise."""
+    then unless it says otherwise. C(earlier): other directories where such a run may have left the old shares."""
+    saved = [path for path in saved_key_files([place, *earlier]) if os.path.basename(path).startswith(BEFORE)]
     if not _plain(kept.read()):
         what = "recovery" if job.automatic else "unseal"
         raise CustodyError(f"{kept.place} has no {what} shares that could be given: their keepers have them; nothing was changed")
     other = job.under_way()
-    if other and not force and not glob.glob(f"{glob.escape(place)}/{BEFORE}*-{other[:8]}.keys.json"):
+    if other and not force and not any(path.endswith(f"-{other[:8]}.keys.json") for path in saved):
         raise Refused(
             "somebody is replacing the shares of this cluster already; nothing was changed. Let them finish, or end their attempt with "
             "force (in the playbook: holdfast_force=true)"
         )
     if other:
         job.cancel(other)
-    content = _valid(job, kept, place)
+    content = _valid(job, kept, saved)
+    check_replaceable(content, kept.place, wish["secret_shares"], wish["secret_threshold"])
     verified = not wish.get("pgp_keys")
     nonce = job.begin({**wish, "require_verification": verified, "backup": not verified})
     before = os.path.join(place, f"{BEFORE}{time.strftime('%Y%m%dT%H%M%SZ', time.gmtime())}-{nonce[:8]}.keys.json")
@@ -135,7 +158,7 @@ def rekey(job: Rekey, kept: Kept, place: str, wish: t.Mapping[str, t.Any], force
     except RaftError:
         _forget(job, nonce, before)
         raise
-    new = replaced(content, job.automatic, answer)
+    new = replace_shares(content, [base64.b64decode(share) for share in answer["keys_base64"]], wish["secret_threshold"])
     try:
         kept.store(new)
         if verified:
@@ -150,12 +173,12 @@ def rekey(job: Rekey, kept: Kept, place: str, wish: t.Mapping[str, t.Any], force
     return answer, before
 
 
-def _valid(job: Rekey, kept: Kept, place: str) -> bytes:
+def _valid(job: Rekey, kept: Kept, saved: t.Sequence[str]) -> bytes:
     """The kept shares, or those that they took the place of when a run was cut off before the cluster knew the new ones."""
     content = kept.read()
     if job.takes(_plain(content)):
         return content
-    for path in sorted(glob.glob(f"{glob.escape(place)}/{BEFORE}*.keys.json"), key=os.path.getmtime)[-1:]:
+    for path in saved[-1:]:
         before = from_file(path)
         if job.takes(_plain(before)):
             return before

@@ -8,7 +8,9 @@ from __future__ import annotations
 
 import base64
 import binascii
+import glob
 import json
+import os
 import re
 import subprocess
 import typing as t
@@ -26,6 +28,10 @@ PRINTED = re.compile(r"^\s*(?:(Unseal|Recovery) Key \d+|Initial Root (Token)):\s
 # What the shares are called in the answer of C(sys/init), and by C(operator init).
 OF_UNSEAL = ("keys_base64", "keys", "unseal_keys_b64", "unseal_keys_hex")
 OF_RECOVERY = ("recovery_keys_base64", "recovery_keys", "recovery_keys_b64", "recovery_keys_hex")
+
+VAULT_HEADER = b"$ANSIBLE_VAULT;"
+# The plain content of files that are encrypted with Ansible Vault, by path. Only the controller has the password, so it hands them in.
+DECRYPTED: dict[str, bytes] = {}
 
 
 def share_bytes(share: str) -> bytes | None:
@@ -112,9 +118,38 @@ def from_file(path: str) -> bytes:
     """The content of a file of shares or of a token. Raises CustodyError when it cannot be read."""
     try:
         with open(path, "rb") as stream:
-            return stream.read()
+            return decrypted(path, stream.read())
     except OSError as exc:
         raise CustodyError(f"{path} cannot be read: {exc.strerror}") from exc
+
+
+def decrypted(path: str, content: bytes) -> bytes:
+    """Return the plain content of a file. Raise CustodyError if it is encrypted with Ansible Vault and was not handed in."""
+    if not content.startswith(VAULT_HEADER):
+        return content
+    if os.path.realpath(path) not in DECRYPTED:
+        raise CustodyError(
+            f"{path} is encrypted with Ansible Vault and was not decrypted: give its password with --ask-vault-pass or "
+            "--vault-password-file, and run the task on the controller"
+        )
+    return DECRYPTED[os.path.realpath(path)]
+
+
+def is_vault_encrypted(path: str) -> bool:
+    """Return True for a file that is encrypted with Ansible Vault."""
+    try:
+        if not os.path.isfile(path):  # To look into a pipe would empty it.
+            return False
+        with open(path, "rb") as stream:
+            return stream.read(len(VAULT_HEADER)) == VAULT_HEADER
+    except OSError:
+        return False
+
+
+def saved_key_files(directories: t.Iterable[str]) -> list[str]:
+    """Return the key files that the playbooks have saved for old snapshots in these directories, the oldest first."""
+    found = {path for directory in directories for path in glob.glob(f"{glob.escape(directory)}/*.keys.json") if os.path.isfile(path)}
+    return sorted(found, key=os.path.getmtime)
 
 
 def from_command(argv: t.Sequence[str]) -> bytes | None:
@@ -161,3 +196,15 @@ def _printed(text: str) -> dict[str, t.Any] | None:
 def _text_of(content: bytes | None) -> str:
     """Without the mark that some editors and shells put before it, and without the colours of a terminal."""
     return ESCAPES.sub("", (content or b"").decode(json.detect_encoding(content or b""), "replace")).lstrip("\ufeff")
+
+
+def seal_key_from_file(path: str) -> bytes:
+    """Return a static seal key, which the file has as 32 bytes, in hexadecimal or in base64. Without a path, return no bytes."""
+    content = from_file(path) if path else b""
+    if not path or len(content) == 32:
+        return content
+    text = _text_of(content).strip().replace("-", "+").replace("_", "/")
+    key = share_bytes(text + "=" * (len(text) == 43)) or b""
+    if len(key) != 32:
+        raise CustodyError(f"{path} has no seal key: expected 32 bytes, as they are, in hexadecimal or in base64")
+    return key

@@ -13,7 +13,7 @@ import tempfile
 import time
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _archive, _kinship
+from ansible_collections.holdfast.raft.plugins.module_utils import _archive, _kinship, _proof
 from ansible_collections.holdfast.raft.plugins.module_utils._client import Client
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster import Node
 from ansible_collections.holdfast.raft.plugins.module_utils._contents import WAY_OUT, Contents
@@ -29,6 +29,8 @@ from ansible_collections.holdfast.raft.plugins.module_utils._errors import (
     SharesRefused,
     Unreachable,
 )
+from ansible_collections.holdfast.raft.plugins.module_utils._secrets import from_file, saved_key_files, shares_in
+from ansible_collections.holdfast.raft.plugins.module_utils._servers import HOLDFAST, KINDS
 from ansible_collections.holdfast.raft.plugins.module_utils._session import RAFT, Cluster, is_holdfast, read_nodes, try_node
 from ansible_collections.holdfast.raft.plugins.module_utils._unseal import unseal
 from ansible_collections.holdfast.raft.plugins.module_utils._waiter import Waiter
@@ -145,6 +147,11 @@ class Restore:
     waiter: Waiter
     leave_sealed: bool = False
     take_over: bool = False
+    seal_key: bytes = b""
+    key_dirs: t.Sequence[str] = ()  # where the playbooks have saved keys for old snapshots
+    same_cluster: bool = False
+    other_recovery_keys: bool = False
+    unproven: str = ""  # why it is not known whether the snapshot's recovery keys are at hand
     file: str = ""  # what is sent, where it is not C(path) itself
     before: t.Sequence[Node] = ()
     foreign: bool = False
@@ -165,8 +172,10 @@ class Restore:
     def examine(self, leader: Client) -> None:
         """Raises Refused, before anything is sent, for a restore after which the servers could not be unsealed or used."""
         node, self.holdfast = try_node(leader), is_holdfast(leader)
-        _kinship.check_layout(self.contents, leader.url, self.holdfast)
+        _kinship.check_product(self.contents, leader.url, HOLDFAST if self.holdfast else KINDS.get(node.product))
         _kinship.check_seal(self.contents, leader.url, node.seal_type)
+        present = _proof.present_state(leader)
+        self.same_cluster = present is not None and bool(present.origin) and present.origin == self.contents.origin
         if self.shares:
             self.shares = self.contents.prove(self.shares)
         elif node.seal_type == "shamir" and (node.threshold, node.shares) != (self.contents.threshold, self.contents.shares):
@@ -174,6 +183,42 @@ class Restore:
         # Without force, a server takes no snapshot that was sealed with other shares.
         if not self.holdfast and not self.take_over and (self.force or self.contents.seal_type != "shamir"):
             _kinship.check_place(self.contents, leader)
+        if self.contents.seal_type != "shamir":
+            self._check_recovery_keys(present, leader.url)
+
+    def _check_recovery_keys(self, present: Contents | None, url: str) -> None:
+        """Refuse a snapshot whose recovery keys are not at hand. An automatic seal would open it, and nobody would notice the loss."""
+        if present is None:
+            self.unproven = "the token may not read a snapshot, so the recovery keys of this one were not compared with the cluster's"
+            return
+        self.other_recovery_keys = not self.contents.has_recovery_keys_of(present, self.seal_key)
+        if self.shares and self.contents.accepts(self.shares, self.seal_key) is False:
+            raise Refused(f"the recovery keys given are not those of {self.path}; nothing was sent. {self._where_keys_are()}")
+        if self.other_recovery_keys and not self.shares and self.take_over and not self.same_cluster:
+            self.unproven = f"{self.path} is another cluster's: after the restore only its recovery keys are valid, and none were given"
+        elif self.other_recovery_keys and not self.shares and not (self.force and self.leave_sealed):
+            if self.seal_key and not self.same_cluster and not self.contents.opens_with_seal_key(self.seal_key):
+                raise Refused(_kinship.OTHER_KEY.format(self.path, self.contents.seal_type, url))
+            raise Refused(
+                f"{self.path} has other recovery keys than {url}: it is from before a rekey, or from another cluster. After the restore, "
+                f"the present recovery keys could make no root token; nothing was sent. {self._where_keys_are()} If only the seal key "
+                "has changed since, name the present keys. If key holders have them, set force and leave_sealed (holdfast_force, "
+                "holdfast_leave_sealed)"
+            )
+
+    def _where_keys_are(self) -> str:
+        """Say how to give the snapshot's keys, and name the saved files that have them or may have them."""
+        verdicts = {}
+        for path in saved_key_files([*self.key_dirs, os.path.dirname(os.path.abspath(self.path))]):
+            try:
+                verdicts[path] = self.contents.accepts(shares_in(from_file(path)), self.seal_key)
+            except CustodyError:
+                verdicts[path] = None
+        how = "Give the snapshot's keys with shares_file (in the playbook restore: holdfast_restore_shares_file)."
+        if proven := [path for path, verdict in verdicts.items() if verdict]:
+            return f"{how} They are in {proven[-1]}."
+        untried = [path for path, verdict in verdicts.items() if verdict is None]
+        return f"{how} They may be in {', '.join(untried)}." if untried else how
 
     def keep_present(self, leader: Client, directory: str) -> None:
         """Saves the state that a restore is about to replace, as a new file of C(directory). Raises Refused when that fails."""
@@ -211,9 +256,8 @@ class Restore:
         details = {"status": cause.status, "url": cause.url} if cause else {}
         if not self.force:
             raise Refused(
-                f"{self.path} was taken of a cluster with other unseal shares than that of {url}; nothing was changed. To replace this "
-                "cluster's data all the same, set force and give that cluster's shares with shares_file (in the playbook restore: "
-                "holdfast_restore_shares_file, the file that the build of that cluster kept)",
+                f"{self.path} was taken of a cluster with other unseal shares than that of {url}, or before a rekey; nothing was changed. "
+                f"{self._where_keys_are()} With the module, also set force",
                 **details,
             ) from cause
         if not self.leave_sealed:
@@ -248,6 +292,11 @@ class Restore:
             tolerate=(Unreachable, ApiError),
             describe=self._missing,
         )
+
+    @property
+    def revives_keys(self) -> bool:
+        """Return True if the restore makes keys valid again that a rekey of this cluster has retired."""
+        return self.same_cluster and (self.foreign or self.other_recovery_keys)
 
     @property
     def stays_sealed(self) -> bool:

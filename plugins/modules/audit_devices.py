@@ -67,42 +67,21 @@ enabled:
   sample: [file/]
 """
 
-import typing as t
 from urllib.parse import quote
 
 from ansible.module_utils.basic import AnsibleModule
 
 from ansible_collections.holdfast.raft.plugins.module_utils import _module, _rights
-from ansible_collections.holdfast.raft.plugins.module_utils._audit import Device, devices_in
+from ansible_collections.holdfast.raft.plugins.module_utils._audit import SPEC, check_unchanged, devices_in
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
-
-DEVICE = {
-    "type": {"type": "str", "required": True},
-    "path": {"type": "str"},
-    "description": {"type": "str"},
-    "options": {"type": "dict", "no_log": True},
-}
-
-
-def lacking(wanted: t.Sequence[Device], there: t.Mapping[str, t.Any]) -> list[Device]:
-    """Those of C(wanted) that are not among the devices C(there). Raises RaftError for one that is there and logs elsewhere."""
-    found = []
-    for device in wanted:
-        known = there.get(f"{device.path}/")
-        if known is None:
-            found.append(device)
-        elif not device.is_like(known):
-            raise RaftError(
-                f"there is an audit device {device.path}/ with another type or other options, and none can be changed. Disable it first, "
-                "or give the new one another path. Nothing was changed"
-            )
-    return found
 
 
 def run(module: AnsibleModule) -> dict[str, object]:
     wanted = devices_in(module.params["devices"])
     leader = _module.cluster_of(module).leader()
-    todo = lacking(wanted, leader.get("sys/audit").data)
+    present = leader.get("sys/audit").data
+    check_unchanged(wanted, present)
+    todo = [device for device in wanted if f"{device.path}/" not in present]
     if module.check_mode:
         _rights.check(leader, {f"sys/audit/{device.path}": _rights.UPDATE for device in todo})
     enabled: list[str] = []
@@ -122,7 +101,7 @@ def main() -> None:
         argument_spec={
             **_module.connection(),
             **_module.authentication(),
-            "devices": {"type": "list", "elements": "dict", "required": True, "options": DEVICE},
+            "devices": {"type": "list", "elements": "dict", "required": True, "options": SPEC},
         },
         supports_check_mode=True,
     )

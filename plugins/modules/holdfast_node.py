@@ -308,7 +308,7 @@ EXAMPLES = r"""
 
 - name: A server of OpenBao
   holdfast.raft.holdfast_node:
-    archive: /srv/bao_2.6.2_Linux_x86_64.tar.gz
+    archive: /srv/openbao_2.6.2_linux_amd64.tar.gz
     node_id: vault1
     api_addr: https://vault1.example:8200
   become: true

@@ -156,6 +156,12 @@ options:
         built.
     type: bool
     default: false
+  audit_devices:
+    description:
+      - The audit devices that servers of OpenBao or Vault are to have, as for M(holdfast.raft.audit_devices).
+      - A change to a device that is enabled is refused.
+    type: json
+    version_added: 0.3.0
   audit:
     description:
       - The run configures audit devices. Servers of holdfast can have none before their upgrade is finished, so the token must be allowed
@@ -261,14 +267,25 @@ asked:
 """
 
 import dataclasses
+import json
 import os
 import typing as t
 
 from ansible.module_utils.basic import AnsibleModule
 from ansible.module_utils.parsing.convert_bool import boolean
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _authority, _bootstrap, _info, _module, _pgp, _pki, _preflight, _proof
-from ansible_collections.holdfast.raft.plugins.module_utils._client import Settings
+from ansible_collections.holdfast.raft.plugins.module_utils import (
+    _audit,
+    _authority,
+    _bootstrap,
+    _info,
+    _module,
+    _pgp,
+    _pki,
+    _preflight,
+    _proof,
+)
+from ansible_collections.holdfast.raft.plugins.module_utils._client import Client, Settings
 from ansible_collections.holdfast.raft.plugins.module_utils._custody import CommandCustody, FileCustody
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import (
     CustodyError,
@@ -280,7 +297,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._errors import (
 )
 from ansible_collections.holdfast.raft.plugins.module_utils._rollout import Sight, look
 from ansible_collections.holdfast.raft.plugins.module_utils._secrets import shares_in, token_in
-from ansible_collections.holdfast.raft.plugins.module_utils._servers import HOLDFAST
+from ansible_collections.holdfast.raft.plugins.module_utils._servers import HOLDFAST, KINDS
 from ansible_collections.holdfast.raft.plugins.module_utils._session import Cluster, cut_off, read_nodes, strangers
 from ansible_collections.holdfast.raft.plugins.module_utils._waiter import Waiter
 
@@ -314,7 +331,7 @@ def preflight(module: AnsibleModule) -> dict[str, object]:
         own = _authority.Own(params["ca_cert"], params["ca_key"] or "", params["ca_common_name"])
         _authority.check(own, [_evidence(entry, params) for entry in params["hosts"]])
     certificates_due = _check_certificates(params)
-    work = _preflight.work_of(hosts, nodes)
+    work = _preflight.work_of(hosts, nodes, no_ca=blind and not os.path.exists(params["ca_cert"]))
     waiting: tuple[_preflight.Host, ...] = ()
     if not params["restart"]:
         work, waiting = dataclasses.replace(work, restarting=()), work.restarting
@@ -323,6 +340,7 @@ def preflight(module: AnsibleModule) -> dict[str, object]:
     settings = settings if settings.token else dataclasses.replace(settings, token=keys.token)
     sight = Sight(None, {})
     if not work.initialized:
+        _preflight.check_oldest(params["servers"])
         _check_init(params, hosts)
     elif work.restarting or not keys.interrupted:  # what an interrupted init needs is told by raft_bootstrap
         _preflight.check_shares(work, leave_sealed, reason)
@@ -333,12 +351,14 @@ def preflight(module: AnsibleModule) -> dict[str, object]:
                 problem = f"{exc}{_module.from_environment(module)}"
         if work.restarting or work.joining:
             _preflight.check_token(work, leave_sealed, problem or ("" if settings.token else f"there is no token in {_place(module)}"))
-        if not reason and sight.view is not None and work.needing_shares(leave_sealed):
-            foreign = _proof.foreign(Cluster([host.url for host in hosts], settings).leader(), keys.shares)
+        if not reason and sight.view is not None and work.threshold and work.needing_shares(leave_sealed):
+            foreign = _proof.prove_keys(Cluster([host.url for host in hosts], settings).leader(), keys.shares).shares.status == "wrong"
             _preflight.check_shares(work, leave_sealed, f"those in {_place(module)} do not open the cluster's root key" if foreign else "")
         audited = params["audit"] and _preflight.kind_to_install(params["servers"], ()) == HOLDFAST.name
         if audited and sight.view is not None and (work.restarting or work.joining or work.sealed or waiting):
             _preflight.check_audit(Cluster([host.url for host in hosts], settings).leader())
+        if params["audit_devices"] and not audited and sight.view is not None and (work.restarting or work.joining or waiting):
+            _check_audit_devices(module, Cluster([host.url for host in hosts], settings).leader())
         if not blind:
             if params["installs"]:
                 _preflight.check_identities(hosts, nodes, sight)
@@ -364,6 +384,20 @@ def preflight(module: AnsibleModule) -> dict[str, object]:
         "fresh": [host.host for host in work.fresh],
         "asked": [host.url for host in hosts if host.present and not _preflight.is_silent(host, nodes, (*work.restarting, *waiting))],
     }
+
+
+def _check_audit_devices(module: AnsibleModule, leader: Client) -> None:
+    """Refuse a changed audit device of OpenBao or Vault before a server restarts with it."""
+    try:
+        enabled = leader.get("sys/audit").data
+    except Forbidden:
+        module.warn(
+            "the token may not read sys/audit, so holdfast_audit was not compared with the enabled devices. A changed device stops "
+            "OpenBao from electing a leader. Run the playbook policies to update holdfast-members"
+        )
+        return
+    declared = KINDS[_preflight.kind_to_install(module.params["servers"], ())].declares_audit
+    _audit.check_unchanged(_audit.devices_in(json.loads(module.params["audit_devices"])), enabled, exactly=declared)
 
 
 def _check_certificates(params: dict[str, t.Any]) -> bool:
@@ -498,6 +532,7 @@ def main() -> None:
             "allow_ephemeral": {"type": "bool", "default": False},
             "ha_storage": {"type": "bool", "default": False},
             "audit": {"type": "bool", "default": False},
+            "audit_devices": {"type": "json", "no_log": True},
         },
         supports_check_mode=True,
     )

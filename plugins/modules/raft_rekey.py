@@ -28,15 +28,23 @@ extends_documentation_fragment:
 options:
   shares_file:
     description: The file of the present shares, as M(holdfast.raft.raft_bootstrap) keeps them. The new ones are written there.
+      The file keeps its format, its other content and its owner, and a symbolic link stays one. A file that is encrypted with Ansible Vault
+      is refused.
     type: path
   shares_command:
     description: A program that keeps them instead, as in M(holdfast.raft.raft_bootstrap).
     type: list
     elements: str
   backup_dir:
-    description: The directory for the old shares, such as that of the snapshots.
+    description: The directory for the old shares. Keep it apart from the snapshots that they open.
     type: path
     required: true
+  key_dirs:
+    description: Other directories where an earlier run, which was cut off, may have saved the old shares.
+    type: list
+    elements: path
+    default: []
+    version_added: 0.3.0
   secret_shares:
     description: Number of new shares; by default as many as there are. With O(pgp_key_files), their number.
     type: int
@@ -68,7 +76,7 @@ EXAMPLES = r"""
     url: [https://10.0.0.1:8200, https://10.0.0.2:8200, https://10.0.0.3:8200]
     token_file: ~/.holdfast/init.json
     shares_file: ~/.holdfast/init.json
-    backup_dir: ~/snapshots
+    backup_dir: ~/.holdfast/old-keys
   delegate_to: localhost
 """
 
@@ -77,7 +85,7 @@ former_shares_file:
   description: The file with the shares that were valid until now. Empty in check mode.
   returned: success
   type: str
-  sample: /home/ada/snapshots/before-rekey-20261224T101500Z-1f2e3d4c.keys.json
+  sample: /home/ada/.holdfast/old-keys/before-rekey-20261224T101500Z-1f2e3d4c.keys.json
 share_files:
   description: With O(share_dir), the file for each keeper.
   returned: success
@@ -90,9 +98,8 @@ from ansible.module_utils.basic import AnsibleModule
 
 from ansible_collections.holdfast.raft.plugins.module_utils import _lasting, _module, _pgp, _rights
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError, Refused
-from ansible_collections.holdfast.raft.plugins.module_utils._preflight import SHAMIR
 from ansible_collections.holdfast.raft.plugins.module_utils._rekey import Kept, Rekey, rekey
-from ansible_collections.holdfast.raft.plugins.module_utils._servers import kind_of
+from ansible_collections.holdfast.raft.plugins.module_utils._servers import has_auto_unseal, kind_of, rekey_path
 
 ROTATE = "sys/rotate"  # of the data key
 
@@ -104,12 +111,13 @@ def run(module: AnsibleModule) -> dict[str, object]:
     _lasting.check(params["backup_dir"], params["allow_ephemeral"])
     if params["share_dir"] and keys:
         _pgp.check_place(params["share_dir"], params["pgp_key_files"], params["allow_ephemeral"])
+    kept = Kept(params["shares_file"] or "", params["shares_command"] or [])
+    kept.check_writable()
     leader = _module.cluster_of(module).leader()
     status = leader.get("sys/seal-status").body
-    kind, automatic = kind_of(status), bool(status.get("recovery_seal") or status.get("type") != SHAMIR)
-    if kind is None:
+    if kind_of(status) is None:
         raise Refused(f"{leader.url} is no secret store; nothing was changed")
-    base = kind.rekey[automatic]
+    base = rekey_path(status)
     _rights.check(leader, {f"{base}/init": _rights.UPDATE, f"{base}/update": _rights.UPDATE, ROTATE: _rights.SUDO})
     if module.check_mode:
         return {"changed": True, "former_shares_file": "", "share_files": []}
@@ -118,8 +126,9 @@ def run(module: AnsibleModule) -> dict[str, object]:
         "secret_threshold": params["secret_threshold"] or status.get("t") or 3,
         **({"pgp_keys": keys} if keys else {}),
     }
-    kept = Kept(params["shares_file"] or "", params["shares_command"] or [])
-    answer, before = rekey(Rekey(leader, base, automatic), kept, params["backup_dir"], wish, params["force"])
+    answer, before = rekey(
+        Rekey(leader, base, has_auto_unseal(status)), kept, params["backup_dir"], wish, params["force"], params["key_dirs"]
+    )
     module.no_log_values.update(answer["keys"], answer["keys_base64"])
     files: list[str] = []
     if keys and params["share_dir"]:
@@ -142,6 +151,7 @@ def main() -> None:
             "shares_file": {"type": "path", "no_log": False},
             "shares_command": {"type": "list", "elements": "str", "no_log": False},
             "backup_dir": {"type": "path", "required": True},
+            "key_dirs": {"type": "list", "elements": "path", "default": [], "no_log": False},
             "secret_shares": {"type": "int", "no_log": False},
             "secret_threshold": {"type": "int", "no_log": False},
             "pgp_key_files": {"type": "list", "elements": "path", "no_log": False},

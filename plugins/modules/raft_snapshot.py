@@ -82,6 +82,7 @@ options:
     description:
       - With O(force) and without shares, restore a snapshot of another cluster all the same. Every server is sealed by it and stays
         so until it is unsealed with the shares of that cluster.
+      - Under an automatic seal, restore a snapshot with other recovery keys although they are not given.
     type: bool
     default: false
   take_over:
@@ -102,6 +103,20 @@ options:
     description:
       - Where the present state is saved, in a new file (mode 0600) of a directory that is there. Default is the directory of O(path).
     type: path
+  seal_key_file:
+    description:
+      - The file with the key of the seal C(static). With it, recovery keys are tried on the snapshot before a restore.
+      - With O(state=checked), it has to open the snapshot.
+    type: path
+    version_added: 0.3.0
+  key_dirs:
+    description:
+      - Directories with saved C(*.keys.json) files. If the snapshot's keys are missing, the error names the file that has them. The
+        directory of O(path) is always searched.
+    type: list
+    elements: path
+    default: []
+    version_added: 0.3.0
   allow_ephemeral:
     description:
       - A snapshot may be saved inside an execution environment of AWX on a path that is not mounted into it. It is gone after the job.
@@ -196,6 +211,12 @@ backup_file:
   returned: when restored
   type: str
   sample: /var/backups/holdfast/before-restore-20261126T061736Z.snap
+retired_keys:
+  description: Whether the snapshot is from before a rekey of this cluster, so that the keys which that retired are valid again.
+  returned: when restored
+  type: bool
+  sample: false
+  version_added: 0.3.0
 foreign:
   description: Whether the snapshot has other unseal shares than the cluster had; the snapshot's are the servers' shares now.
   returned: when restored
@@ -211,7 +232,8 @@ from ansible.module_utils.basic import AnsibleModule
 from ansible_collections.holdfast.raft.plugins.module_utils import _archive, _lasting, _module, _own_token, _snapshot
 from ansible_collections.holdfast.raft.plugins.module_utils._client import Client
 from ansible_collections.holdfast.raft.plugins.module_utils._contents import Contents
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import ArchiveError, RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import ArchiveError, RaftError, Refused
+from ansible_collections.holdfast.raft.plugins.module_utils._secrets import seal_key_from_file
 from ansible_collections.holdfast.raft.plugins.module_utils._session import Cluster, authorised
 
 
@@ -252,6 +274,9 @@ def checked(module: AnsibleModule, file: str) -> dict[str, object]:
     archive, contents = read(path, file)
     if contents.seal_type == "shamir":
         contents.prove(_module.shares_of(module))
+    key_file = module.params["seal_key_file"]
+    if contents.seal_type == "static" and key_file and not contents.opens_with_seal_key(seal_key_from_file(key_file)):
+        raise Refused(f"the seal key in {key_file} does not open {path}, which was sealed with the key {contents.seal_key_id}")
     return {"changed": False, **as_dict(archive)}
 
 
@@ -269,9 +294,13 @@ def restored(module: AnsibleModule, cluster: Cluster, file: str) -> dict[str, ob
         waiter=_module.waiter_of(module),
         leave_sealed=params["leave_sealed"],
         take_over=params["take_over"],
+        seal_key=seal_key_from_file(params["seal_key_file"] or ""),
+        key_dirs=params["key_dirs"],
     )
     leader = job.observe()
     job.examine(leader)
+    if job.unproven:
+        module.warn(job.unproven)
     if not params["force"]:
         _own_token.check_outlives(leader, params["path"], found.made)
     module.no_log_values.update(job.shares)
@@ -290,7 +319,14 @@ def restored(module: AnsibleModule, cluster: Cluster, file: str) -> dict[str, ob
             job.keep_present(leader, directory)
         perform(module, job, leader)
     diff = {"before": {"state": "that of the cluster"}, "after": archive}
-    return {"changed": True, "diff": diff, "foreign": job.foreign, "backup_file": job.backup_file, **archive}
+    return {
+        "changed": True,
+        "diff": diff,
+        "foreign": job.foreign,
+        "retired_keys": job.revives_keys,
+        "backup_file": job.backup_file,
+        **archive,
+    }
 
 
 def perform(module: AnsibleModule, job: _snapshot.Restore, leader: Client) -> None:
@@ -307,6 +343,8 @@ def perform(module: AnsibleModule, job: _snapshot.Restore, leader: Client) -> No
             raise
         text = f"{exc}; the state before the restore is in {job.backup_file}"
         raise RaftError(text, **{**exc.details, "backup_file": job.backup_file}) from exc
+    if job.revives_keys:
+        module.warn("the keys that a rekey had retired are valid again. To retire them, run the playbook rekey or the module raft_rekey")
     if job.sealing and job.stays_sealed:
         module.warn("every server is sealed now: unseal each with the shares of the snapshot's cluster (raft_unseal)")
     elif job.foreign and job.contents.seal_type == "shamir":
@@ -349,6 +387,8 @@ def main() -> None:
             "take_over": {"type": "bool", "default": False},
             "backup": {"type": "bool", "default": True},
             "backup_dir": {"type": "path"},
+            "seal_key_file": {"type": "path", "no_log": False},
+            "key_dirs": {"type": "list", "elements": "path", "default": [], "no_log": False},
             "allow_ephemeral": {"type": "bool", "default": False},
         },
         supports_check_mode=True,

@@ -25,6 +25,7 @@ class Run:
     version. C(joining): hosts that are no members yet. C(newborn): this run made the cluster.
     C(service): the systemd unit of servers that somebody else has installed.
     C(before): what raft_info returned as nodes before an upgrade, C(finished): whether the way back is given up in this run.
+    C(keys): the lines about keys.
     C(environment): a file for the shell of whoever goes on, C(client): a command line that this machine has."""
 
     name: str
@@ -39,7 +40,7 @@ class Run:
     waiting: t.Sequence[str] = ()
     joining: t.Sequence[str] = ()
     service: str = ""
-    keys: str = ""
+    keys: t.Sequence[str] = ()
     environment: str = ""
     client: str = ""
     before: t.Sequence[t.Mapping[str, t.Any]] = ()
@@ -116,9 +117,7 @@ def lines(info: Info, run: Run) -> list[str]:
         found.append(f"WARNING: members that the inventory does not name: {', '.join(run.unnamed)}; {way}")
     if run.waiting:
         found.append(f"to be restarted, with the playbook rolling_restart: {', '.join(run.waiting)}")
-    if run.keys:
-        found.append(f"unseal shares and root token: {run.keys}")
-    return found
+    return [*found, *run.keys]
 
 
 def next_steps(info: Info, run: Run, command: t.Callable[[str], str]) -> list[str]:

@@ -13,6 +13,7 @@ from ansible.errors import AnsibleUndefinedVariable
 from ansible.plugins.action import ActionBase
 
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
+from ansible_collections.holdfast.raft.plugins.plugin_utils._vault_files import with_decrypted_files
 
 Values = t.Dict[str, t.Any]
 SHARES = ("shares_file", "shares_command")
@@ -23,6 +24,7 @@ TAKES = {
     "raft_bootstrap": ("ca_cert", *SHARES),
     "raft_dump": ("ca_cert", *TOKEN),
     "raft_join": ("ca_cert", *TOKEN, *SHARES),
+    "raft_keys_info": (*ASKS, *SHARES),
     "raft_preflight": (*ASKS, *SHARES),
     "raft_rekey": (*ASKS, *SHARES),
     "raft_unseal": ("url", "ca_cert", *SHARES),
@@ -67,7 +69,7 @@ def move(action: ActionBase, values: Values) -> Values:
 def ask(action: ActionBase, values: Values, module: str, tolerate: bool = False, **options: t.Any) -> Values:
     """The result of a module of this collection, after C(move). Raises RaftError with its reason when it fails, unless that is
     tolerated."""
-    given = {name: value for name, value in options.items() if value is not None}
+    given = with_decrypted_files(action._loader, {name: value for name, value in options.items() if value is not None})
     found = action._execute_module(f"holdfast.raft.{module}", given, task_vars=values)
     if found.get("failed") and not tolerate:
         raise RaftError(str(found.get("msg") or "it ended without a reason"))

@@ -17,7 +17,7 @@ from jinja2 import Undefined
 
 from ansible_collections.holdfast.raft.plugins.module_utils._address import Endpoint, endpoint, listener, overlap, url
 from ansible_collections.holdfast.raft.plugins.plugin_utils._settings import TAKEN, faults, taken
-from ansible_collections.holdfast.raft.plugins.plugin_utils._values import Variables, absolute, names
+from ansible_collections.holdfast.raft.plugins.plugin_utils._values import Variables, absolute, flag, names
 
 _NO_TEXT = re.compile("[\x00-\x1f\x7f-\x9f\u2028\u2029\ud800-\udfff]")  # in a node_id, as the node has it
 
@@ -50,7 +50,7 @@ class Member:
             node_id=node_id,
             url=address,
             cluster_addr=url(cluster or address, endpoint(address)[1] + 1, keep=bool(cluster)),
-            non_voter=str(values.get("holdfast_node_non_voter", False)).strip().lower() in ("1", "true", "yes", "on"),
+            non_voter=flag(values.get("holdfast_node_non_voter"), False),
             names=_certified(values, address),
         )
 

@@ -2,14 +2,16 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Where the controller has the keys, certificates and snapshots of a cluster. Nothing is read here but whether files are there."""
+"""Where the controller has the keys, certificates and snapshots of a cluster."""
 
 from __future__ import annotations
 
 import dataclasses
+import filecmp
 import os
 import typing as t
 
+from ansible_collections.holdfast.raft.plugins.module_utils import _lasting
 from ansible_collections.holdfast.raft.plugins.plugin_utils._values import Given
 
 Environment = t.Mapping[str, str]
@@ -86,19 +88,23 @@ class Places:
     certificates: Certificates
     snapshots: str
     state: str
+    old_keys: str
 
     @classmethod
     def of(cls, given: Given, name: str, ours: bool, environment: Environment) -> Places:
         """C(name): that of the cluster."""
         home = given.path("holdfast_home", f"~/.holdfast/{name}")
         secrets = given.path("holdfast_secrets_dir", f"{home}/secrets")
+        keys, state = Keys.of(given, secrets, environment), given.path("holdfast_state_dir")
+        snapshots = given.path("holdfast_snapshot_dir", f"{home}/snapshots")
         return cls(
             home=home,
             secrets=secrets,
-            keys=Keys.of(given, secrets, environment),
+            keys=keys,
             certificates=Certificates.of(given, home, ours, environment),
-            snapshots=given.path("holdfast_snapshot_dir", f"{home}/snapshots"),
-            state=given.path("holdfast_state_dir"),
+            snapshots=snapshots,
+            state=state,
+            old_keys=given.path("holdfast_old_keys_dir") or _old_keys([home, os.path.dirname(keys.shares_file), snapshots], state),
         )
 
     @property
@@ -117,6 +123,17 @@ class Places:
         return f"{self.home}/env"
 
 
+def _old_keys(parents: t.Sequence[str], state: str) -> str:
+    """Return the default directory for the keys of old snapshots. It has to outlive both the cluster and the container of a job."""
+    parent = next((parent for parent in parents if parent and not _lasting.fault(parent)), parents[0])
+    return f"{state}-old-keys" if state and f"{parent}/".startswith(f"{state}/") else f"{parent}/old-keys"
+
+
 def _of(environment: Environment, name: str) -> str:
     """What clients of OpenBao and Vault read."""
     return environment.get(f"BAO_{name}") or environment.get(f"VAULT_{name}") or ""
+
+
+def same_content(one: str, other: str) -> bool:
+    """Return True if both files exist and have the same bytes."""
+    return os.path.isfile(one) and os.path.isfile(other) and filecmp.cmp(one, other, shallow=False)

@@ -124,10 +124,6 @@ class Plan:
         """With postgresql the values are in a database, and Raft says which server serves (ha_storage)."""
         return self.given.text("holdfast_storage", "raft") != "raft"
 
-    @functools.cached_property
-    def wait_timeout(self) -> int:
-        return self.given.number("holdfast_wait_timeout", 120)
-
     def api(self, kept: bool = False) -> Found:
         """What the modules that ask the API take (holdfast_api), but for a token that is a variable. C(kept): with the token that is kept
         with the unseal shares."""
@@ -146,6 +142,7 @@ class Plan:
             "ca": self.places.certificates.ca,
             "certificate_dir": self.places.certificates.directory,
             "seal_key": self.seal_key,
+            "old_keys": self.places.old_keys,
             "service": self.service,
             "wanted": self.wanted,
             "ours": [] if self.service else self.wanted,
@@ -155,7 +152,6 @@ class Plan:
             "api": self.api(),
             "leave_sealed": self.leave_sealed,
             "in_database": self.in_database,
-            "wait_timeout": self.wait_timeout,
         }
 
     def named(self, called: t.Mapping[str, str]) -> Found:

@@ -11,6 +11,7 @@ import os
 import typing as t
 
 from ansible_collections.holdfast.raft.plugins.module_utils import _lasting
+from ansible_collections.holdfast.raft.plugins.module_utils._secrets import is_vault_encrypted
 from ansible_collections.holdfast.raft.plugins.plugin_utils._model import conflicts
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import Plan
 from ansible_collections.holdfast.raft.plugins.plugin_utils._values import absolute
@@ -146,6 +147,25 @@ def keys_that_would_be_lost(plan: Plan) -> str:
     return f"{fault}. Nothing was restored" if fault else ""
 
 
+def encrypted_keys_replaced(plan: Plan) -> str:
+    """Refuse to replace a key file that is encrypted with Ansible Vault by a plain one."""
+    present, other = plan.places.keys.shares_file, plan.given.path("holdfast_restore_shares_file")
+    if not other or not is_vault_encrypted(present) or is_vault_encrypted(other):
+        return ""
+    return (
+        f"{present} is encrypted with Ansible Vault, and {other}, which would replace it, is not. Nothing was restored. Encrypt it "
+        "first, with ansible-vault encrypt"
+    )
+
+
+def old_keys_that_would_be_lost(plan: Plan) -> str:
+    """Refuse a directory for old keys that the removal of the cluster would delete."""
+    places = plan.places
+    if not places.state or not f"{places.old_keys}/".startswith(f"{places.state}/"):
+        return ""
+    return f"{places.old_keys} would go with holdfast_state_dir; nothing was changed. Move it, and name it in holdfast_old_keys_dir"
+
+
 def unconfirmed_removal(plan: Plan) -> str:
     """Data are lost: an inventory of clusters to throw away may confirm it for all."""
     if plan.given.text("holdfast_clean") == plan.name:
@@ -200,9 +220,9 @@ RULES: dict[str, tuple[Rule, ...]] = {
     "rotate_certificates": (foreign_servers, certificates_of_others, nothing_to_rotate, shared_settings, ca_of_a_part),
     "rolling_restart": (*BUILD, lacking_tasks),
     "shrink": (foreign_servers, unknown_leavers, leavers_of_others),
-    "restore": (nothing_to_restore, another_one_confirmed, keys_that_would_be_lost),
-    "clean": (foreign_servers, unconfirmed_removal, removal_of_a_part),
-    "decommission": (foreign_servers, unconfirmed_end, snapshots_that_would_be_lost),
+    "restore": (nothing_to_restore, another_one_confirmed, keys_that_would_be_lost, encrypted_keys_replaced),
+    "clean": (foreign_servers, unconfirmed_removal, removal_of_a_part, old_keys_that_would_be_lost),
+    "decommission": (foreign_servers, unconfirmed_end, snapshots_that_would_be_lost, old_keys_that_would_be_lost),
     **dict.fromkeys(("status", "snapshot", "policies", "unseal", "seal", "rekey"), ()),
 }
 

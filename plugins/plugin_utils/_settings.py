@@ -60,6 +60,11 @@ SETTINGS = {
         "false",
     ),
     "holdfast_snapshot_dir": Setting("path", "Directory of snapshots.", default="snapshots in holdfast_home"),
+    "holdfast_old_keys_dir": Setting(
+        "path",
+        "Private directory for the keys and tokens that open old snapshots. Keep it apart from the snapshots.",
+        default="old-keys in holdfast_home",
+    ),
     # The token
     "holdfast_token": Setting(
         "str", "A token for the API; BAO_TOKEN or VAULT_TOKEN of the environment counts too.", default="where the unseal shares are"
@@ -100,11 +105,17 @@ SETTINGS = {
         CHANGE,
         "the servers are of holdfast",
     ),
+    "holdfast_release_checksum": Setting(
+        "str",
+        "The checksum that the release file must have, as for get_url: `sha256:CHECKSUM`, or `sha256:URL` of a list of checksums.",
+        CHANGE,
+        "the file is not verified",
+    ),
     "holdfast_seal": Setting(
         "dict",
         "What unseals the servers instead of shares, by kind, with the keys of the server's own configuration, such as "
-        "`{transit: {address: …, key_name: …, token: …}}`. `{static: {}}`: with a key that the playbook makes, and keeps as seal.key in "
-        "holdfast_secrets_dir.",
+        "`{transit: {address: …, mount_path: transit, key_name: …, token: …}}`. `{static: {}}`: with a key that the playbook makes, and "
+        "keeps as seal.key in holdfast_secrets_dir.",
         CHANGE,
         "shares",
     ),
@@ -205,6 +216,9 @@ PLACES = tuple(
     for name, setting in SETTINGS.items()
     if setting.playbooks == "all" and name not in ("holdfast_token", "holdfast_wait_timeout") and not name.endswith("_url")
 )
+# The playbooks whose steps another one runs.
+INCLUDED = {"grow": ("build",), "rotate_certificates": ("build",), "upgrade": ("build", "snapshot"), "decommission": ("snapshot", "clean")}
+ROLE_FLAGS = ("holdfast_node_become", "holdfast_node_create_user", "holdfast_node_non_voter")
 PLAIN = (str, int, float, list, dict)
 CLOSE = 0.88  # how like a known name another one must be, to be taken for a slip
 
@@ -224,6 +238,17 @@ def known() -> set[str]:
     }
 
 
+def used_by(playbook: str) -> set[str]:
+    """Return the names of the variables that a playbook reads. Others may need files that this run was not given."""
+    parts = {playbook, *INCLUDED.get(playbook, ())}
+    names = {name for name, setting in SETTINGS.items() if setting.playbooks == "all" or parts & set(setting.playbooks.split(", "))}
+    if parts & {"build", "rolling_restart", "shrink", "clean"}:
+        names |= known() - set(SETTINGS) - {"holdfast_api", "holdfast_plan"}
+    if parts & {"rekey", "restore", "clean"}:
+        names.add("holdfast_seal")  # It says whether there is a seal key to check or to keep.
+    return names
+
+
 def faults(given: t.Mapping[str, t.Any]) -> list[str]:
     """What is wrong with the variables among C(given): one text each. Templates cannot be judged here, and what is empty was not given.
 
@@ -234,9 +259,10 @@ def faults(given: t.Mapping[str, t.Any]) -> list[str]:
         like = difflib.get_close_matches(name, ours, n=1, cutoff=CLOSE)
         if like:
             found.append(f"there is no variable {name}; is {like[0]} meant?")
-    plain = {name: value for name, value in values.items() if name in SETTINGS and _is_plain(value)}
+    settings = {**SETTINGS, **dict.fromkeys(ROLE_FLAGS, Setting("bool", ""))}
+    plain = {name: value for name, value in values.items() if name in settings and _is_plain(value)}
     for name, value in plain.items():
-        setting = SETTINGS[name]
+        setting = settings[name]
         spec = {name: {"type": setting.kind, **({"choices": list(setting.choices)} if setting.choices else {})}}
         judged = ArgumentSpecValidator(spec).validate({name: value})
         found += [str(text) for text in judged.error_messages]

@@ -49,3 +49,17 @@ def test_from_a_release_file_to_nothing(cluster: LocalCluster) -> None:
     cluster.archive = ""
     cluster.clean()
     assert not (cluster.state / "cluster").exists()
+
+
+@pytest.mark.gate
+def test_a_changed_audit_device_is_refused_before_any_restart(cluster: LocalCluster, tmp_path: pathlib.Path) -> None:
+    """No server of OpenBao could become the leader afterwards."""
+    cluster.variables["holdfast_audit"] = [{"type": "file", "options": {"file_path": f"{tmp_path}/audit/requests.log"}}]
+    cluster.play("build")
+    cluster.variables["holdfast_node_settings"] = {"default_lease_ttl": "24h"}
+    assert cluster.play("build", "--check").changed > 0, "the same device is no change"
+    pids = [cluster.pid(name) for name in ("n1", "n2", "n3")]
+    cluster.variables["holdfast_audit"] = [{"type": "file", "options": {"file_path": f"{tmp_path}/audit/renamed.log"}}]
+    refused = cluster.play("build", fails=True)
+    assert "there is an audit device file/ with another type or other options" in " ".join(refused.output.split())
+    assert (refused.changed, pids) == (0, [cluster.pid(name) for name in ("n1", "n2", "n3")])

@@ -115,9 +115,10 @@ def test_decommission(cluster: LocalCluster) -> None:
     places = ("-e", f"holdfast_pki_dir={shared}/pki", "-e", f"holdfast_secrets_dir={shared}/secrets")
     own = ("-e", f"holdfast_shares_file={shared}/secrets/local.json")
     ended = cluster.play("decommission", *confirmed, *places, *own, "-e", f"holdfast_snapshot_file={kept}")
-    assert f"are in {kept}.keys.json" in " ".join(ended.output.split())
+    keys = cluster.state / "cluster-old-keys" / f"{pathlib.Path(kept).name}.keys.json"
+    assert f"are in {keys}" in " ".join(ended.output.split())
     ca = {shared / "pki" / "ca.pem", shared / "pki" / "ca.key"}
     assert {path for path in shared.rglob("*") if path.is_file()} == others | ca
-    assert "root_token" in json.loads(pathlib.Path(f"{kept}.keys.json").read_text())
+    assert "root_token" in json.loads(keys.read_text())
     assert kept.stat().st_size > 0
     assert not (cluster.state / "cluster").exists()

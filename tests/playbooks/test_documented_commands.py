@@ -69,7 +69,7 @@ class Reader:
         """Makes the files that the command reads, from what the cluster has left."""
         snapshots = (self.cluster.state / "cluster-snapshots").glob("*.snap")
         newest = max(snapshots, key=lambda path: path.stat().st_mtime, default=self.place)
-        kept = newest.with_name(f"{newest.name}.keys.json")  # where its cluster is gone, or has other keys
+        kept = self.cluster.state / "cluster-old-keys" / f"{newest.name}.keys.json"  # where its cluster is gone, or has other keys
         if named := re.search(r"holdfast_snapshot_file=(\S+)", command):
             shutil.copy(newest, self.place / named[1])
         if named := re.search(r"holdfast_restore_shares_file=(\S+)", command):

@@ -184,7 +184,10 @@ def test_a_new_configuration_is_rolled_out_one_by_one(cluster: LocalCluster) -> 
 
 def test_clean_leaves_nothing(cluster: LocalCluster) -> None:
     pids = [cluster.pid(name) for name in ("n1", "n2", "n3")]
+    keys = cluster.shares_file.read_text()
     cluster.clean()
+    (saved,) = (cluster.state / "cluster-old-keys").iterdir()
+    assert (saved.read_text(), stat.S_IMODE(saved.stat().st_mode)) == (keys, 0o600), "the snapshots that stay need them"
     assert not (cluster.state / "cluster").exists()
     assert not any(os.path.exists(f"/proc/{pid}") for pid in pids)
     assert processes_below(str(cluster.state)) == []

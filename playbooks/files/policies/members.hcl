@@ -27,6 +27,11 @@ path "sys/storage/raft/upgrade" {
   capabilities = ["read"]
 }
 
+# The enabled audit devices, to refuse a change that OpenBao cannot start with.
+path "sys/audit" {
+  capabilities = ["read", "sudo"]
+}
+
 path "sys/storage/raft/promote" {
   capabilities = ["update"]
 }

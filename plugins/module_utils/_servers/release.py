@@ -21,13 +21,14 @@ import zlib
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._servers import OPENBAO, VAULT, Kind
 
-EXAMPLE = "bao_2.6.2_Linux_x86_64.tar.gz"
+EXAMPLE = "openbao_2.6.2_linux_amd64.tar.gz"
 # Of an ELF header, as the kernel calls them.
 PROCESSORS = {3: "i686", 21: "ppc64le", 22: "s390x", 40: "armv7l", 62: "x86_64", 183: "aarch64", 243: "riscv64"}
 LINUX = (0, 3)
 # Where the sources of a program are, which a program in Go says.
 SOURCES = {OPENBAO: b"github.com/openbao/openbao", VAULT: b"github.com/hashicorp/vault"}
 PACKED: dict[bytes, t.Callable[[t.Any], t.Any]] = {b"\x1f\x8b": gzip.open, b"\xfd7": lzma.open, b"BZ": bz2.open}
+RPM = b"\xed\xab\xee\xdb"
 ZSTD = b"\x28\xb5"
 DAMAGED = (OSError, EOFError, ValueError, RuntimeError, tarfile.TarError, zipfile.BadZipFile, zlib.error, lzma.LZMAError)
 PIECE = 1 << 20
@@ -83,8 +84,8 @@ def _read(path: str, kind: Kind, head: bytes, content: t.IO[bytes], copy: t.IO[b
         before, piece = piece[-64:], content.read(PIECE)
     if missing:
         raise RaftError(
-            f"{path} holds a program {kind.program} that is not {kind.name} {named.group(1)}: give a file of its makers, under the name "
-            f"that they gave it, such as {EXAMPLE}"
+            f"{path} holds a program {kind.program} that is not {kind.name} {named.group(1)}: give a release file under the name "
+            f"that it was published with, such as {EXAMPLE}"
         )
     number = int.from_bytes(head[18:20], "little" if head[5] == 1 else "big")
     return Release(kind.name, "".join(named.groups()), PROCESSORS.get(number, f"number {number}"), digest.hexdigest())
@@ -104,6 +105,8 @@ class _Part:
 
 def _contents(stream: t.IO[bytes]) -> t.Iterator[tuple[str, t.IO[bytes]]]:
     """Name and content of each file in a .tar.gz, .zip or .deb, to be read in this order."""
+    if stream.read(len(RPM)) == RPM:
+        raise RaftError(f"{stream.name} is an rpm package, which cannot be unpacked here: fetch the .tar.gz or .zip of the same release")
     if zipfile.is_zipfile(stream):
         with zipfile.ZipFile(stream) as packed:
             for entry in packed.infolist():

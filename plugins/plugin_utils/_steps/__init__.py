@@ -25,6 +25,7 @@ STEPS: dict[tuple[str, str], Step] = {
     ("snapshot", "end"): snapshot.older,
     ("restore", "plan"): snapshot.restore,
     ("rekey", "plan"): build.rekey,
+    ("rekey", "end"): show.rekeyed,
 }
 
 

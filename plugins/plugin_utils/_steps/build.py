@@ -6,6 +6,7 @@
 
 from __future__ import annotations
 
+import json
 import os
 import time
 
@@ -103,9 +104,10 @@ def _survey(plan: Plan) -> list[Found]:
 
 def _options(plan: Plan) -> Found:
     """What both judgements need."""
-    given, places = plan.given, plan.places
+    given, places, audit = plan.given, plan.places, plan.given.value("holdfast_audit")
     return {
         "servers": _servers(plan),
+        "audit_devices": json.dumps(audit, default=str) if audit and _servers(plan) and not plan.reboots else None,
         "ca_cert": places.certificates.ca,
         "ca_common_name": given.text("holdfast_pki_ca_common_name", "holdfast API CA"),
         "new_ca": given.flag("holdfast_pki_new_ca"),
@@ -176,7 +178,6 @@ def _judged(plan: Plan, found: Found) -> Found:
             "holder": holder(plan.places.home),
             "machine": os.uname().nodename,
             "seconds": seconds,
-            "patience": max(plan.wait_timeout, seconds + 10),
         },
     }
 

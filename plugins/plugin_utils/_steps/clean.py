@@ -9,8 +9,10 @@ from __future__ import annotations
 
 import glob
 import os
+import time
 
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
+from ansible_collections.holdfast.raft.plugins.plugin_utils._places import same_content
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import RETIRED, Ask, Found, Plan
 
 
@@ -63,10 +65,25 @@ def forget(plan: Plan, ask: Ask, earlier: Found) -> Found:
         files.append(places.state)
     gone = [host for host in plan.here if (plan.hostvars[host].get("_holdfast_node_seen") or {"kept": "never seen"}).get("kept") == ""]
     return {
+        "saved": _keys_of_snapshots(plan),
         "files": [path for path in files if os.path.lexists(path)],
         "directories": [places.secrets, places.home],
         "certified": [vars(member) for member in plan.servers(gone).values()] if places.certificates.kept else [],
     }
+
+
+def _keys_of_snapshots(plan: Plan) -> list[Found]:
+    """Return source and destination of each key file that snapshots on this controller need, and that is not saved yet."""
+    places = plan.places
+    if not any(glob.glob(f"{glob.escape(places.snapshots)}/**/*.{ending}", recursive=True) for ending in ("snap", "dump")):
+        return []
+    stem = f"{places.old_keys}/before-clean-{time.strftime('%Y%m%dT%H%M%SZ', time.gmtime())}"
+    saved = glob.glob(f"{glob.escape(places.old_keys)}/*")
+    return [
+        {"src": path, "dest": f"{stem}.{ending}"}
+        for path, ending in ((places.keys.shares_file, "keys.json"), (places.seal_key, "seal.key"))
+        if os.path.isfile(path) and not any(same_content(path, other) for other in saved)
+    ]
 
 
 def _owners(path: str) -> list[str]:

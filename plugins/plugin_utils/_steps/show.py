@@ -6,17 +6,22 @@
 
 from __future__ import annotations
 
+import dataclasses
 import functools
+import glob
 import os
 import shutil
 
 from ansible import constants
 
-from ansible_collections.holdfast.raft.plugins.plugin_utils import _closing, _command_line
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._secrets import is_vault_encrypted
+from ansible_collections.holdfast.raft.plugins.plugin_utils import _closing, _command_line, _key_summary
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import Ask, Found, Plan
 from ansible_collections.holdfast.raft.plugins.plugin_utils._steps.shrink import leaving
 
 BUILDS = ("build", "grow", "rotate_certificates")
+PROVING = ("build", "grow", "rekey", "restore")  # The playbook upgrade runs build.
 
 
 def show(plan: Plan, ask: Ask, earlier: Found) -> Found:
@@ -24,6 +29,8 @@ def show(plan: Plan, ask: Ask, earlier: Found) -> Found:
     info = earlier["info"] if earlier.get("settled") else _read(plan, ask)
     shell = _shell(plan, earlier) if plan.playbook in BUILDS and not plan.check_mode else ""
     run = _known(plan, info, earlier, bool(shell) or os.path.isfile(plan.places.environment))
+    keys, key_fault = _keys(plan, ask, info)
+    run = dataclasses.replace(run, keys=keys)
     command = functools.partial(
         _command_line.command,
         playbooks=plan.given.text("playbook_dir"),
@@ -37,10 +44,40 @@ def show(plan: Plan, ask: Ask, earlier: Found) -> Found:
     return {
         "said": "\n".join(said) if as_yaml else said,
         "fault": f"cluster {plan.name}: {'; '.join(problems)}{advice}" if problems else "",
+        "key_fault": key_fault,
         "shell": shell,
         "shell_file": plan.places.environment,
         **({"ansible_stats": _for_workflows(info)} if info["initialized"] else {}),
     }
+
+
+def rekeyed(plan: Plan, ask: Ask, _earlier: Found) -> Found:
+    """Prove the keys after a rekey, whose token may not be allowed to read the membership. Raise RaftError for wrong ones."""
+    lines, fault = _keys(plan, ask, ask("raft_info", token="", token_file="", token_command=[]))
+    if fault:
+        raise RaftError(fault)
+    return {"said": lines}
+
+
+def _keys(plan: Plan, ask: Ask, info: Found) -> tuple[list[str], str]:
+    """Return the lines about keys, and the error for wrong ones. Playbooks that can change the keys prove them."""
+    places = plan.places
+    ca_key = f"{places.certificates.directory}/ca.key"
+    stored = _key_summary.Stored(
+        shares=places.keys.place if places.keys.shares_command or os.path.isfile(places.keys.shares_file) else "",
+        seal_key=plan.seal_key if os.path.isfile(plan.seal_key) else "",
+        ca_key=ca_key if os.path.isfile(ca_key) else "",
+        old_keys=places.old_keys if glob.glob(f"{glob.escape(places.old_keys)}/*") else "",
+    )
+    seal_type = next((node["seal_type"] for node in info["nodes"] if node["initialized"] and node["seal_type"]), "")
+    lines = _key_summary.backups(stored, seal_type)
+    if plan.playbook not in PROVING or plan.check_mode or not info["initialized"]:
+        return lines, ""
+    proofs = {"failed": True, "msg": "the cluster has no leader, or its CA is not here"}
+    if any(node["is_leader"] for node in info["nodes"]) and places.certificates.known:
+        proofs = ask("raft_keys_info", tolerate=True, seal_key_file=stored.seal_key or None)
+    verdict, fault = _key_summary.verdict(stored, proofs, held_by_others=plan.leave_sealed)
+    return [*verdict, *lines], fault
 
 
 def _read(plan: Plan, ask: Ask) -> Found:
@@ -70,7 +107,6 @@ def _known(plan: Plan, info: Found, earlier: Found, has_shell: bool) -> _closing
         waiting=[host for host in outdated if (plan.hostvars[host].get("_holdfast_node_seen") or {}).get("restart")],
         joining=[host for host in members if host not in named.called],
         service=next((plan.service_of(host) for host, member in members.items() if member["url"] in info["not_answering"]), plan.service),
-        keys=plan.places.keys.place if plan.places.keys.shares_command or os.path.isfile(plan.places.keys.shares_file) else "",
         environment=plan.places.environment if has_shell else "",
         client="holdfast" if _program(plan) else next(filter(shutil.which, ("holdfast", "bao", "vault")), ""),
         before=earlier["versions"],
@@ -87,7 +123,8 @@ def _program(plan: Plan) -> str:
 def _shell(plan: Plan, earlier: Found) -> str:
     """No secret is in it: the token is read from where it is kept."""
     api = earlier["api"]
-    text = _closing.environment(api["url"][0], api["ca_cert"], api["token_command"], api["token_file"], _program(plan))
+    token_file = "" if is_vault_encrypted(api["token_file"]) else api["token_file"]  # A shell cannot read such a file.
+    text = _closing.environment(api["url"][0], api["ca_cert"], api["token_command"], token_file, _program(plan))
     try:
         with open(plan.places.environment, encoding="utf-8") as stream:
             return "" if stream.read() == text else text

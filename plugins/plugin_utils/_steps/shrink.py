@@ -47,8 +47,29 @@ def shrink(plan: Plan, ask: Ask, _earlier: Found) -> Found:
         "answering": [] if plan.service and wipes else list(found.answering),  # a service is stopped next
         "wiped": list(going) if wipes else [],
         "left_behind": {host: left_behind(host, plan) for host in going},
+        "not_wiped": _not_wiped(plan, info, found, list(going) if wipes else []),
         "returning": [host for host in plan.removed if host in plan.groups[plan.group]],
     }
+
+
+def _not_wiped(plan: Plan, info: Found, found: _leaving.Leaving, wiped: list[str]) -> list[str]:
+    """Return a warning for each member that leaves and whose host this run does not visit."""
+    hosts = {node_id: host for host, node_id in found.called.items()}
+    addresses = {member["node_id"]: member["address"] for member in info["members"]}
+    left = "its service was not stopped" if plan.service else "it was not stopped or wiped, and still has its data and any seal key"
+    warnings = []
+    for node_id in found.leave:
+        if node_id not in hosts:
+            warnings.append(
+                f"{node_id} ({addresses[node_id]}) leaves the cluster but is not in the inventory, so {left}. To finish, put its host "
+                "into the group holdfast_retired and run this playbook again"
+            )
+        elif hosts[node_id] not in wiped:
+            warnings.append(
+                f"{hosts[node_id]} leaves the cluster, but holdfast_wipe is false, so {left}. To finish, run this playbook again with "
+                f"holdfast_remove={hosts[node_id]} and without holdfast_wipe"
+            )
+    return warnings
 
 
 def leaving(info: Found, wanted: Members, going: Members, only: bool = False) -> _leaving.Leaving:

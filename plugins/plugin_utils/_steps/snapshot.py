@@ -10,6 +10,7 @@ import os
 import re
 import time
 
+from ansible_collections.holdfast.raft.plugins.plugin_utils._places import same_content
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import Ask, Found, Plan
 from ansible_collections.holdfast.raft.plugins.plugin_utils._refusals import snapshot_given
 
@@ -62,6 +63,7 @@ def restore(plan: Plan, ask: Ask, earlier: Found) -> Found:
         "restored_file": snapshot_given(plan) or given.path("holdfast_result_snapshot"),
         "snapshots": plan.places.snapshots,
         "other_shares": others,
+        "replaces_keys": bool(others) and os.path.isfile(keys.shares_file) and not same_content(others, keys.shares_file),
         # An interrupted restore had its effect: the cluster has the other keys and tokens already.
         "resumed": bool(others) and not knows,
         "unsealing": bool(others) and bool(now.get("sealed")) and not leader,

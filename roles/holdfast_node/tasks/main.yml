@@ -47,4 +47,4 @@
     service_manager: "{{ holdfast_node_service_manager | default(omit, true) }}"
     seen: "{{ _holdfast_node_seen | default(omit) }}"
   register: _holdfast_node_seen
-  become: "{{ holdfast_node_become | bool }}"
+  become: "{{ holdfast_node_become | holdfast.raft.flag(false) }}"

@@ -38,7 +38,7 @@ steps:
   - release: older
   - members: [vault1, vault2, vault3]
   - play: build
-  - shell: mv .holdfast/production/snapshots/*.keys.json keys.json
+  - shell: mv .holdfast/production/old-keys/*.keys.json keys.json
   - play: restore
     variables: {holdfast_snapshot_file: older.snap, holdfast_restore_shares_file: keys.json, holdfast_take_over: true}
     outage: 60

@@ -226,6 +226,7 @@ class FakeNode:
             status["removed_from_cluster"] = self.removed
         if cluster and cluster.vault:
             del status["commit_date"]
+            status["removed_from_cluster"] = self.removed
         return status
 
     def health(self) -> dict[str, t.Any]:
@@ -333,6 +334,8 @@ class FakeNode:
         if path == "auth/token/renew-self" and update:
             cluster.about_token["ttl"] = cluster.about_token["period"]
             return 200, {"auth": {}}
+        if path == "sys/audit":
+            return 200, {"data": {}}
         if path == "sys/mounts":
             return 200, {"data": {}}
         if path == f"{RAFT}/autopilot/configuration":

@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A Shamir seal, the state of a young cluster and a snapshot of it, as OpenBao or holdfast lay them out (names from real snapshots)."""
+"""A Shamir seal, the state of a young cluster and a snapshot of it, as OpenBao or holdfast lay them out (names from real snapshots).
+
+tests/playbooks/test_stored_keys.py compares the names with those of running servers."""
 
 from __future__ import annotations
 
@@ -20,8 +22,15 @@ from ansible_collections.holdfast.raft.plugins.module_utils._contents import mul
 
 NAMES = {
     "openbao": ("core/root-key", "core/shamir-kek", "core/versions/2.6.2", "core/wrapping/jwtkey", "core/mounts/1c92b200", "core/lock"),
-    "vault": ("core/master", "core/shamir-kek", "core/mounts", "core/auth", "core/wrapping/jwtkey"),
-    "holdfast": ("core/shamir-kek", "core/mounts/1c92b200", "core/auth/d98ad207", "core/raft/tls", "core/cluster/local/info"),
+    "vault": ("core/master", "core/shamir-kek", "core/mounts", "core/auth", "core/versions/2.0.1", "core/wrapping/jwtkey"),
+    "holdfast": (
+        "core/root-key",
+        "core/shamir-kek",
+        "core/mounts/1c92b200",
+        "core/auth/d98ad207",
+        "core/raft/tls",
+        "core/cluster/local/info",
+    ),
     "none": (),  # what a snapshot made from nothing must have, and no more
 }
 

@@ -6,6 +6,7 @@ from __future__ import annotations
 import pathlib
 
 import pytest
+from ansible.parsing.dataloader import DataLoader
 from cryptography.hazmat.primitives import serialization
 
 from ansible_collections.holdfast.raft.plugins.action.holdfast_node import _content
@@ -25,4 +26,4 @@ def test_der(tmp_path: pathlib.Path, dry: bool) -> None:
     path.write_bytes(certificate.public_bytes(serialization.Encoding.DER))
     options = {"tls_cert_src": str(path), "tls_cert_content": ""}
     with pytest.raises(RaftError, match=f"is DER: openssl x509 -inform DER -in '{path}' -out NEW. Nothing was changed"):
-        _content(options, "tls_cert", dry)
+        _content(DataLoader(), options, "tls_cert", dry)

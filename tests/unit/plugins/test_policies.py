@@ -28,7 +28,7 @@ from ansible_collections.holdfast.raft.tests.unit.plugins.fake_cluster import Fa
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_state import Seal
 
 OPERATIONS = {"GET": "read", "PUT": "update", "POST": "update", "DELETE": "delete"}
-SUDO = {"sys/seal", "sys/step-down"}
+SUDO = {"sys/seal", "sys/step-down", "sys/audit"}
 # A refusal is as good: the question is whether the server answers, or whether the token is to be renewed, which the policy default allows.
 NEEDLESS = {("sys/mounts", "read"), ("auth/token/lookup-self", "read")}
 
@@ -67,6 +67,9 @@ class Work:
         hosts = [{"host": name, "node_id": name, "url": url, "restart": name == "n2", **about} for name, url in urls.items()]
         self.cluster.format = 3
         self.run(raft_preflight, hosts=hosts, shares=seal.shares, audit=True)
+        self.run(
+            raft_preflight, hosts=hosts, shares=seal.shares, installs=False, servers=["OpenBao 2.6.2"], audit_devices='[{"type": "file"}]'
+        )
         joiner = self.lab.node("n4")
         leader = {"leader_api_addr": urls["n1"], "cluster_url": list(urls.values()), "shares": self.cluster.shares}
         self.run(raft_join, url=joiner.url, node_id="n4", non_voter=True, wait_timeout=15, **leader)

@@ -5,6 +5,7 @@ from __future__ import annotations
 
 import json
 import pathlib
+import re
 import sys
 import typing as t
 
@@ -14,7 +15,7 @@ from ansible_collections.holdfast.raft.plugins.modules import raft_snapshot
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import run_module
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_cluster import RAFT, FakeCluster, Lab
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_state import record
-from ansible_collections.holdfast.raft.tests.unit.plugins.lookup.test_cluster_hosts import play
+from ansible_collections.holdfast.raft.tests.unit.plugins.lookup.test_cluster_hosts import ROOT, play
 
 pytestmark = pytest.mark.slow
 
@@ -36,6 +37,7 @@ class Controller:
         self.keys = home / "init.json"
         self.keep(self.cluster, self.keys)
         self.snapshots = home / "snapshots"
+        self.hosts: dict[str, t.Any] = {node_id: {"holdfast_node_api_addr": lab.nodes[node_id].url} for node_id in ("n1", "n2", "n3")}
         self.variables: dict[str, t.Any] = {
             "holdfast_home": str(home),
             "holdfast_shares_file": str(self.keys),
@@ -51,9 +53,8 @@ class Controller:
         return path
 
     def play(self, name: str, *options: str, **given: t.Any) -> tuple[int, str]:
-        hosts = {node_id: {"holdfast_node_api_addr": self.lab.nodes[node_id].url} for node_id in ("n1", "n2", "n3")}
         inventory = self.home / "hosts.json"
-        inventory.write_text(json.dumps({"holdfast": {"hosts": hosts, "vars": self.variables}}))
+        inventory.write_text(json.dumps({"holdfast": {"hosts": self.hosts, "vars": self.variables}}))
         status, text = play(name, "-i", str(inventory), "-e", json.dumps(given), *options, home=self.home)
         assert "Traceback" not in text
         for share in self.cluster.shares:
@@ -67,6 +68,9 @@ class Controller:
 
     def backup(self) -> str:
         return str(max(self.snapshots.glob("before-restore-*.snap")))
+
+    def backup_keys(self) -> pathlib.Path:
+        return self.home / "old-keys" / f"{pathlib.Path(self.backup()).name}.keys.json"
 
 
 @pytest.fixture
@@ -92,7 +96,7 @@ def test_the_keys_of_the_state_before_are_kept(here: Controller) -> None:
     theirs = here.keep(other, here.home / "old.json")
     status, text = here.play("restore", holdfast_snapshot_file=here.saved(other, "old.snap"), holdfast_restore_shares_file=str(theirs))
     assert status == 0, text
-    keys = pathlib.Path(f"{here.backup()}.keys.json")
+    keys = here.backup_keys()
     assert json.loads(keys.read_text()) == before
     assert str(keys) in text
     assert json.loads(kept.read_text()) == json.loads(theirs.read_text())
@@ -110,7 +114,7 @@ def test_into_a_new_cluster_after_the_old_one_was_lost(here: Controller) -> None
     assert "problem:" not in text
     assert "the cluster does not know the token that was given" in text
     assert here.cluster.token == lost.token
-    opened(here, pathlib.Path(f"{here.backup()}.keys.json"))
+    opened(here, here.backup_keys())
 
 
 def test_the_place_of_another_cluster_is_taken_with_one_word(here: Controller) -> None:
@@ -200,3 +204,23 @@ def test_a_removed_server_that_goes_on_answering(here: Controller, holdfast: boo
     status, text = here.play("shrink", **given)
     assert status == 0, text
     assert (f"WARNING: {here.lab.nodes['n3'].url}: no longer in the cluster, and goes on answering" in text) is not holdfast
+    assert "WARNING: n3 leaves the cluster, but holdfast_wipe is false" in text
+
+
+def test_a_removed_server_that_is_not_in_the_inventory(here: Controller) -> None:
+    del here.hosts["n3"]
+    status, text = here.play("shrink")
+    assert status == 0, text
+    assert re.search(r"WARNING: n3 \(.+\) leaves the cluster but is not in the inventory.* into the group holdfast_retired", text)
+
+
+def test_each_host_has_its_own_wait_timeout(here: Controller) -> None:
+    here.hosts["n1"]["holdfast_wait_timeout"] = 77
+    here.hosts["n2"]["holdfast_wait_timeout"] = "300"
+    tasks = [{"ansible.builtin.debug": {"msg": "{{ inventory_hostname }} waits {{ _hf_wait_timeout }}"}}]
+    waits = {"hosts": "holdfast", "gather_facts": False, "vars_files": [str(ROOT / "playbooks/vars/plan.yml")], "tasks": tasks}
+    (here.home / "waits.yml").write_text(json.dumps([waits]))
+    _status, text = here.play(str(here.home / "waits"))
+    assert sorted(re.findall(r"n\d waits \d+", text)) == ["n1 waits 77", "n2 waits 300", "n3 waits 120"]
+    used = {value for path in (ROOT / "playbooks").rglob("*.yml") for value in re.findall(r"\S*wait_timeout }}", path.read_text())}
+    assert used == {"_hf_wait_timeout }}"}

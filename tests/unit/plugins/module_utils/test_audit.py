@@ -3,11 +3,12 @@
 
 from __future__ import annotations
 
+import contextlib
 import typing as t
 
 import pytest
 
-from ansible_collections.holdfast.raft.plugins.module_utils._audit import Device, devices_in
+from ansible_collections.holdfast.raft.plugins.module_utils._audit import Device, check_unchanged, devices_in
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 
 FILE = {"type": "file", "options": {"file_path": "/var/log/vault-audit/requests.log", "log_raw": True}}
@@ -51,3 +52,22 @@ def test_what_cannot_be_meant(given: t.Any, text: str) -> None:
     with pytest.raises(RaftError, match=text) as refused:
         devices_in(given)
     assert "secret" not in str(refused.value)
+
+
+@pytest.mark.parametrize(
+    ("change", "on_vault", "on_openbao"),
+    [
+        ({}, False, False),
+        ({"path": "other", "options": {"file_path": "/b"}}, False, False),
+        ({"options": {"file_path": "/b", "mode": "0640"}}, True, True),
+        ({"type": "syslog"}, True, True),
+        ({"options": {"file_path": "/a"}}, False, True),
+        ({"description": "new"}, False, True),
+    ],
+)
+def test_a_changed_device_is_refused(change: dict[str, object], on_vault: bool, on_openbao: bool) -> None:
+    enabled = {"type": "file", "description": "", "options": {"file_path": "/a", "mode": "0640"}}
+    wanted = devices_in([{**enabled, "path": "file", **change}])
+    for exactly, refused in ((False, on_vault), (True, on_openbao)):
+        with pytest.raises(RaftError, match="another path") if refused else contextlib.nullcontext():
+            check_unchanged(wanted, {"file/": enabled}, exactly)

@@ -13,6 +13,7 @@ import pytest
 from ansible_collections.holdfast.raft.plugins.module_utils._archive import check
 from ansible_collections.holdfast.raft.plugins.module_utils._contents import Contents
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import Refused
+from ansible_collections.holdfast.raft.plugins.module_utils._servers import HOLDFAST, OPENBAO, VAULT
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import FIXTURES
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_state import NAMES, Seal
 
@@ -37,7 +38,7 @@ def state() -> bytes:
 @pytest.mark.parametrize("piece", [1, 7, 4096, 1 << 20])
 def test_a_real_state_in_pieces(state: bytes, piece: int) -> None:
     contents = read(state, piece)
-    assert (contents.layout, contents.seal_type, contents.threshold, contents.shares) == ("openbao", "shamir", 3, 5)
+    assert (contents.product, contents.seal_type, contents.threshold, contents.shares) == (OPENBAO, "shamir", 3, 5)
 
 
 def test_through_the_archive() -> None:
@@ -61,5 +62,5 @@ def test_other_shares_do_not(state: bytes) -> None:
 
 @pytest.mark.parametrize("layout", list(NAMES))
 def test_layouts(layout: str) -> None:
-    expected = {"vault": "openbao", "none": ""}.get(layout, layout)
-    assert read(Seal.make(5, 3).state(layout)).layout == expected
+    expected = {"openbao": OPENBAO, "vault": VAULT, "holdfast": HOLDFAST, "none": None}[layout]
+    assert read(Seal.make(5, 3).state(layout)).product == expected

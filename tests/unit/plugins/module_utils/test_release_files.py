@@ -78,3 +78,10 @@ def test_a_file_that_is_not_there(tmp_path: pathlib.Path) -> None:
 
 def test_the_archive_of_holdfast(tmp_path: pathlib.Path) -> None:
     assert not is_release(str(packed(tmp_path / "holdfast-node.tar.gz", {"install.py": b"", "wheels/a.whl": b""})))
+
+
+def test_an_rpm_is_not_called_damaged(tmp_path: pathlib.Path) -> None:
+    path = tmp_path / "openbao_2.6.2_linux_amd64.rpm"
+    path.write_bytes(b"\xed\xab\xee\xdb" + bytes(200))
+    with pytest.raises(RaftError, match=r"is an rpm package.*fetch the \.tar\.gz or \.zip"):
+        read(str(path))

@@ -429,3 +429,12 @@ def test_an_init_that_was_cut_off_is_left_to_raft_bootstrap(build: Build) -> Non
     assert build.run()["shares"]
     build.pending("n2")
     assert "init.json is not there" in build.refused()
+
+
+def test_a_first_build_with_limit_is_refused_before_there_is_a_ca(build: Build, tmp_path: pathlib.Path) -> None:
+    """It installed the server, and failed two minutes later."""
+    build.options["ca_cert"] = str(tmp_path / "none" / "ca.pem")
+    for name, host in build.hosts.items():
+        host.update(present=name == "n1", running=False, state=False)
+        build.lab.nodes[name].stop()
+    assert "The first build needs all hosts: run it without --limit" in build.refused()

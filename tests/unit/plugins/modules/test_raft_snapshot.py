@@ -195,7 +195,7 @@ def backups(path: pathlib.Path) -> list[pathlib.Path]:
 
 def test_another_clusters_snapshot_needs_force_and_shares(lab: Lab, cluster: FakeCluster, foreign: FakeCluster, path: pathlib.Path) -> None:
     before = cluster.state
-    with pytest.raises(ModuleFailed, match="set force and give that cluster's shares"):
+    with pytest.raises(ModuleFailed, match=r"Give the snapshot's keys with shares_file .* With the module, also set force"):
         run(lab.params(cluster, path=str(path), state="restored"))
     with pytest.raises(ModuleFailed, match="Give the unseal shares of the cluster that the snapshot was taken of"):
         run(lab.params(cluster, path=str(path), state="restored", force=True))
@@ -333,8 +333,8 @@ def test_a_follower_that_goes_on_refusing_is_named(lab: Lab, cluster: FakeCluste
 LAYOUTS = [
     ("openbao", False, ""),
     ("vault", False, ""),
-    ("none", False, ""),
-    ("none", True, ""),
+    ("none", False, "cannot be identified as a snapshot of holdfast, OpenBao or Vault"),
+    ("none", True, "cannot be identified as a snapshot of holdfast, OpenBao or Vault"),
     ("holdfast", True, ""),
     ("openbao", True, "is a snapshot of OpenBao or Vault, and .* is a holdfast node"),
     ("vault", True, "is a snapshot of OpenBao or Vault, and .* is a holdfast node"),

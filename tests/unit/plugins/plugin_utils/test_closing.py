@@ -36,7 +36,7 @@ def state(silent: int = 0, sealed: int = 0, initialized: bool = True, error: str
     return {**found, **more}
 
 
-KEYS = {"needed": ["/ca.pem"], "keys": "/init.json"}
+KEYS = {"needed": ["/ca.pem"], "keys": ["back up /init.json"]}
 ROWS: dict[str, tuple[dict[str, t.Any], dict[str, t.Any], list[str], list[str]]] = {
     "healthy": (
         state(),

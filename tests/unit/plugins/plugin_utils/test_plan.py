@@ -21,7 +21,7 @@ def test_what_is_empty_was_not_given() -> None:
     empty = plan(**{**dict.fromkeys(SETTINGS, ""), "holdfast_home": f"{HOME}/prod"}).described()
     absent = plan().described()
     assert {**empty, "made": 0} == {**absent, "made": 0}
-    assert (empty["wait_timeout"], empty["leave_sealed"], empty["name"]) == (120, False, "holdfast")
+    assert (empty["leave_sealed"], empty["name"]) == (False, "holdfast")
 
 
 @pytest.mark.parametrize(
@@ -104,7 +104,7 @@ def test_names_that_a_cluster_gives_its_servers() -> None:
 def test_what_counts_as_given() -> None:
     """As a playbook's own variables have it: false for none, and numbers with a point."""
     given = plan(holdfast_service=False, holdfast_ca_cert=False, holdfast_wait_timeout="120.0", holdfast_secret_shares=5.0)
-    assert (given.service, given.wait_timeout) == ("", 120)
+    assert (given.service, given.given.number("holdfast_wait_timeout", 1)) == ("", 120)
     assert given.places.certificates.own_ca
 
 
@@ -124,3 +124,15 @@ def test_a_variable_that_needs_others_which_are_not_there() -> None:
 
     given = Given(Templated({"holdfast_home": "/a", "holdfast_snapshot_dir": "{{ nowhere }}"}, template))
     assert (given.text("holdfast_home"), given.text("holdfast_snapshot_dir", "default")) == ("/a", "default")
+
+
+@pytest.mark.parametrize(
+    ("word", "non_voter"), [("y", True), ("T", True), (" On", True), (1, True), ("n", False), ("F", False), ("", False)]
+)
+def test_booleans_as_ansible_reads_them(word: object, non_voter: bool) -> None:
+    assert plan(hosts={"n1": {"holdfast_node_non_voter": word}}).members["n1"].non_voter is non_voter
+
+
+def test_another_word_is_no_boolean() -> None:
+    with pytest.raises(AnsibleFilterError, match="holdfast_node_non_voter"):
+        plan(hosts={"n1": {"holdfast_node_non_voter": "ja"}}).described()

@@ -90,6 +90,6 @@ def test_every_variable_of_the_playbooks_is_documented() -> None:
     read = set(re.findall(r'given\.\w+\("(holdfast_\w+)"', SOURCES))
     used = {*read, *re.findall(r"(?<![\w.])holdfast_[a-z_]+", PLAYBOOKS)} - OWN
     assert used - known() == set()
-    roles = {"holdfast_retry_join", "holdfast_environment", "holdfast_extras", "holdfast_release"}
+    roles = {"holdfast_retry_join", "holdfast_environment", "holdfast_extras", "holdfast_release", "holdfast_release_checksum"}
     of_hosts = {"holdfast_before_host", "holdfast_after_host", "holdfast_tls_cert", "holdfast_tls_key"}
     assert set(SETTINGS) - used - OWN <= {*roles, *of_hosts}

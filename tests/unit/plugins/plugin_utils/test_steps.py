@@ -102,7 +102,7 @@ def test_what_must_be_done_before_a_restart(judged: Found, given: dict[str, t.An
 
 def test_a_turn_lasts_as_long_as_a_reboot_begins() -> None:
     found = build.rolling_restart(plan("rolling_restart", holdfast_reboot="yes"), Servers(raft_preflight=JUDGED), {})
-    assert (found["way"], found["turn"]["seconds"], found["turn"]["patience"]) == ("restart", 60, 120)
+    assert (found["way"], found["turn"]["seconds"]) == ("restart", 60)
 
 
 def members(*names: str) -> Found:

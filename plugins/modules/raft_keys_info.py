@@ -1,0 +1,114 @@
+#!/usr/bin/python
+
+# Copyright (c) 2026, the holdfast developers
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+from __future__ import annotations
+
+DOCUMENTATION = r"""
+module: raft_keys_info
+short_description: Check that stored keys belong to a running cluster
+version_added: 0.3.0
+description:
+  - Tries unseal keys or recovery keys, and a static seal key, against the cluster. No server is sealed, and no key changes.
+  - The keys are tried on the first records of a snapshot. That needs a token that may read C(sys/storage/raft/snapshot).
+  - Recovery keys without a static seal key, and keys of a cluster whose data is not in Raft, are tried in a rekey attempt that is cancelled
+    before it takes effect. That needs the policy C(holdfast-rekey), and is left out in check mode.
+  - The module does not fail for wrong or missing keys. It reports them.
+author:
+  - The holdfast developers (@holdfast)
+extends_documentation_fragment:
+  - holdfast.raft._attributes.info_module
+  - holdfast.raft._attributes.actiongroup_raft
+  - holdfast.raft._connection
+  - holdfast.raft._connection.many
+  - holdfast.raft._connection.token
+  - holdfast.raft._shares
+options:
+  seal_key_file:
+    description: The file with the key of the seal C(static).
+    type: path
+seealso:
+  - module: holdfast.raft.raft_rekey
+"""
+
+EXAMPLES = r"""
+- name: Check the backup copy of the unseal keys
+  holdfast.raft.raft_keys_info:
+    url: [https://10.0.0.1:8200, https://10.0.0.2:8200, https://10.0.0.3:8200]
+    token_file: ~/.holdfast/init.json
+    shares_file: /media/safe/init.json
+  delegate_to: localhost
+  register: result
+  failed_when: result.shares.status != "proven"
+"""
+
+RETURN = r"""
+shares:
+  description:
+    - The result for the unseal keys or, under an automatic seal, the recovery keys.
+    - C(status) is V(proven), V(wrong) or V(unproven). C(reason) says why they are unproven.
+  returned: success
+  type: dict
+  sample: {status: proven, reason: ""}
+seal_key:
+  description: The result for O(seal_key_file), in the form of RV(shares).
+  returned: success
+  type: dict
+  sample: {status: unproven, reason: no seal key was given}
+seal_type:
+  description: The type of the cluster's seal.
+  returned: success
+  type: str
+  sample: shamir
+seal_key_id:
+  description: The ID of the seal key that protects the root key. Empty with unseal keys, and when no snapshot can be read.
+  returned: success
+  type: str
+  sample: f309a82d
+"""
+
+from ansible.module_utils.basic import AnsibleModule
+
+from ansible_collections.holdfast.raft.plugins.module_utils import _module
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import CustodyError
+from ansible_collections.holdfast.raft.plugins.module_utils._proof import Proof, prove_keys
+from ansible_collections.holdfast.raft.plugins.module_utils._secrets import seal_key_from_file
+
+
+def run(module: AnsibleModule) -> dict[str, object]:
+    shares, seal_key, unread = [], b"", {}
+    try:
+        shares = _module.shares_of(module)
+    except CustodyError as exc:
+        unread["shares"] = Proof("unproven", str(exc))
+    try:
+        seal_key = seal_key_from_file(module.params["seal_key_file"] or "")
+    except CustodyError as exc:
+        unread["seal_key"] = Proof("unproven", str(exc))
+    proofs = prove_keys(_module.cluster_of(module).leader(), shares, seal_key, may_begin_rekey=not module.check_mode)
+    return {
+        "changed": False,
+        "shares": unread.get("shares", proofs.shares)._asdict(),
+        "seal_key": unread.get("seal_key", proofs.seal_key)._asdict(),
+        "seal_type": proofs.seal_type,
+        "seal_key_id": proofs.seal_key_id,
+    }
+
+
+def main() -> None:
+    module = AnsibleModule(
+        argument_spec={
+            **_module.connection(),
+            **_module.authentication(),
+            **_module.shares(),
+            "seal_key_file": {"type": "path", "no_log": False},
+        },
+        supports_check_mode=True,
+    )
+    _module.run(module, run)
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,61 @@
+# Copyright (c) 2026, the holdfast developers
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Verifies a release file against holdfast_release_checksum, which has the forms of the option `checksum` of get_url."""
+
+from __future__ import annotations
+
+import hashlib
+import http.client
+import os
+import re
+
+from ansible.module_utils import urls
+
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
+
+FORMS = "write it as ALGORITHM:CHECKSUM or ALGORITHM:URL, such as sha256:9f86d081… or sha256:https://example.com/checksums.txt"
+SCHEMES = ("http://", "https://", "ftp://", "file://")
+
+
+def verify(path: str, checksum: str) -> None:
+    """Raise RaftError unless the file has this checksum."""
+    algorithm, _colon, value = checksum.strip().partition(":")
+    algorithm = algorithm.lower()
+    if algorithm not in hashlib.algorithms_available or algorithm.startswith("shake"):
+        raise _error(f"it names no known algorithm; {FORMS}")
+    expected = re.sub(r"\W+", "", _listed(value, os.path.basename(path)) if value.startswith(SCHEMES) else value).lower()
+    digest = hashlib.new(algorithm)
+    if not re.fullmatch(f"[0-9a-f]{{{2 * digest.digest_size}}}", expected):
+        raise _error(f"a checksum of {algorithm} has {2 * digest.digest_size} hexadecimal digits; {FORMS}")
+    try:
+        with open(path, "rb") as stream:
+            while piece := stream.read(1 << 20):
+                digest.update(piece)
+    except OSError as exc:
+        raise _error(f"{path} cannot be read: {exc.strerror}") from None
+    if digest.hexdigest() != expected:
+        raise _error(f"the {algorithm} checksum of {path} is {digest.hexdigest()}, not {expected}. Download the file again")
+
+
+def _listed(url: str, name: str) -> str:
+    """Return the checksum that a list has for a file. The URL is left out of errors, since it may have a password."""
+    try:
+        with urls.open_url(url, timeout=30) as response:
+            lines = [line.strip() for line in response.read().decode("utf-8-sig", "replace").splitlines() if line.strip()]
+    except (OSError, ValueError, http.client.HTTPException, urls.ConnectionError) as exc:
+        reason = getattr(exc, "reason", None) or type(exc).__name__
+        raise _error(f"its URL cannot be read ({reason}). Correct it, or give the checksum itself") from None
+    if len(lines) == 1 and len(lines[0].split()) == 1:
+        return str(lines[0])
+    for line in lines:
+        found = re.fullmatch(r"(?P<sum>\w+)\s+\*?(?P<name>.+)", line)
+        found = re.fullmatch(r"[\w-]+ \((?P<name>.+)\) = (?P<sum>\w+)", line) or found  # the form of BSD
+        if found and os.path.normpath(found["name"]) == name:
+            return found["sum"]
+    raise _error(f"the list at its URL has no checksum for {name}. Keep the file's published name, or give the checksum itself")
+
+
+def _error(reason: str) -> RaftError:
+    return RaftError(f"holdfast_release_checksum: {reason}. Nothing was changed")

@@ -1,0 +1,63 @@
+# Copyright (c) 2026, the holdfast developers
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The part of a run's summary that is about keys: what to back up, and whether the stored keys were proven. Pure."""
+
+from __future__ import annotations
+
+import dataclasses
+import typing as t
+
+
+@dataclasses.dataclass(frozen=True)
+class Stored:
+    """The places of keys on this controller. Each is empty if there is nothing."""
+
+    shares: str = ""
+    seal_key: str = ""
+    ca_key: str = ""
+    old_keys: str = ""
+
+
+def backups(stored: Stored, seal_type: str) -> list[str]:
+    """Return a line for each thing to back up, with what is lost without it."""
+    automatic = seal_type not in ("", "shamir")
+    opens = "no server can be unsealed and no snapshot can be opened"
+    recovers = "no new root token can be made, and no rekey or seal migration is possible"
+    lines = [
+        (stored.shares and not automatic, f"{stored.shares}: unseal keys and root token. Without the keys, {opens}"),
+        (stored.shares and automatic, f"{stored.shares}: recovery keys and root token. Without the keys, {recovers}"),
+        (stored.seal_key and automatic, f"{stored.seal_key}: seal key. Without it, {opens}"),
+        (automatic and not stored.seal_key, f"the key of the seal {seal_type}. Without it, {opens}"),
+        (stored.ca_key, f"{stored.ca_key} and ca.pem: the CA. Without them, every client needs a new CA"),
+        (stored.old_keys, f"{stored.old_keys}: keys of older snapshots. Without them, those cannot be restored"),
+    ]
+    return [f"back up {line}" for wanted, line in lines if wanted]
+
+
+def verdict(stored: Stored, proofs: t.Mapping[str, t.Any], held_by_others: bool) -> tuple[list[str], str]:
+    """Return the lines about the result of raft_keys_info, and the error with which the run has to fail, if any."""
+    if proofs.get("failed"):
+        return [f"WARNING: the stored keys are not proven: {proofs['msg']}"], ""
+    shares = "unseal keys" if proofs["seal_type"] == "shamir" else "recovery keys"
+    tried = [(shares, stored.shares, proofs["shares"])]
+    if stored.seal_key and proofs["seal_type"] == "static":
+        tried.append(("seal key", stored.seal_key, proofs["seal_key"]))
+    lines, wrong = [], []
+    for name, place, proof in tried:
+        if proof["status"] == "proven":
+            lines.append(f"{name}: proven against the cluster")
+        elif proof["status"] == "unproven":
+            lines.append(f"WARNING: {name}: not proven ({proof['reason']})")
+        elif held_by_others and name == shares:
+            lines.append(f"WARNING: the {name} in {place} are not this cluster's. Make sure that the key holders have valid ones")
+        else:
+            wrong.append(f"the {name} in {place}")
+    if not wrong:
+        return lines, ""
+    hint = f" Keys from before a rekey or a restore are in {stored.old_keys}." if stored.old_keys else ""
+    return lines, (
+        f"The cluster runs, but it does not accept {' and '.join(wrong)}, so it could not be recovered. Restart no server. Put the "
+        f"valid keys there, and run the playbook build to prove them.{hint}"
+    )

@@ -1,0 +1,120 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""One real server of any product on loopback, and a controller that manages it as a server that it has not installed."""
+
+from __future__ import annotations
+
+import base64
+import json
+import os
+import pathlib
+import subprocess
+import sys
+import time
+import typing as t
+
+import requests
+from local_cluster import collections_path, free_base
+
+PROGRAMS = pathlib.Path(sys.executable).parent
+HOLDFAST = str(PROGRAMS / "holdfast")
+
+
+def until(condition: t.Callable[[], object]) -> None:
+    deadline = time.monotonic() + 60
+    while True:
+        try:
+            if condition():
+                return
+        except requests.ConnectionError:
+            pass
+        assert time.monotonic() < deadline, "timed out"
+        time.sleep(0.05)
+
+
+class SingleServer:
+    """Use it as a context manager: it is initialised with two of three keys, and its keys are in `keys`."""
+
+    def __init__(self, program: str, home: pathlib.Path, seal: dict[str, t.Any] | None = None) -> None:
+        self.program, self.home, self.seal, self.token = program, home, seal, ""
+        self.keys, self.seal_key = home / "secrets" / "init.json", home / "secrets" / "seal.key"
+        self.port = free_base()
+        self.url = f"http://127.0.0.1:{self.port}"
+
+    def __enter__(self) -> SingleServer:
+        for directory in ("data", "secrets"):
+            (self.home / directory).mkdir(parents=True)
+        configuration = {
+            "storage": {"raft": {"path": str(self.home / "data"), "node_id": "n1", "performance_multiplier": "1"}},
+            "listener": {"tcp": {"address": f"127.0.0.1:{self.port}", "tls_disable": True}},
+            "api_addr": self.url,
+            "cluster_addr": f"https://127.0.0.1:{self.port + 1}",
+            "disable_mlock": True,
+            **({"seal": self.seal} if self.seal else {}),
+        }
+        if self.seal == {"static": {}}:
+            self.seal_key.write_text(os.urandom(32).hex())
+            configuration["seal"] = {"static": {"current_key_id": "one", "current_key": self.seal_key.read_text()}}
+        (self.home / "server.json").write_text(json.dumps(configuration))
+        with (self.home / "log").open("wb") as log:
+            command = [self.program, "server", f"-config={self.home / 'server.json'}"]
+            self.process = subprocess.Popen(command, stdout=log, stderr=log, env={"HOME": str(self.home)})
+        try:
+            until(lambda: self.request("GET", "sys/seal-status").ok)
+            kind = "recovery" if self.seal else "secret"
+            self.keys.write_text(self.request("PUT", "sys/init", {f"{kind}_shares": 3, f"{kind}_threshold": 2}).text)
+            self.token = json.loads(self.keys.read_text())["root_token"]
+            self.unseal([] if self.seal else self.shares())
+        except BaseException:
+            self.__exit__()
+            raise
+        return self
+
+    def __exit__(self, *_error: object) -> None:
+        self.process.kill()
+        self.process.wait()
+
+    def request(self, method: str, path: str, body: object = None) -> requests.Response:
+        with requests.Session() as session:
+            session.trust_env = False
+            return session.request(method, f"{self.url}/v1/{path}", json=body, headers={"X-Vault-Token": self.token}, timeout=60)
+
+    def shares(self) -> list[str]:
+        stored = json.loads(self.keys.read_text())
+        return list(stored.get("keys_base64") or stored["recovery_keys_base64"])
+
+    def unseal(self, shares: t.Sequence[str]) -> None:
+        for share in shares:
+            self.request("PUT", "sys/unseal", {"key": share})
+        until(lambda: self.request("GET", "sys/health").status_code == 200)
+
+    def makes_a_root_token(self, shares: t.Sequence[str]) -> bool:
+        """Let the server itself judge the keys, independently of the collection."""
+        base = "sys/generate-root-token" if self.request("GET", "sys/generate-root-token/attempt").ok else "sys/generate-root"
+        started = self.request("PUT", f"{base}/attempt", {}).json()
+        nonce = started.get("data", started)["nonce"]
+        for share in shares:
+            response = self.request("PUT", f"{base}/update", {"key": share, "nonce": nonce}).json()
+            if token := (response.get("data") or response).get("encoded_token"):
+                return bool(base64.b64decode(token + "=="))
+        self.request("DELETE", f"{base}/attempt")
+        return False
+
+    def options(self, **more: object) -> dict[str, t.Any]:
+        """Return the options of a module that talks to this server."""
+        return {
+            "url": [self.url],
+            "token": self.token,
+            **{name: str(value) if isinstance(value, pathlib.Path) else value for name, value in more.items()},
+        }
+
+    def play(self, playbook: str, *arguments: object, fails: bool = False, **variables: object) -> str:
+        """Run a playbook, and return its output on one line."""
+        given = {"holdfast_home": self.home, "holdfast_service": "server", "holdfast_seal": self.seal, "ansible_connection": "local"}
+        inventory = {"holdfast": {"vars": {**given, **variables}, "hosts": {"n1": {"holdfast_node_api_addr": self.url}}}}
+        (self.home / "hosts.json").write_text(json.dumps(inventory, default=str))
+        environment = {name: value for name, value in os.environ.items() if not name.startswith(("BAO_", "VAULT_"))}
+        environment |= {"ANSIBLE_COLLECTIONS_PATH": str(collections_path()), "ANSIBLE_HOME": str(self.home), "ANSIBLE_NOCOLOR": "1"}
+        command = [PROGRAMS / "ansible-playbook", "-i", self.home / "hosts.json", f"holdfast.raft.{playbook}", *map(str, arguments)]
+        done = subprocess.run(command, env=environment, stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False)
+        assert bool(done.returncode) == fails, done.stdout + done.stderr
+        return " ".join((done.stdout + done.stderr).split())

@@ -1,0 +1,192 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Seal, rekey and restore in combination, on real servers: holdfast, and the OpenBao or Vault that BAO_BIN names."""
+
+from __future__ import annotations
+
+import contextlib
+import json
+import os
+import pathlib
+import subprocess
+import sys
+import tarfile
+import typing as t
+
+import pytest
+from local_cluster import collections_path
+from single_server import HOLDFAST, PROGRAMS, SingleServer
+
+sys.path.insert(0, str(collections_path()))
+
+from ansible_collections.holdfast.raft.plugins.module_utils._contents import Contents
+from ansible_collections.holdfast.raft.plugins.module_utils._servers import kind_of
+from ansible_collections.holdfast.raft.plugins.modules import raft_keys_info, raft_rekey, raft_snapshot
+from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import FIXTURES, ModuleFailed, run_module
+from ansible_collections.holdfast.raft.tests.unit.plugins.fake_state import NAMES
+
+LIVE = os.environ.get("BAO_BIN", "")
+IS_VAULT = "vault" in os.path.basename(LIVE)
+
+
+def live(*values: object) -> list[t.Any]:
+    return [pytest.param(LIVE, *values, marks=pytest.mark.live, id="-".join(["live", *map(str, values)]))] if LIVE else []
+
+
+PRODUCTS = [pytest.param(HOLDFAST, id="holdfast"), *live()]
+SEALS = [
+    *(pytest.param(HOLDFAST, seal, id=f"holdfast-{seal}") for seal in ("shamir", "static")),
+    *live("shamir"),
+    *live("transit"),
+    *([] if IS_VAULT else live("static")),
+]
+
+
+@contextlib.contextmanager
+def started(program: str, seal: str, home: pathlib.Path) -> t.Iterator[SingleServer]:
+    with contextlib.ExitStack() as stack:
+        block: dict[str, t.Any] | None = {"static": {}} if seal == "static" else None
+        if seal == "transit":
+            service = stack.enter_context(SingleServer(LIVE, home / "transit"))
+            service.request("POST", "sys/mounts/transit", {"type": "transit"}).raise_for_status()
+            service.request("POST", "transit/keys/unseal", {}).raise_for_status()
+            block = {"transit": {"address": service.url, "token": service.token, "mount_path": "transit", "key_name": "unseal"}}
+        yield stack.enter_context(SingleServer(program, home, block))
+
+
+def proofs(server: SingleServer, shares_file: pathlib.Path, check: bool = False, **more: object) -> tuple[str, str]:
+    found = run_module(raft_keys_info.main, server.options(shares_file=shares_file, **more), check=check)
+    return found["shares"]["status"], found["seal_key"]["status"]
+
+
+def rekey(server: SingleServer, shares_file: pathlib.Path, **more: object) -> pathlib.Path:
+    found = run_module(raft_rekey.main, server.options(shares_file=shares_file, backup_dir=server.home, **more))
+    return pathlib.Path(found["former_shares_file"])
+
+
+@pytest.mark.parametrize(("program", "seal"), SEALS)
+def test_a_snapshot_from_before_a_rekey_needs_its_keys(program: str, seal: str, tmp_path: pathlib.Path) -> None:
+    with started(program, seal, tmp_path) as server:
+        snapshot, retired = tmp_path / "before.snap", server.shares()
+        restore = server.options(path=snapshot, state="restored", **({"seal_key_file": server.seal_key} if seal == "static" else {}))
+        run_module(raft_snapshot.main, server.options(path=snapshot))
+        assert not run_module(raft_snapshot.main, restore)["retired_keys"], "without a rekey, no keys are needed"
+        old = rekey(server, server.keys)
+        assert [proofs(server, path)[0] for path in (server.keys, old)] == ["proven", "wrong"]
+        for more in ({}, {"force": True}):
+            with pytest.raises(ModuleFailed, match="holdfast_restore_shares_file") as refused:
+                run_module(raft_snapshot.main, {**restore, **more})
+            assert more or str(old) in str(refused.value)
+        if seal != "transit":  # Its recovery keys cannot be tried on a file.
+            with pytest.raises(ModuleFailed, match="nothing was sent"):
+                run_module(raft_snapshot.main, {**restore, "force": True, "shares_file": str(server.keys)})
+        assert server.makes_a_root_token(server.shares())
+        assert run_module(raft_snapshot.main, {**restore, "force": True, "shares_file": str(old)})["retired_keys"]
+        assert [proofs(server, path)[0] for path in (server.keys, old)] == ["wrong", "proven"]
+        assert [server.makes_a_root_token(shares) for shares in (server.shares(), retired)] == [False, True]
+
+
+@pytest.mark.parametrize("program", PRODUCTS[:1] if IS_VAULT else PRODUCTS)
+def test_the_static_seal_key_is_proven(program: str, tmp_path: pathlib.Path) -> None:
+    with started(program, "static", tmp_path) as server:
+        other, partial = tmp_path / "other.key", tmp_path / "one.txt"
+        other.write_text(os.urandom(32).hex())
+        partial.write_text(server.shares()[0])
+        assert proofs(server, server.keys, check=True, seal_key_file=server.seal_key) == ("proven", "proven")
+        assert proofs(server, server.keys, check=True, seal_key_file=other) == ("unproven", "wrong")
+        assert proofs(server, server.keys, seal_key_file=other) == ("proven", "wrong")
+        assert proofs(server, partial, seal_key_file=tmp_path / "missing") == ("unproven", "unproven")
+        run_module(raft_snapshot.main, server.options(path=tmp_path / "a.snap"))
+        with pytest.raises(ModuleFailed, match=r"does not open .*, which was sealed with the key one"):
+            run_module(raft_snapshot.main, {"path": str(tmp_path / "a.snap"), "state": "checked", "seal_key_file": str(other)})
+
+
+@pytest.mark.parametrize("program", PRODUCTS)
+def test_products_are_told_apart(program: str, tmp_path: pathlib.Path) -> None:
+    """The names in the fake snapshots of the unit tests are compared with those of the real server, too."""
+    with SingleServer(program, tmp_path) as server:
+        kind = kind_of(server.request("GET", "sys/seal-status").json())
+        assert kind is not None
+        assert subprocess.check_output([program, "version"], text=True).startswith(kind.name)
+        run_module(raft_snapshot.main, server.options(path=tmp_path / "a.snap"))
+        contents = Contents("a.snap")
+        with tarfile.open(tmp_path / "a.snap") as archive:
+            contents.feed(archive.extractfile("state.bin").read())
+        assert contents.product == kind
+        real, fake = (
+            {"/".join(name.split("/")[:2]) + "/" * (name.count("/") > 1) for name in names}
+            for names in (map(bytes.decode, contents._names), NAMES[kind.word])
+        )
+        assert fake <= real
+        assert not (real - fake) & {"core/root-key", "core/master", "core/mounts", "core/mounts/", "core/versions/"}
+        if kind.name != "OpenBao":
+            with pytest.raises(ModuleFailed, match=r"is a snapshot of OpenBao.*Nothing was sent"):
+                run_module(
+                    raft_snapshot.main, server.options(path=FIXTURES / "openbao-2.6.2.snap", state="restored", force=True, take_over=True)
+                )
+        if kind.name != "holdfast":
+            with SingleServer(HOLDFAST, tmp_path / "holdfast") as ours:
+                run_module(raft_snapshot.main, ours.options(path=tmp_path / "ours.snap"))
+            forced = {"state": "restored", "force": True, "take_over": True, "shares_file": ours.keys}
+            with pytest.raises(ModuleFailed, match=r"is a snapshot of holdfast.*Nothing was sent"):
+                run_module(raft_snapshot.main, server.options(path=tmp_path / "ours.snap", **forced))
+
+
+def test_a_rekey_writes_through_a_link_and_keeps_the_printed_text(tmp_path: pathlib.Path) -> None:
+    with SingleServer(HOLDFAST, tmp_path) as server:
+        real, link = tmp_path / "safe.txt", tmp_path / "link"
+        real.write_text("".join(f"Unseal Key {number}: {share}\n" for number, share in enumerate(server.shares(), 1)) + "\nAsk Eva.\n")
+        real.chmod(0o640)
+        link.symlink_to(real)
+        rekey(server, link, secret_shares=5, secret_threshold=4)
+        *lines, _blank, note = real.read_text().splitlines()
+        assert (link.is_symlink(), real.stat().st_mode & 0o777, note) == (True, 0o640, "Ask Eva.")
+        assert [line.partition(":")[0] for line in lines] == [f"Unseal Key {number}" for number in range(1, 6)]
+        assert server.makes_a_root_token([line.split()[-1] for line in lines[1:]])
+
+
+@pytest.mark.slow
+def test_the_playbooks_name_the_keys_and_prove_them(tmp_path: pathlib.Path) -> None:
+    with started(HOLDFAST, "static", tmp_path) as server:
+        snapshot = tmp_path / "before.snap"
+        run_module(raft_snapshot.main, server.options(path=snapshot))
+        output = server.play("rekey")
+        assert "recovery keys: proven" in output
+        assert f"back up {server.seal_key}: seal key" in output
+        (old,) = tmp_path.glob("old-keys/before-rekey-*.keys.json")
+        assert (old.parent.stat().st_mode & 0o777, list(tmp_path.glob("snapshots/*"))) == (0o700, [])
+        (tmp_path / "snapshots").mkdir()
+        old = old.rename(tmp_path / "snapshots" / old.name)  # Version 0.2.0 saved it there.
+        assert f"They are in {old}" in server.play("restore", fails=True, holdfast_snapshot_file=snapshot)
+        output = server.play("restore", holdfast_snapshot_file=snapshot, holdfast_restore_shares_file=old)
+        assert "are valid again. To retire them, run the playbook holdfast.raft.rekey" in output
+        assert server.makes_a_root_token(server.shares())
+        (stale,) = tmp_path.glob("old-keys/before-restore-*.keys.json")
+        server.keys.write_bytes(stale.read_bytes())
+        output = server.play("restore", fails=True, holdfast_snapshot_file=snapshot)
+        assert f"does not accept the recovery keys in {server.keys}" in output
+
+
+@pytest.mark.slow
+def test_a_key_file_that_is_encrypted_with_ansible_vault(tmp_path: pathlib.Path) -> None:
+    with SingleServer(HOLDFAST, tmp_path) as server:
+        shares, plain = server.shares(), tmp_path / "plain.json"
+        plain.write_text(json.dumps(json.loads(server.keys.read_text())))
+        (tmp_path / "password").write_text("blue kettle")
+        password = f"--vault-password-file={tmp_path / 'password'}"
+        subprocess.run(
+            [PROGRAMS / "ansible-vault", "encrypt", password, server.keys], check=True, stdin=subprocess.DEVNULL, capture_output=True
+        )
+        encrypted = server.keys.read_bytes()
+        server.request("PUT", "sys/seal").raise_for_status()
+        assert "is encrypted with Ansible Vault" in server.play("unseal", fails=True)
+        output = server.play("unseal", password, "-vvv")
+        assert not [secret for secret in (*shares, server.token) if secret in output]
+        assert not server.request("GET", "sys/seal-status").json()["sealed"]
+        server.unseal([])
+        assert "cannot be written back encrypted; nothing was changed" in server.play("rekey", password, fails=True)
+        server.play("snapshot", password, holdfast_snapshot_file=tmp_path / "a.snap")
+        output = server.play(
+            "restore", password, fails=True, holdfast_snapshot_file=tmp_path / "a.snap", holdfast_restore_shares_file=plain
+        )
+        assert "which would replace it, is not" in output
+        assert (server.keys.read_bytes(), server.makes_a_root_token(shares)) == (encrypted, True)

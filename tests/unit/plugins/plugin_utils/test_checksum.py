@@ -1,0 +1,43 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""holdfast_release_checksum takes the forms that get_url takes."""
+
+from __future__ import annotations
+
+import hashlib
+import pathlib
+
+import pytest
+
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
+from ansible_collections.holdfast.raft.plugins.plugin_utils._checksum import verify
+
+RIGHT, WRONG = (hashlib.sha256(content).hexdigest() for content in (b"release", b"other"))
+
+
+@pytest.mark.parametrize(
+    ("checksum", "listed", "error"),
+    [
+        (f"sha256:{RIGHT}", "", ""),
+        (f"SHA256: {RIGHT.upper()}\n", "", ""),
+        (f"sha512:{hashlib.sha512(b'release').hexdigest()}", "", ""),
+        ("sha256:URL", f"{RIGHT}\n", ""),
+        ("sha256:URL", f"{WRONG}  bao.zip.sig\r\n{RIGHT}  bao.zip\r\n", ""),
+        ("sha256:URL", f"{RIGHT} *./bao.zip\n", ""),
+        ("sha256:URL", f"SHA256 (bao.zip) = {RIGHT}\n", ""),
+        (f"sha256:{WRONG}", "", f"is {RIGHT}, not {WRONG}"),
+        ("sha256:URL", f"{WRONG}  bao.zip\n", f"is {RIGHT}, not {WRONG}"),
+        ("sha256:URL", f"{RIGHT}  vault.zip\n", "has no checksum for bao.zip"),
+        ("sha256:URL.missing", "", "its URL cannot be read"),
+        (RIGHT, "", "names no known algorithm"),
+        (f"sha256:{RIGHT[:-1]}", "", "has 64 hexadecimal digits"),
+    ],
+)
+def test_verify(tmp_path: pathlib.Path, checksum: str, listed: str, error: str) -> None:
+    (tmp_path / "bao.zip").write_bytes(b"release")
+    (tmp_path / "sums").write_text(listed)
+    arguments = (str(tmp_path / "bao.zip"), checksum.replace("URL", (tmp_path / "sums").as_uri()))
+    if error:
+        with pytest.raises(RaftError, match=f"^holdfast_release_checksum: .*{error}.*Nothing was changed$"):
+            verify(*arguments)
+    else:
+        verify(*arguments)

@@ -1,0 +1,39 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The summary calls each key by its right name, and wrong keys fail the run."""
+
+from __future__ import annotations
+
+import pytest
+
+from ansible_collections.holdfast.raft.plugins.plugin_utils._key_summary import Stored, backups, verdict
+
+ALL = Stored("/init.json", "/seal.key", "/ca.key", "/old-keys")
+
+
+@pytest.mark.parametrize(
+    ("stored", "seal_type", "named"),
+    [
+        (Stored(), "", []),
+        (ALL, "shamir", ["/init.json: unseal keys and root token", "/ca.key and ca.pem: the CA", "/old-keys: keys of older snapshots"]),
+        (Stored("/init.json", "/seal.key"), "static", ["/init.json: recovery keys and root token", "/seal.key: seal key"]),
+        (Stored(), "transit", ["the key of the seal transit"]),
+    ],
+)
+def test_backups(stored: Stored, seal_type: str, named: list[str]) -> None:
+    assert [line.partition(". Without ")[0] for line in backups(stored, seal_type)] == [f"back up {name}" for name in named]
+
+
+@pytest.mark.parametrize(
+    ("seal_type", "shares", "seal_key", "held_by_others", "line", "fault"),
+    [
+        ("shamir", "proven", "wrong", False, "unseal keys: proven", ""),
+        ("shamir", "unproven", "unproven", False, "WARNING: unseal keys: not proven (why)", ""),
+        ("shamir", "wrong", "unproven", False, "", "does not accept the unseal keys in /init.json,"),
+        ("static", "wrong", "proven", True, "WARNING: the recovery keys in /init.json are not this cluster's", ""),
+        ("static", "proven", "wrong", True, "recovery keys: proven", "does not accept the seal key in /seal.key,"),
+    ],
+)
+def test_verdict(seal_type: str, shares: str, seal_key: str, held_by_others: bool, line: str, fault: str) -> None:
+    proofs = {"seal_type": seal_type, "shares": {"status": shares, "reason": "why"}, "seal_key": {"status": seal_key, "reason": ""}}
+    lines, found = verdict(ALL, proofs, held_by_others)
+    assert (line in "".join(lines), bool(lines), fault in found, bool(found)) == (True, bool(line), True, bool(fault))
