@@ -10,7 +10,7 @@ import pytest
 
 LIVE = pathlib.Path(__file__).parent / "live"
 MARKERS = (
-    "slow: takes several seconds, or needs a program that `make test` must do without",
+    "slow: takes several seconds, or needs a large program such as promtool",
     "root(reason): needs root, and is skipped without it",
     "postgres: needs PostgreSQL; set for every test that uses the fixture `postgres`",
     "live: needs OpenBao or Vault; set for every test in tests/live",

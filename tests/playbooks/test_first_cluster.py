@@ -6,6 +6,7 @@ from __future__ import annotations
 import pathlib
 import re
 import shlex
+import shutil
 import subprocess
 import sys
 
@@ -37,10 +38,17 @@ def test_from_three_hosts_to_a_secret(cluster: LocalCluster, place: pathlib.Path
     cluster.play("build")
     lines = [line for block in blocks("console") for line in block.splitlines()]
     assert lines[0].startswith("ansible-playbook ")
-    said = [typed(cluster, place, line) for line in lines[1:]]
-    assert '"password":"one"' in said[-1].replace(" ", "")
+    for line in lines[1:]:
+        if not line.startswith("curl "):
+            typed(cluster, place, line)
     (program,) = blocks("python")
     (place / "app.py").write_text(program)
     assert typed(cluster, place, f"{shlex.quote(sys.executable)} app.py") == "one\n"
     typed(cluster, place, 'holdfast token revoke "$BAO_TOKEN"')
     assert typed(cluster, place, f"{shlex.quote(sys.executable)} app.py") == "one\n", "it outlives the root token"
+
+
+@pytest.mark.skipif(shutil.which("curl") is None, reason="curl is not installed")
+def test_curl_then_reads_the_secret(cluster: LocalCluster, place: pathlib.Path) -> None:
+    (command,) = [line for block in blocks("console") for line in block.splitlines() if line.startswith("curl ")]
+    assert '"password":"one"' in typed(cluster, place, command).replace(" ", "")

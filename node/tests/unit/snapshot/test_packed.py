@@ -8,6 +8,7 @@ import gzip
 import io
 import lzma
 import os
+import shutil
 import subprocess
 import tarfile
 import tracemalloc
@@ -77,12 +78,16 @@ def test_as_it_is(tmp_path: Path, real_archive: bytes) -> None:
             assert file.read() == content
 
 
+def needs(program: str) -> pytest.MarkDecorator:
+    return pytest.mark.skipif(shutil.which(program) is None, reason=f"{program} is not installed")
+
+
 @pytest.mark.parametrize(
     "change",
     [
-        bz2.compress,
-        lzma.compress,
-        lambda data: gzip.compress(lzma.compress(data)),
+        pytest.param(bz2.compress, marks=needs("bzip2")),
+        pytest.param(lzma.compress, marks=needs("xz")),
+        pytest.param(lambda data: gzip.compress(lzma.compress(data)), marks=needs("xz")),
         lambda data: tar_with("a.snap", data),
     ],
     ids=["bzip2", "xz", "xz, gzip", "tar"],

@@ -9,6 +9,7 @@ import gzip
 import io
 import lzma
 import pathlib
+import shutil
 import subprocess
 import tarfile
 import typing as t
@@ -65,8 +66,10 @@ def test_sums_in_another_order(tmp_path: pathlib.Path) -> None:
     [
         gzip.compress,
         lambda data: gzip.compress(gzip.compress(data)),
-        bz2.compress,
-        lambda data: gzip.compress(lzma.compress(data)),
+        pytest.param(bz2.compress, marks=pytest.mark.skipif(not shutil.which("bzip2"), reason="bzip2 is not installed")),
+        pytest.param(
+            lambda data: gzip.compress(lzma.compress(data)), marks=pytest.mark.skipif(not shutil.which("xz"), reason="xz is not installed")
+        ),
         base64.b64encode,
         gzip.decompress,
     ],
