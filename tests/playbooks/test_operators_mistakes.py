@@ -145,6 +145,9 @@ def test_status_of_what_cannot_be_read(cluster: LocalCluster, tmp_path: pathlib.
 
 def test_shrink_of_a_host_that_cannot_be_reached(cluster: LocalCluster, tmp_path: pathlib.Path) -> None:
     """It leaves the membership, and what is left on it is told; a wipe that fails on a host that answers is an error."""
+    if shutil.which("ssh") is None:
+        cluster.play("shrink", "-e", "holdfast_remove=n3")  # The next tests expect two servers.
+        pytest.skip("ssh is not installed")
     dead = tmp_path / "dead.yml"
     with socket.socket() as closed:
         closed.bind(("127.0.0.1", 0))
