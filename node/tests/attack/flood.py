@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """`python -m tests.attack.flood KIND TOKEN API:CLUSTER…`: attacks the servers at these ports of this host until SIGTERM.
 
-It runs at nice 19. It says when its first connection is open, and at its end how many there were.
+It prints "begun" when it has reached every server, and runs at nice 19 from then on. At its end it prints the number of connections.
 """
 
 from __future__ import annotations
@@ -204,13 +204,13 @@ async def main(kind: str, token: str, *servers: str) -> None:
 
     signal.signal(signal.SIGTERM, end)  # not the loop's, which has much to do
     tasks = [asyncio.create_task(strike_on(target)) for _ in range(at_once) for target in targets]
-    while not any(target.opened for target in targets):
+    while not all(target.opened for target in targets):
         await asyncio.sleep(0.01)
     print("begun", flush=True)
+    os.nice(19)  # Not earlier: on a busy machine it would hardly get to open a connection.
     await asyncio.gather(*tasks)
 
 
 if __name__ == "__main__":
-    os.nice(19)
     raise_descriptor_limit()
     asyncio.run(main(*sys.argv[1:]))
