@@ -20,6 +20,7 @@ import typing as t
 
 from ansible_collections.holdfast.raft.plugins.module_utils import _x509
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import CustodyError, RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._secrets import VAULT_HEADER
 from ansible_collections.holdfast.raft.plugins.module_utils._x509 import issued_by, not_after, not_before
 
 try:
@@ -247,7 +248,7 @@ def issue(place: Place, wanted: Wanted, now: datetime.datetime, new_key: bool = 
     key = None if new_key else load_key(place.key)
     if key is None:
         key = ec.generate_private_key(ec.SECP256R1())
-        write(place.key, _pem_of(key), 0o600)
+        write(os.path.realpath(place.key), _pem_of(key), 0o600)
     elif _exposed(place.key):
         _hide(place.key)
     if wanted.usage == "ca":
@@ -301,6 +302,11 @@ def load_key(path: str) -> ec.EllipticCurvePrivateKey | None:
     content = _content(path)
     if content is None:
         return None
+    if content.startswith(VAULT_HEADER):
+        raise CustodyError(
+            f"{path} is encrypted with Ansible Vault, which the keys of the collection's own CA cannot be. Run ansible-vault decrypt on it "
+            "for this run, and encrypt it again afterwards"
+        )
     try:
         key = serialization.load_pem_private_key(content, password=None)
     except (ValueError, TypeError, UnsupportedAlgorithm):

@@ -232,3 +232,18 @@ def test_a_switch_that_was_cut_off_at_its_end(tmp_path: pathlib.Path) -> None:
         run(tmp_path, ca_rotation=stage)
     assert (tmp_path / "ca.key").read_bytes() != left
     assert fine(tmp_path, (tmp_path / "ca.pem").read_bytes())
+
+
+def test_keys_stay_as_their_owner_keeps_them(tmp_path: pathlib.Path) -> None:
+    options = {"path": str(tmp_path / "pki"), "servers": [{"host": "n1", "names": ["DNS:n1"]}]}
+    run_module(holdfast_pki.main, options)
+    link, ca_key = tmp_path / "pki" / "n1.key", tmp_path / "pki" / "ca.key"
+    real = link.rename(tmp_path / "safe.key")
+    link.symlink_to(real)
+    old = real.read_text()
+    run_module(holdfast_pki.main, {**options, "new_keys": True, "older_than": 0})
+    assert (link.is_symlink(), real.read_text() == old) == (True, False)
+    ca_key.write_text("$ANSIBLE_VAULT;1.1;AES256\n00")
+    with pytest.raises(ModuleFailed, match="Run ansible-vault decrypt on it"):
+        run_module(holdfast_pki.main, options)
+    assert ca_key.read_text().startswith("$ANSIBLE_VAULT")
