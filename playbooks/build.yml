@@ -93,6 +93,8 @@
         peers: "{{ holdfast_plan.api.url | difference([holdfast_plan.first]) }}"
         secret_shares: "{{ holdfast_plan.new_cluster.secret_shares }}"
         secret_threshold: "{{ holdfast_plan.new_cluster.secret_threshold }}"
+        recovery_shares: "{{ holdfast_plan.new_cluster.secret_shares }}"
+        recovery_threshold: "{{ holdfast_plan.new_cluster.secret_threshold }}"
         pgp_key_files: "{{ holdfast_plan.new_cluster.pgp_key_files or omit }}"
         share_dir: "{{ holdfast_plan.new_cluster.share_dir or omit }}"
         allow_ephemeral: "{{ holdfast_plan.new_cluster.allow_ephemeral }}"

@@ -17,6 +17,7 @@ import time
 import typing as t
 
 import requests
+import yaml
 
 ROOT = pathlib.Path(__file__).resolve().parents[1]
 RELEASED_PORTS = 26000  # The stored clusters of `make test-released` listen in this range.
@@ -46,6 +47,7 @@ class LocalCluster:
         self.archive = archive
         self.programs = pathlib.Path(sys.executable).parent  # where ansible-playbook is
         self.nodes = 3
+        self.inventory: pathlib.Path | None = None
         self.variables: dict[str, t.Any] = {}  # of every playbook, in a file: they may be secret
 
     @property
@@ -62,8 +64,17 @@ class LocalCluster:
             "HOLDFAST_NODE_ARCHIVE": self.archive,
         }
 
+    def use_hosts(self, *hosts: str) -> None:
+        """Have the playbooks run with an inventory of only these hosts."""
+        inventory = yaml.safe_load((ROOT / "inventories" / "local-grow.yml").read_text())
+        inventory["all"]["vars"]["holdfast_node_archive_cache"] = str(ROOT / ".state" / "cache")
+        group = inventory["all"]["children"]["holdfast"]
+        group["hosts"] = {host: group["hosts"][host] for host in hosts}
+        self.inventory = self.state / "hosts.json"
+        self.inventory.write_text(json.dumps(inventory))
+
     def command(self, playbook: str, *arguments: str, nodes: int = 0) -> list[str]:
-        inventory = ROOT / "inventories" / ("local.yml" if (nodes or self.nodes) == 3 else "local-grow.yml")
+        inventory = self.inventory or ROOT / "inventories" / ("local.yml" if (nodes or self.nodes) == 3 else "local-grow.yml")
         program = str(self.programs / "ansible-playbook")
         if self.variables:
             path = self.state / "variables.json"

@@ -8,6 +8,7 @@ holdfast_node_tls_ca_src: "{{ holdfast_ca_cert | default(holdfast_plan.ca, true)
 holdfast_node_tls_cert_src: "{{ holdfast_tls_cert | default(holdfast_plan.certificate_dir ~ '/' ~ inventory_hostname ~ '.pem', true) }}"
 holdfast_node_tls_key_src: "{{ holdfast_tls_key | default(holdfast_plan.certificate_dir ~ '/' ~ inventory_hostname ~ '.key', true) }}"
 holdfast_node_seal_key_src: "{{ holdfast_plan.seal_key }}"
+holdfast_node_previous_seal_key_src: "{{ holdfast_plan.previous_seal_key }}"
 # This host's server, and what may be different for each host.
 _hf_me: "{{ holdfast_plan.members[inventory_hostname] }}"
 _hf_service: "{{ holdfast_service | default(holdfast_plan.service, true) }}"

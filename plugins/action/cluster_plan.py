@@ -56,6 +56,8 @@ class ActionModule(ActionBase):  # type: ignore[misc]
     def _check_templates(self, plan: Plan, values: Values) -> None:
         """Check the variables of every host of the run. This task has only those of the first one, together with the play's."""
         first, names = values["inventory_hostname"], used_by(plan.playbook)
+        if plan.rotates_seal_key:
+            names |= used_by("build")
         of_first = values["hostvars"].raw_get(first)
         of_play = {name: value for name, value in values.items() if name not in of_first}
         for host in plan.here:

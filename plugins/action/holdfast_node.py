@@ -21,6 +21,7 @@ from ansible.plugins.action import ActionBase
 
 from ansible_collections.holdfast.raft.plugins.module_utils import _certificate, _x509
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import MissingLibrary, RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._secrets import seal_key_in
 from ansible_collections.holdfast.raft.plugins.module_utils._servers import HOLDFAST
 from ansible_collections.holdfast.raft.plugins.modules.holdfast_node import SPEC
 from ansible_collections.holdfast.raft.plugins.plugin_utils import _node_faults as faults
@@ -33,7 +34,7 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._templates import ch
 
 TLS = ("tls_ca", "tls_cert", "tls_key")
 # What only this side of the module uses.
-OWN = ("archive", "archive_cache", "extras", "seen", "seal_key_src", *(f"{name}_src" for name in TLS))
+OWN = ("archive", "archive_cache", "extras", "seen", "seal_key_src", "previous_seal_key_src", *(f"{name}_src" for name in TLS))
 # Of one run: the workers, which are forks, share it. What it signs cannot be guessed from a result.
 SALT = secrets.token_bytes(32)
 
@@ -114,6 +115,7 @@ class ActionModule(ActionBase):  # type: ignore[misc]
             raise RaftError(f"{fault}. Nothing was changed")
         if package.release:
             fault = faults.release_fault(package.release, options["storage"], options["non_voter"])
+            fault = fault or faults.seal_plugin_fault(package.release, json.loads(options["seal"]), options["settings"])
             if fault:
                 raise RaftError(f"{fault}. Nothing was changed")
             return  # a release needs no extras
@@ -158,23 +160,34 @@ def _content(loader: t.Any, options: Values, name: str, dry: bool) -> str:
 
 
 def _seal(loader: t.Any, options: Values, dry: bool) -> str:
-    """The option C(seal) with the key that is kept on the controller. A prediction does without one that is not there yet."""
-    seal, path = json.loads(options["seal"]), options["seal_key_src"]
+    """Return the option C(seal) with the keys that are kept on the controller. A prediction does without one that is not there yet."""
+    seal, path, previous = json.loads(options["seal"]), options["seal_key_src"], options["previous_seal_key_src"]
     static = seal.get("static") or {}
     if "static" not in seal or static.get("current_key") or not path:
         return str(options["seal"])
+    keys = {"current_key": "" if dry and not os.path.exists(path) else _seal_key(loader, path)}
+    if (
+        previous
+        and os.path.exists(previous)
+        and not static.get("previous_key")
+        and (key := _seal_key(loader, previous)) != keys["current_key"]
+    ):
+        keys["previous_key"] = key
+    names = {f"{name}_id": hashlib.sha256(key.encode()).hexdigest()[:8] for name, key in keys.items()}
+    return json.dumps({**seal, "static": {**names, **static, **keys}})
+
+
+def _seal_key(loader: t.Any, path: str) -> str:
+    """Return the text of a key file. Raise RaftError if it has no key."""
     try:
         key = _vault_files.read(loader, path).decode("utf-8-sig").strip()
     except UnicodeDecodeError:
-        raise RaftError(f"{path} must have its key as text, such as openssl rand -hex 32 prints it. Nothing was changed") from None
-    except OSError as exc:
-        if not dry:
-            raise RaftError(
-                f"{path}, the key with which the servers unseal themselves, cannot be read: {exc}. Nothing was changed"
-            ) from None
         key = ""
-    name = hashlib.sha256(key.encode()).hexdigest()[:8]
-    return json.dumps({**seal, "static": {"current_key_id": name, **static, "current_key": key}})
+    except OSError as exc:
+        raise RaftError(f"{path}, the key with which the servers unseal themselves, cannot be read: {exc}. Nothing was changed") from None
+    if "://" not in key and not seal_key_in(key.encode()):
+        raise RaftError(f"{path} must have its key as text, such as openssl rand -hex 32 prints it. Nothing was changed")
+    return key
 
 
 def _judge_certificate(options: Values, contents: dict[str, str]) -> None:

@@ -34,6 +34,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._errors import (
 )
 
 MAX_REDIRECTS = 3
+START = 8 << 20  # bytes of a download of which only the beginning is needed
 CHUNK = 1 << 16
 REDIRECTS = (301, 302, 307, 308)
 TOO_MANY = 429  # what a rate limit answers; sys/health says with it that a server is a standby
@@ -130,11 +131,14 @@ class Client:
                 raise _error(response.status_code, self._where(path), content)
             return content
 
-    def download(self, path: str, write: t.Callable[[bytes], t.Any]) -> int:
-        """Streams the body of GET C(path) into C(write); returns its length. The caller checks that it is complete."""
+    def download(self, path: str, write: t.Callable[[bytes], t.Any], only_start: bool = False) -> int:
+        """Streams the body of GET C(path) into C(write); returns its length. The caller checks that it is complete.
+
+        C(only_start) says that the beginning is enough. Servers send all the same, but holdfast does not count it as a backup."""
         length = 0
-        with self._send("GET", path, None, {"Accept-Encoding": "identity"}) as response:
-            if response.status_code != 200:
+        headers = {"Accept-Encoding": "identity", **({"Range": f"bytes=0-{START - 1}"} if only_start else {})}
+        with self._send("GET", path, None, headers) as response:
+            if response.status_code not in ((200, 206) if only_start else (200,)):
                 raise _error(response.status_code, self._where(path), _read(response))
             with _transport_errors(self._where(path)):
                 for chunk in response.iter_content(CHUNK):

@@ -144,7 +144,7 @@ class Contents:
         """Return True if this static seal key decrypts the root key."""
         return _decrypted(seal_key, self._values.get(ROOT_KEY, b"")) is not None
 
-    def accepts(self, shares: t.Sequence[str], seal_key: bytes) -> bool | None:
+    def accepts(self, shares: t.Sequence[str], seal_keys: t.Sequence[bytes]) -> bool | None:
         """Return whether these are the unseal keys or the recovery keys of this state, or None if that cannot be tried.
 
         Recovery keys can be tried only with the static seal key.
@@ -154,16 +154,19 @@ class Contents:
                 return bool(self.prove(shares)) if ROOT_KEY in self._values else None
             except Refused:
                 return False
-        secret = _decrypted(seal_key, self._values.get(RECOVERY_KEY, b""))
+        secret = self._recovery_key(seal_keys)
         if secret is None:
             return None
         parts = list(dict.fromkeys(share_bytes(share) or b"" for share in shares))
         return parts == [secret] or ({len(part) for part in parts} == {len(secret) + 1} and combine(parts) == secret)
 
-    def has_recovery_keys_of(self, other: Contents, seal_key: bytes) -> bool:
+    def has_recovery_keys_of(self, other: Contents, seal_keys: t.Sequence[bytes]) -> bool:
         """Return True if both states are known to have the same recovery keys. A new seal key also changes the stored record."""
-        own, theirs = (state._values.get(RECOVERY_KEY, b"") for state in (self, other))
-        return own == theirs or (_decrypted(seal_key, own) or own) == _decrypted(seal_key, theirs)
+        own, theirs = (state._recovery_key(seal_keys) or state._values.get(RECOVERY_KEY, b"") for state in (self, other))
+        return own == theirs
+
+    def _recovery_key(self, seal_keys: t.Sequence[bytes]) -> bytes | None:
+        return next(filter(None, (_decrypted(key, self._values.get(RECOVERY_KEY, b"")) for key in seal_keys)), None)
 
     def _decoded(self, number: int, share: str) -> bytes:
         size = KEK_SIZE if self.threshold == 1 else KEK_SIZE + 1

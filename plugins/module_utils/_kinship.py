@@ -7,19 +7,15 @@ holdfast.raft."""
 
 from __future__ import annotations
 
-import contextlib
-
-from ansible_collections.holdfast.raft.plugins.module_utils._archive import Enough, Glimpse
-from ansible_collections.holdfast.raft.plugins.module_utils._client import Client
 from ansible_collections.holdfast.raft.plugins.module_utils._contents import Contents
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import ApiError, Refused, Unreachable
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import Refused
 from ansible_collections.holdfast.raft.plugins.module_utils._servers import HOLDFAST, OPENBAO, VAULT, Kind
 
 SHAMIR = "shamir"
 OTHER_KEY = (
     "{} was sealed with another key of {} than {} has, so no server could be unsealed with it, whatever is forced; nothing was changed. "
-    "Restore it into servers whose stanza seal names the key of that cluster. With a key that build made: remove this "
-    "cluster, copy that key to seal.key in holdfast_secrets_dir, and build again"
+    "Restore it into servers whose stanza seal names the key of that cluster. With a key that build made: copy it to "
+    "previous.seal.key in holdfast_secrets_dir, run the playbook build, and restore again"
 )
 
 
@@ -61,29 +57,15 @@ def check_seal(contents: Contents, url: str, seal_type: str) -> None:
         )
 
 
-def check_place(contents: Contents, leader: Client) -> None:
+def check_place(contents: Contents, url: str, same_cluster: bool) -> None:
     """Only the cluster that a snapshot of OpenBao or Vault is of may have its leases and passwords: another one revokes and changes them
     where they are valid. A state that does not tell its cluster passes."""
-    if contents.origin and contents.origin != _present(leader):
+    if contents.origin and not same_cluster:
         raise Refused(
-            f"{contents.path} is not known to be of the cluster that {leader.url} belongs to. Another cluster would take its place: "
+            f"{contents.path} is not known to be of the cluster that {url} belongs to. Another cluster would take its place: "
             "within seconds it revokes that one's leases and changes its passwords, in the real databases and clouds. Nothing was sent. "
             "Where that cluster is gone, or these servers reach no such system, set take_over (in the playbook: holdfast_take_over=true)"
         )
-
-
-def _present(leader: Client) -> str:
-    """C(Contents.origin) of what the cluster holds now, for which the beginning of a snapshot is enough; empty when it cannot be read."""
-    contents = Contents(leader.url)
-
-    def look(piece: bytes) -> None:
-        contents.glance(piece)
-        if contents.origin:
-            raise Enough
-
-    with contextlib.suppress(ApiError, Unreachable, Enough):
-        leader.download("sys/storage/raft/snapshot", Glimpse(look).feed)
-    return contents.origin
 
 
 def _named(seal_type: str) -> str:

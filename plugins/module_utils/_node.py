@@ -26,6 +26,7 @@ from ansible.module_utils.basic import AnsibleModule
 from ansible_collections.holdfast.raft.plugins.module_utils import _node_files as files
 from ansible_collections.holdfast.raft.plugins.module_utils import _node_neighbours as neighbours
 from ansible_collections.holdfast.raft.plugins.module_utils import _node_sight as sight
+from ansible_collections.holdfast.raft.plugins.module_utils import _seal_blocks
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError, Refused
 from ansible_collections.holdfast.raft.plugins.module_utils._node_changes import Changes, Owner, bring_back, keep
 from ansible_collections.holdfast.raft.plugins.module_utils._node_owner import CLUSTER, LEFT, check_kind, kind_here, why_it_stays
@@ -91,6 +92,7 @@ class Node:
         found = self.look()
         self._refuse(found)
         start, texts = self._wanted()
+        found["seal"] = self._seal(texts[self.places.configuration])
         fault = self._out_of_reach(start.home, self._server.needs)
         if fault:
             raise Refused(f"{fault}. Nothing was changed")
@@ -118,6 +120,17 @@ class Node:
         if found["running"] and not restarted and "reload" not in self.changes.done and self._stale():
             self.changes.do("reload", self._service.reload)
         return {**found, "restart": bool(outdated and not restarted), "version": os.path.basename(start.home)}
+
+    def _seal(self, configuration: str) -> _seal_blocks.HostSeal:
+        """Describe the seal that the host has, and the one of the new configuration."""
+        variables = files.variables(self.options)
+        elsewhere = _seal_blocks.is_set_elsewhere(self.options["settings"], variables)
+        missing = _seal_blocks.missing_settings(json.loads(self.options["seal"] or "{}"), variables, self.kind == HOLDFAST)
+        return _seal_blocks.HostSeal(
+            configured=_seal_blocks.describe(sight.text_of(self.places.configuration)),
+            wanted=None if elsewhere else _seal_blocks.describe(configuration),
+            missing=[] if missing and self._service.altered else missing,  # A drop-in file of the unit may set the variables.
+        )
 
     def previous(self) -> Result:
         """Has a switched node run as before; one that was not switched, or has no way back, stays as it is."""

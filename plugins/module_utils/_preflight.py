@@ -6,6 +6,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import dataclasses
 import importlib.util
 import sys
@@ -23,7 +24,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._session import RAFT
 
 SHAMIR = "shamir"
 UNCHANGED = "nothing was changed"
-AUDITED_FORMAT = 3  # from which on a cluster of holdfast may have audit devices
+SEAL_AND_AUDIT_FORMAT = 3  # from which on a cluster of holdfast may have an automatic seal and audit devices
 LIBRARIES = ("requests", "cryptography")
 
 
@@ -111,10 +112,10 @@ def work_of(hosts: t.Sequence[Host], nodes: t.Mapping[str, Node], no_ca: bool = 
     return Work(True, tuple(restarting), tuple(sealed), tuple(joining), tuple(fresh), threshold, unformed)
 
 
-def has_shares(nodes: t.Iterable[Node]) -> bool:
-    """Whether all servers that answer say that shares unseal them. Where none does, they may have a key that no other may replace."""
-    answers = [node for node in nodes if node.reachable and node.initialized]
-    return bool(answers) and all(node.seal_type == SHAMIR and not node.migrates for node in answers)
+def seal_type(nodes: t.Iterable[Node]) -> str:
+    """Return the seal on which all answering servers agree. Return nothing if none answers, or if one waits for a seal migration."""
+    types = {"" if node.migrates else node.seal_type for node in nodes if node.reachable and node.initialized}
+    return types.pop() if len(types) == 1 else ""
 
 
 def is_silent(host: Host, nodes: t.Mapping[str, Node], outdated: t.Sequence[Host]) -> bool:
@@ -207,17 +208,28 @@ def check_token(work: Work, leave_sealed: bool, problem: str) -> None:
 def check_audit(leader: Client) -> None:
     """Raises Refused when a server with audit devices would stay sealed."""
     try:
-        written = int(leader.get(f"{RAFT}/upgrade").data["format"])
-    except NotFound:
-        written = 0
+        _check_finished(leader, "holdfast_audit", "would not audit")
     except Forbidden:
         raise Refused(
             f"holdfast_audit needs a token that may read {RAFT}/upgrade, to see that the upgrade is finished; {UNCHANGED}. "
             "The policy holdfast-members allows it once the playbook policies has written it anew"
         ) from None
-    if written < AUDITED_FORMAT:
+
+
+def check_auto_unseal(leader: Client) -> None:
+    """Refuse a seal migration before the upgrade is finished. If the token may not ask, the first restarted server refuses it."""
+    with contextlib.suppress(Forbidden):
+        _check_finished(leader, "holdfast_seal", "has only unseal keys")
+
+
+def _check_finished(leader: Client, variable: str, because: str) -> None:
+    try:
+        written = int(leader.get(f"{RAFT}/upgrade").data["format"])
+    except NotFound:
+        written = 0
+    if written < SEAL_AND_AUDIT_FORMAT:
         raise Refused(
-            f"holdfast_audit has to wait until the upgrade is finished, since an earlier version would not audit; {UNCHANGED}. "
+            f"{variable} has to wait until the upgrade is finished, since an earlier version {because}; {UNCHANGED}. "
             "Leave it out, run the playbook upgrade with holdfast_finish_upgrade=true, and then set it"
         )
 

@@ -146,9 +146,9 @@ def is_vault_encrypted(path: str) -> bool:
         return False
 
 
-def saved_key_files(directories: t.Iterable[str]) -> list[str]:
+def saved_key_files(directories: t.Iterable[str], ending: str = "keys.json") -> list[str]:
     """Return the key files that the playbooks have saved for old snapshots in these directories, the oldest first."""
-    found = {path for directory in directories for path in glob.glob(f"{glob.escape(directory)}/*.keys.json") if os.path.isfile(path)}
+    found = {path for directory in directories for path in glob.glob(f"{glob.escape(directory)}/*.{ending}") if os.path.isfile(path)}
     return sorted(found, key=os.path.getmtime)
 
 
@@ -198,13 +198,18 @@ def _text_of(content: bytes | None) -> str:
     return ESCAPES.sub("", (content or b"").decode(json.detect_encoding(content or b""), "replace")).lstrip("\ufeff")
 
 
-def seal_key_from_file(path: str) -> bytes:
-    """Return a static seal key, which the file has as 32 bytes, in hexadecimal or in base64. Without a path, return no bytes."""
-    content = from_file(path) if path else b""
-    if not path or len(content) == 32:
+def seal_key_in(content: bytes) -> bytes:
+    """Return the static seal key that is given as 32 bytes, in hexadecimal or in base64. Return no bytes for anything else."""
+    if len(content) == 32:
         return content
     text = _text_of(content).strip().replace("-", "+").replace("_", "/")
     key = share_bytes(text + "=" * (len(text) == 43)) or b""
-    if len(key) != 32:
+    return key if len(key) == 32 else b""
+
+
+def seal_key_from_file(path: str) -> bytes:
+    """Return the static seal key of a file, or no bytes without a path. Raise CustodyError if the file has none."""
+    key = seal_key_in(from_file(path)) if path else b""
+    if path and not key:
         raise CustodyError(f"{path} has no seal key: expected 32 bytes, as they are, in hexadecimal or in base64")
     return key

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import contextlib
 import dataclasses
+import functools
 import os
 import tempfile
 import time
@@ -29,7 +30,8 @@ from ansible_collections.holdfast.raft.plugins.module_utils._errors import (
     SharesRefused,
     Unreachable,
 )
-from ansible_collections.holdfast.raft.plugins.module_utils._secrets import from_file, saved_key_files, shares_in
+from ansible_collections.holdfast.raft.plugins.module_utils._seal_blocks import PREVIOUS_KEY_FILE
+from ansible_collections.holdfast.raft.plugins.module_utils._secrets import from_file, saved_key_files, seal_key_from_file, shares_in
 from ansible_collections.holdfast.raft.plugins.module_utils._servers import HOLDFAST, KINDS
 from ansible_collections.holdfast.raft.plugins.module_utils._session import RAFT, Cluster, is_holdfast, read_nodes, try_node
 from ansible_collections.holdfast.raft.plugins.module_utils._unseal import unseal
@@ -147,7 +149,7 @@ class Restore:
     waiter: Waiter
     leave_sealed: bool = False
     take_over: bool = False
-    seal_key: bytes = b""
+    seal_key_file: str = ""
     key_dirs: t.Sequence[str] = ()  # where the playbooks have saved keys for old snapshots
     same_cluster: bool = False
     other_recovery_keys: bool = False
@@ -176,28 +178,63 @@ class Restore:
         _kinship.check_seal(self.contents, leader.url, node.seal_type)
         present = _proof.present_state(leader)
         self.same_cluster = present is not None and bool(present.origin) and present.origin == self.contents.origin
+        self._check_seal_key()
         if self.shares:
             self.shares = self.contents.prove(self.shares)
         elif node.seal_type == "shamir" and (node.threshold, node.shares) != (self.contents.threshold, self.contents.shares):
             self._refuse_unopened(leader.url)
         # Without force, a server takes no snapshot that was sealed with other shares.
         if not self.holdfast and not self.take_over and (self.force or self.contents.seal_type != "shamir"):
-            _kinship.check_place(self.contents, leader)
+            _kinship.check_place(self.contents, leader.url, self.same_cluster)
         if self.contents.seal_type != "shamir":
             self._check_recovery_keys(present, leader.url)
+
+    @functools.cached_property
+    def _seal_keys(self) -> dict[str, bytes]:
+        """Return the static seal keys of this controller by file. Those that the servers have come first."""
+        if not self.seal_key_file:
+            return {}
+        keys = {self.seal_key_file: seal_key_from_file(self.seal_key_file)}
+        for path in [self._previous_seal_key, *saved_key_files(self._saved_in, "seal.key")]:
+            with contextlib.suppress(CustodyError):
+                keys[path] = seal_key_from_file(path)
+        return keys
+
+    @property
+    def _previous_seal_key(self) -> str:
+        return os.path.join(os.path.dirname(self.seal_key_file), PREVIOUS_KEY_FILE)
+
+    @property
+    def _saved_in(self) -> list[str]:
+        return [*self.key_dirs, os.path.dirname(os.path.abspath(self.path))]
+
+    @property
+    def _opening_key(self) -> str:
+        """Return the first file whose seal key opens the snapshot, or nothing."""
+        return next((path for path, key in self._seal_keys.items() if self.contents.opens_with_seal_key(key)), "")
+
+    def _check_seal_key(self) -> None:
+        """Refuse a snapshot from before a rotation of the seal key while the servers lack its key."""
+        saved = self._opening_key if self.contents.seal_type == "static" and self.same_cluster else ""
+        if saved not in ("", self.seal_key_file, self._previous_seal_key):
+            raise Refused(
+                f"{self.path} was sealed with an earlier seal key, which the servers no longer have; nothing was sent. Copy {saved} to "
+                f"{self._previous_seal_key}, run the playbook build, and restore again. {self._where_keys_are()}"
+            )
 
     def _check_recovery_keys(self, present: Contents | None, url: str) -> None:
         """Refuse a snapshot whose recovery keys are not at hand. An automatic seal would open it, and nobody would notice the loss."""
         if present is None:
             self.unproven = "the token may not read a snapshot, so the recovery keys of this one were not compared with the cluster's"
             return
-        self.other_recovery_keys = not self.contents.has_recovery_keys_of(present, self.seal_key)
-        if self.shares and self.contents.accepts(self.shares, self.seal_key) is False:
+        seal_keys = list(self._seal_keys.values())
+        self.other_recovery_keys = not self.contents.has_recovery_keys_of(present, seal_keys)
+        if self.shares and self.contents.accepts(self.shares, seal_keys) is False:
             raise Refused(f"the recovery keys given are not those of {self.path}; nothing was sent. {self._where_keys_are()}")
         if self.other_recovery_keys and not self.shares and self.take_over and not self.same_cluster:
             self.unproven = f"{self.path} is another cluster's: after the restore only its recovery keys are valid, and none were given"
         elif self.other_recovery_keys and not self.shares and not (self.force and self.leave_sealed):
-            if self.seal_key and not self.same_cluster and not self.contents.opens_with_seal_key(self.seal_key):
+            if seal_keys and not self.same_cluster and self._opening_key not in (self.seal_key_file, self._previous_seal_key):
                 raise Refused(_kinship.OTHER_KEY.format(self.path, self.contents.seal_type, url))
             raise Refused(
                 f"{self.path} has other recovery keys than {url}: it is from before a rekey, or from another cluster. After the restore, "
@@ -209,9 +246,9 @@ class Restore:
     def _where_keys_are(self) -> str:
         """Say how to give the snapshot's keys, and name the saved files that have them or may have them."""
         verdicts = {}
-        for path in saved_key_files([*self.key_dirs, os.path.dirname(os.path.abspath(self.path))]):
+        for path in saved_key_files(self._saved_in):
             try:
-                verdicts[path] = self.contents.accepts(shares_in(from_file(path)), self.seal_key)
+                verdicts[path] = self.contents.accepts(shares_in(from_file(path)), list(self._seal_keys.values()))
             except CustodyError:
                 verdicts[path] = None
         how = "Give the snapshot's keys with shares_file (in the playbook restore: holdfast_restore_shares_file)."

@@ -268,6 +268,12 @@ options:
   seal_key_src:
     description: A file on the controller with the key of the seal V(static), in hex or base64, where O(seal) gives none.
     type: path
+  previous_seal_key_src:
+    description:
+      - A file on the controller with the key that was used before that of O(seal_key_src). The server opens what either key has sealed.
+      - It is ignored while it does not exist.
+    type: path
+    version_added: 0.3.0
   audit:
     description:
       - Where the server logs all requests, a list of dictionaries with C(type), C(path), C(description) and C(options), as in the
@@ -410,6 +416,12 @@ storage:
   returned: success
   type: str
   sample: raft
+seal:
+  description: The seal blocks that the host had and those that it gets, without their secrets, for M(holdfast.raft.raft_preflight).
+  returned: O(state) is V(present), V(planned) or V(restarted)
+  type: dict
+  sample: {configured: {}, wanted: {transit: {disabled: false, fingerprints: {}, key_name: unseal}}, missing: [transit.mount_path]}
+  version_added: 0.3.0
 ca:
   description: The CA that the host had, as PEM.
   returned: success
@@ -488,7 +500,7 @@ SPEC = {
     # As one text, since the values of a dictionary would be masked one by one, also where they only look like a secret.
     "service_environment": {"type": "json", "default": "{}", "no_log": True},
     "seal": {"type": "json", "default": "{}", "no_log": True},
-    "seal_key_src": {"type": "path", "no_log": False},
+    **{name: {"type": "path", "no_log": False} for name in ("seal_key_src", "previous_seal_key_src")},
     "audit": {"type": "json", "default": "[]", "no_log": True},
     "service_manager": text("auto", "auto", "systemd", "process"),
     # From the action plugin: {version, extras, path, release, supervisor, tls, ca, looks}. No path while the archive is not on this host;

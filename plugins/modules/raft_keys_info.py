@@ -29,6 +29,9 @@ options:
   seal_key_file:
     description: The file with the key of the seal C(static).
     type: path
+  previous_seal_key_file:
+    description: The file with the key before that one, which the servers still have. It is ignored if it does not exist.
+    type: path
 seealso:
   - module: holdfast.raft.raft_rekey
 """
@@ -53,10 +56,15 @@ shares:
   type: dict
   sample: {status: proven, reason: ""}
 seal_key:
-  description: The result for O(seal_key_file), in the form of RV(shares).
+  description: The result for the seal key, in the form of RV(shares). It is proven if either file has the right one.
   returned: success
   type: dict
   sample: {status: unproven, reason: no seal key was given}
+previous_seal_key_needed:
+  description: Whether the root key is still protected by the key in O(previous_seal_key_file).
+  returned: success
+  type: bool
+  sample: false
 seal_type:
   description: The type of the cluster's seal.
   returned: success
@@ -69,6 +77,8 @@ seal_key_id:
   sample: f309a82d
 """
 
+import os
+
 from ansible.module_utils.basic import AnsibleModule
 
 from ansible_collections.holdfast.raft.plugins.module_utils import _module
@@ -78,20 +88,23 @@ from ansible_collections.holdfast.raft.plugins.module_utils._secrets import seal
 
 
 def run(module: AnsibleModule) -> dict[str, object]:
-    shares, seal_key, unread = [], b"", {}
+    shares, seal_keys, unread = [], [], {}
+    current, previous = module.params["seal_key_file"], module.params["previous_seal_key_file"]
     try:
         shares = _module.shares_of(module)
     except CustodyError as exc:
         unread["shares"] = Proof("unproven", str(exc))
     try:
-        seal_key = seal_key_from_file(module.params["seal_key_file"] or "")
+        paths = [current, previous] if previous and os.path.exists(previous) else [current]
+        seal_keys = [seal_key_from_file(path) for path in paths] if current else []
     except CustodyError as exc:
         unread["seal_key"] = Proof("unproven", str(exc))
-    proofs = prove_keys(_module.cluster_of(module).leader(), shares, seal_key, may_begin_rekey=not module.check_mode)
+    proofs = prove_keys(_module.cluster_of(module).leader(), shares, seal_keys, may_begin_rekey=not module.check_mode)
     return {
         "changed": False,
         "shares": unread.get("shares", proofs.shares)._asdict(),
         "seal_key": unread.get("seal_key", proofs.seal_key)._asdict(),
+        "previous_seal_key_needed": proofs.seal_key_index > 0,
         "seal_type": proofs.seal_type,
         "seal_key_id": proofs.seal_key_id,
     }
@@ -104,6 +117,7 @@ def main() -> None:
             **_module.authentication(),
             **_module.shares(),
             "seal_key_file": {"type": "path", "no_log": False},
+            "previous_seal_key_file": {"type": "path", "no_log": False},
         },
         supports_check_mode=True,
     )

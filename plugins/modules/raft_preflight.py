@@ -76,6 +76,10 @@ options:
         description: The certificate on the host, as PEM.
         type: str
         default: ""
+      seal:
+        description: Its seal, as RV(holdfast.raft.holdfast_node#module:seal) describes it.
+        type: dict
+        version_added: 0.3.0
       tls_cert:
         description: The file of the certificate that the run gives it, where that is not in O(certificate_dir).
         type: path
@@ -104,6 +108,11 @@ options:
     elements: str
     default: []
     version_added: 0.2.0
+  force_seal:
+    description: Allow a changed seal that seems wrong, unless the cluster itself confirms that it is.
+    type: bool
+    default: false
+    version_added: 0.3.0
   ca_key:
     description: The key of O(ca_cert), where the run would make or renew that CA.
     type: path
@@ -253,6 +262,12 @@ automatic:
   type: bool
   sample: false
   version_added: 0.2.0
+seal_type:
+  description: The seal of a cluster that exists. Empty if no server answers, and during a seal migration.
+  returned: success
+  type: str
+  sample: shamir
+  version_added: 0.3.0
 token:
   description: Whether there is a token, and it may read the membership as far as can be told. False only where none is needed.
   returned: success
@@ -284,8 +299,10 @@ from ansible_collections.holdfast.raft.plugins.module_utils import (
     _pki,
     _preflight,
     _proof,
+    _seal_blocks,
 )
 from ansible_collections.holdfast.raft.plugins.module_utils._client import Client, Settings
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster import Node
 from ansible_collections.holdfast.raft.plugins.module_utils._custody import CommandCustody, FileCustody
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import (
     CustodyError,
@@ -339,6 +356,8 @@ def preflight(module: AnsibleModule) -> dict[str, object]:
     reason = keys.problem or _preflight.shares_problem(work, keys.shares, _place(module))
     settings = settings if settings.token else dataclasses.replace(settings, token=keys.token)
     sight = Sight(None, {})
+    if params["installs"]:
+        _check_seal(module, list(nodes.values()), settings)
     if not work.initialized:
         _preflight.check_oldest(params["servers"])
         _check_init(params, hosts)
@@ -379,11 +398,36 @@ def preflight(module: AnsibleModule) -> dict[str, object]:
         "joining": [host.host for host in work.joining],
         "called": {} if params["installs"] else {host.host: host.node_id for host in hosts},
         "shares": not reason or keys.interrupted or not work.threshold,
-        "automatic": work.initialized and not _preflight.has_shares(nodes.values()),
+        "automatic": work.initialized and _preflight.seal_type(nodes.values()) != _preflight.SHAMIR,
+        "seal_type": _preflight.seal_type(nodes.values()),
         "token": bool(settings.token and not problem),
         "fresh": [host.host for host in work.fresh],
         "asked": [host.url for host in hosts if host.present and not _preflight.is_silent(host, nodes, (*work.restarting, *waiting))],
     }
+
+
+def _check_seal(module: AnsibleModule, nodes: list[Node], settings: Settings) -> None:
+    """Refuse a seal with which a server would not start, or would stay sealed."""
+    hosts = [entry for entry in module.params["hosts"] if entry["seal"]]
+    for entry in hosts:
+        if entry["seal"]["missing"]:
+            raise Refused(
+                f"holdfast_seal lacks {' and '.join(entry['seal']['missing'])}, which {entry['host']} needs; {_preflight.UNCHANGED}"
+            )
+    changed = [entry["seal"]["wanted"] for entry in hosts if entry["seal"]["wanted"] not in (None, entry["seal"]["configured"])]
+    configured = [entry["seal"]["configured"] for entry in hosts if entry["state"]]
+    if not changed or not configured:
+        return
+    leading = next((node for node in nodes if node.reachable and node.is_leader), None)
+    leader = Client(leading.url, settings) if leading and settings.token else None
+    state = _proof.present_state(leader) if leader else None
+    seal_type = _preflight.seal_type(node for node in nodes if not node.migrates)
+    protection = _seal_blocks.Protection(state.seal_type, state.seal_key_id) if state else _seal_blocks.Protection(seal_type)
+    for wanted in changed:
+        if fault := _seal_blocks.fault(wanted, configured, protection, module.params["force_seal"]):
+            raise Refused(f"{fault}. Nothing was changed")
+    if leader and leading and leading.product == HOLDFAST.name and any(_seal_blocks.enabled(wanted) != "shamir" for wanted in changed):
+        _preflight.check_auto_unseal(leader)
 
 
 def _check_audit_devices(module: AnsibleModule, leader: Client) -> None:
@@ -508,6 +552,7 @@ def main() -> None:
         **{name: {"type": "bool", "default": False} for name in ("non_voter", "present", "running", "state", "restart")},
         **{name: {"type": "str", "default": ""} for name in ("ca", "certificate")},
         **{name: {"type": "path", "no_log": False} for name in ("tls_cert", "tls_key")},
+        "seal": {"type": "dict"},
     }
     module = AnsibleModule(
         argument_spec={
@@ -520,6 +565,7 @@ def main() -> None:
             "certificate_dir": {"type": "path"},
             "older_certificates": {"type": "bool", "default": False},
             "pki": {"type": "dict"},
+            "force_seal": {"type": "bool", "default": False},
             "new_ca": {"type": "bool", "default": False},
             "restart": {"type": "bool", "default": True},
             "installs": {"type": "bool", "default": True},

@@ -66,6 +66,13 @@ options:
     description: End the attempt of somebody else, who is replacing the shares at this moment.
     type: bool
     default: false
+  rotate_root_key:
+    description:
+      - Replace the root key under an automatic seal, too. After a new seal key, the old one and an old snapshot would still give it away.
+      - Vault cannot do that.
+    type: bool
+    default: false
+    version_added: 0.3.0
 seealso:
   - module: holdfast.raft.raft_bootstrap
 """
@@ -99,9 +106,10 @@ from ansible.module_utils.basic import AnsibleModule
 from ansible_collections.holdfast.raft.plugins.module_utils import _lasting, _module, _pgp, _rights
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError, Refused
 from ansible_collections.holdfast.raft.plugins.module_utils._rekey import Kept, Rekey, rekey
-from ansible_collections.holdfast.raft.plugins.module_utils._servers import has_auto_unseal, kind_of, rekey_path
+from ansible_collections.holdfast.raft.plugins.module_utils._servers import VAULT, has_auto_unseal, kind_of, rekey_path
 
 ROTATE = "sys/rotate"  # of the data key
+ROTATE_ROOT = "sys/rotate/root"
 
 
 def run(module: AnsibleModule) -> dict[str, object]:
@@ -118,7 +126,11 @@ def run(module: AnsibleModule) -> dict[str, object]:
     if kind_of(status) is None:
         raise Refused(f"{leader.url} is no secret store; nothing was changed")
     base = rekey_path(status)
-    _rights.check(leader, {f"{base}/init": _rights.UPDATE, f"{base}/update": _rights.UPDATE, ROTATE: _rights.SUDO})
+    rotations = {ROTATE_ROOT: "root key"} if params["rotate_root_key"] and has_auto_unseal(status) else {}
+    if rotations and kind_of(status) == VAULT:
+        raise Refused("rotate_root_key: Vault cannot replace only its root key; nothing was changed. Leave the option out")
+    rotations[ROTATE] = "data key"
+    _rights.check(leader, {f"{base}/init": _rights.UPDATE, f"{base}/update": _rights.UPDATE, **dict.fromkeys(rotations, _rights.SUDO)})
     if module.check_mode:
         return {"changed": True, "former_shares_file": "", "share_files": []}
     wish = {
@@ -136,10 +148,11 @@ def run(module: AnsibleModule) -> dict[str, object]:
             files = _pgp.write(params["share_dir"], params["pgp_key_files"], answer["keys_base64"])
         except OSError as exc:
             module.warn(f"the encrypted shares are in {kept.place} only, since {params['share_dir']} cannot be written: {exc.strerror}")
-    try:
-        leader.put(ROTATE, {})
-    except RaftError as exc:
-        module.warn(f"the new shares are valid, but the data key is the old one: {exc}. Run: operator rotate")
+    for path, key in rotations.items():
+        try:
+            leader.put(path, {})
+        except RaftError as exc:
+            module.warn(f"the new shares are valid, but the {key} is the old one: {exc}. Run: write -force {path}")
     return {"changed": True, "former_shares_file": before, "share_files": files}
 
 
@@ -157,6 +170,7 @@ def main() -> None:
             "pgp_key_files": {"type": "list", "elements": "path", "no_log": False},
             "share_dir": {"type": "path"},
             "allow_ephemeral": {"type": "bool", "default": False},
+            "rotate_root_key": {"type": "bool", "default": False, "no_log": False},
             "force": {"type": "bool", "default": False},
         },
         required_by={"share_dir": ["pgp_key_files"]},

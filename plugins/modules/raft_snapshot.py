@@ -111,8 +111,8 @@ options:
     version_added: 0.3.0
   key_dirs:
     description:
-      - Directories with saved C(*.keys.json) files. If the snapshot's keys are missing, the error names the file that has them. The
-        directory of O(path) is always searched.
+      - Directories with saved C(*.keys.json) and C(*.seal.key) files. If the snapshot's keys are missing, the error names the file that
+        has them. The directory of O(path) is always searched.
     type: list
     elements: path
     default: []
@@ -294,7 +294,7 @@ def restored(module: AnsibleModule, cluster: Cluster, file: str) -> dict[str, ob
         waiter=_module.waiter_of(module),
         leave_sealed=params["leave_sealed"],
         take_over=params["take_over"],
-        seal_key=seal_key_from_file(params["seal_key_file"] or ""),
+        seal_key_file=params["seal_key_file"] or "",
         key_dirs=params["key_dirs"],
     )
     leader = job.observe()

@@ -98,7 +98,6 @@ from ansible_collections.holdfast.raft.plugins.module_utils._cluster import Node
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import CustodyError, RaftError, TimedOut, Unreachable
 from ansible_collections.holdfast.raft.plugins.module_utils._session import ELECTION, Cluster, read_nodes, try_node
 from ansible_collections.holdfast.raft.plugins.module_utils._unseal import (
-    OPENS_BY_RESTART,
     add,
     needed,
     opens_by_restart,
@@ -259,7 +258,10 @@ class Unsealing:
 
 
 def _needs_restart(nodes: list[Node]) -> str:
-    return f"{', '.join(node.url for node in nodes)} is sealed and {OPENS_BY_RESTART}"
+    return (
+        f"{', '.join(node.url for node in nodes)} is sealed and has an automatic seal. If it has just started, its seal does not work, and "
+        "its log says why. If it was sealed over the API, it opens only when it is restarted"
+    )
 
 
 def _stuck(server: Server) -> bool:

@@ -18,6 +18,8 @@ class Stored:
     seal_key: str = ""
     ca_key: str = ""
     old_keys: str = ""
+    previous_seal_key: str = ""
+    unused_seal_key: str = ""  # The inventory no longer asks for it.
 
 
 def backups(stored: Stored, seal_type: str) -> list[str]:
@@ -25,11 +27,18 @@ def backups(stored: Stored, seal_type: str) -> list[str]:
     automatic = seal_type not in ("", "shamir")
     opens = "no server can be unsealed and no snapshot can be opened"
     recovers = "no new root token can be made, and no rekey or seal migration is possible"
+    former = stored.unused_seal_key or (stored.seal_key if seal_type not in ("", "static") else "")
     lines = [
         (stored.shares and not automatic, f"{stored.shares}: unseal keys and root token. Without the keys, {opens}"),
         (stored.shares and automatic, f"{stored.shares}: recovery keys and root token. Without the keys, {recovers}"),
-        (stored.seal_key and automatic, f"{stored.seal_key}: seal key. Without it, {opens}"),
-        (automatic and not stored.seal_key, f"the key of the seal {seal_type}. Without it, {opens}"),
+        (stored.seal_key and not former, f"{stored.seal_key}: seal key. Without it, {opens}"),
+        (former, f"{former}: a former seal key. Without it, the snapshots that it has sealed cannot be restored"),
+        (
+            stored.previous_seal_key and seal_type == "static",
+            f"{stored.previous_seal_key}: the seal key before it. Without it, the servers may stay sealed. To retire it, run the playbook "
+            "rekey with holdfast_rotate_seal_key=true",
+        ),
+        (automatic and (former or not stored.seal_key), f"the key of the seal {seal_type}. Without it, {opens}"),
         (stored.ca_key, f"{stored.ca_key} and ca.pem: the CA. Without them, every client needs a new CA"),
         (stored.old_keys, f"{stored.old_keys}: keys of older snapshots. Without them, those cannot be restored"),
     ]

@@ -14,7 +14,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._client import check
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._expression import is_secret, settings_of
 from ansible_collections.holdfast.raft.plugins.module_utils._libpq import environment_of
-from ansible_collections.holdfast.raft.plugins.module_utils._servers import HOLDFAST, KINDS, VAULT
+from ansible_collections.holdfast.raft.plugins.module_utils._servers import HOLDFAST, KINDS, OPENBAO, VAULT, version_numbers
 from ansible_collections.holdfast.raft.plugins.module_utils._servers.release import Release
 
 # What needs more than the node itself; every other provider, backend or seal needs nothing, or is not of this collection.
@@ -22,6 +22,7 @@ PROVIDERS = {"aws": "aws", "k8s": "k8s", "mdns": "mdns", "srv": "srv"}
 BACKENDS = {"postgresql": "postgresql"}
 SEALS = {"awskms": "aws"}
 WITHOUT_AUDIT = ("0.0.", "0.1.")  # how those versions of holdfast begin
+PLUGIN_SEALS = ("alicloudkms", "awskms", "azurekeyvault", "gcpckms", "ocikms", "pkcs11")  # OpenBao has them built in until 2.6.
 
 PEM = ("leader_ca_cert", "leader_client_cert", "leader_client_key")
 TEXTS = ("leader_api_addr", "auto_join", "auto_join_scheme", "leader_tls_servername", *PEM, *(f"{name}_file" for name in PEM))
@@ -43,6 +44,17 @@ def release_fault(release: Release, storage: str, non_voter: bool) -> str:
     if non_voter and not KINDS[release.server].has_non_voters and "+ent" not in release.version:
         return f"holdfast_node_non_voter: every server of {release.server} votes, but in its Enterprise edition; leave it out"
     return ""
+
+
+def seal_plugin_fault(release: Release, seal: t.Iterable[str], settings: t.Iterable[str]) -> str:
+    """Return why this release of OpenBao would not start with the seal, or nothing."""
+    lacking = [seal_type for seal_type in seal if seal_type in PLUGIN_SEALS]
+    if not lacking or "plugin" in settings or release.server != OPENBAO.name or version_numbers(release.version) < (2, 7):
+        return ""
+    return (
+        f"holdfast_seal: OpenBao {release.version} has the seal {lacking[0]} only as a plugin, so no server would start. Put the plugin on "
+        "every host and declare it in holdfast_node_settings (plugin, plugin_directory), or stay with OpenBao 2.6"
+    )
 
 
 def protection_fault(seal: t.Any, audit: t.Any, server: str, version: str = "") -> str:

@@ -8,10 +8,13 @@ from __future__ import annotations
 
 import dataclasses
 import filecmp
+import glob
 import os
+import time
 import typing as t
 
 from ansible_collections.holdfast.raft.plugins.module_utils import _lasting
+from ansible_collections.holdfast.raft.plugins.module_utils._seal_blocks import PREVIOUS_KEY_FILE
 from ansible_collections.holdfast.raft.plugins.plugin_utils._values import Given
 
 Environment = t.Mapping[str, str]
@@ -116,6 +119,22 @@ class Places:
     def seal_key(self) -> str:
         """The key that unseals the servers, where this collection has made one."""
         return f"{self.secrets}/seal.key"
+
+    @property
+    def previous_seal_key(self) -> str:
+        """Return the file of the key that the servers still accept beside that one."""
+        return f"{self.secrets}/{PREVIOUS_KEY_FILE}"
+
+    def unsaved(self, occasion: str, paths: t.Collection[str]) -> list[dict[str, str]]:
+        """Return source and destination for each of these key files that is not yet in the directory of old keys."""
+        stem = f"{self.old_keys}/before-{occasion}-{time.strftime('%Y%m%dT%H%M%SZ', time.gmtime())}"
+        saved = glob.glob(f"{glob.escape(self.old_keys)}/*")
+        endings = {self.keys.shares_file: "keys.json", self.seal_key: "seal.key", self.previous_seal_key: PREVIOUS_KEY_FILE}
+        return [
+            {"src": path, "dest": f"{stem}.{endings[path]}"}
+            for path in paths
+            if os.path.isfile(path) and not any(same_content(path, other) for other in saved)
+        ]
 
     @property
     def environment(self) -> str:

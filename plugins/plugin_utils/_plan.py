@@ -116,6 +116,15 @@ class Plan:
         return "" if isinstance(seal["static"], dict) and seal["static"].get("current_key") else self.places.seal_key
 
     @functools.cached_property
+    def previous_seal_key(self) -> str:
+        """Return the file of the key before that one. It exists during a rotation, and for the restore of an older snapshot."""
+        return self.places.previous_seal_key if self.seal_key else ""
+
+    @functools.cached_property
+    def rotates_seal_key(self) -> bool:
+        return self.playbook == "rekey" and self.given.flag("holdfast_rotate_seal_key")
+
+    @functools.cached_property
     def reboots(self) -> bool:
         return self.given.flag("holdfast_reboot")
 
@@ -142,6 +151,7 @@ class Plan:
             "ca": self.places.certificates.ca,
             "certificate_dir": self.places.certificates.directory,
             "seal_key": self.seal_key,
+            "previous_seal_key": self.previous_seal_key,
             "old_keys": self.places.old_keys,
             "service": self.service,
             "wanted": self.wanted,

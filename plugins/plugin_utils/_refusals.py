@@ -121,6 +121,29 @@ def seal_key_that_would_be_lost(plan: Plan) -> str:
     return f"{fault}. Nothing was changed" if fault else ""
 
 
+def seal_key_that_cannot_be_rotated(plan: Plan) -> str:
+    """Refuse holdfast_rotate_seal_key unless build made the key, and every server can get the new one."""
+    if not plan.rotates_seal_key:
+        return ""
+    static = plan.given.value("holdfast_seal")["static"] if plan.seal_key else None
+    left_out = sorted(set(plan.groups[plan.group]) - (set(plan.called) - set(plan.removed)))
+    if not plan.seal_key or static:
+        reason = "replaces only a key that build made, with holdfast_seal: {static: {}}. For other keys, see Another key in docs/server.md"
+    elif plan.in_database:
+        reason = "cannot see which key protects data in PostgreSQL. Change the key by hand: see Another key in docs/server.md"
+    elif left_out:
+        reason = f"needs every server, and this run leaves out {', '.join(left_out)}. Run it without --limit and holdfast_remove"
+    elif not os.path.isfile(plan.seal_key):
+        reason = f"needs the present key, and {plan.seal_key} is not on this controller. Copy it from the one that built the cluster"
+    elif is_vault_encrypted(plan.seal_key):
+        reason = f"cannot write {plan.seal_key} back encrypted. Run ansible-vault decrypt on it, then the rekey, then ansible-vault encrypt"
+    elif not plan.given.flag("holdfast_allow_ephemeral") and (fault := _lasting.fault(plan.seal_key)):
+        reason = f"would lose the new key: {fault}"
+    else:
+        return foreign_servers(plan) or shared_settings(plan)
+    return f"holdfast_rotate_seal_key {reason}. Nothing was changed"
+
+
 def nothing_to_restore(plan: Plan) -> str:
     """In a workflow that names no file, a job before has saved one."""
     path = snapshot_given(plan) or absolute(plan.given.text("holdfast_result_snapshot"))
@@ -219,11 +242,12 @@ RULES: dict[str, tuple[Rule, ...]] = {
     "upgrade": BUILD,
     "rotate_certificates": (foreign_servers, certificates_of_others, nothing_to_rotate, shared_settings, ca_of_a_part),
     "rolling_restart": (*BUILD, lacking_tasks),
+    "rekey": (seal_key_that_cannot_be_rotated,),
     "shrink": (foreign_servers, unknown_leavers, leavers_of_others),
     "restore": (nothing_to_restore, another_one_confirmed, keys_that_would_be_lost, encrypted_keys_replaced),
     "clean": (foreign_servers, unconfirmed_removal, removal_of_a_part, old_keys_that_would_be_lost),
     "decommission": (foreign_servers, unconfirmed_end, snapshots_that_would_be_lost, old_keys_that_would_be_lost),
-    **dict.fromkeys(("status", "snapshot", "policies", "unseal", "seal", "rekey"), ()),
+    **dict.fromkeys(("status", "snapshot", "policies", "unseal", "seal"), ()),
 }
 
 

@@ -89,8 +89,8 @@ SETTINGS = {
         ("certificates", "ca_begin", "ca_switch", "ca_finish"),
     ),
     # A new cluster
-    "holdfast_secret_shares": Setting("int", "Number of unseal shares.", f"{BUILD}, rekey", "5"),
-    "holdfast_secret_threshold": Setting("int", "How many of them unseal a server.", f"{BUILD}, rekey", "3"),
+    "holdfast_secret_shares": Setting("int", "Number of unseal keys or, with holdfast_seal, of recovery keys.", f"{BUILD}, rekey", "5"),
+    "holdfast_secret_threshold": Setting("int", "How many of them are needed.", f"{BUILD}, rekey", "3"),
     "holdfast_pgp_keys": Setting(
         "list",
         "Files of public PGP keys, one for each keeper of a share. Implies holdfast_leave_sealed.",
@@ -118,6 +118,9 @@ SETTINGS = {
         "keeps as seal.key in holdfast_secrets_dir.",
         CHANGE,
         "shares",
+    ),
+    "holdfast_rotate_seal_key": Setting(
+        "bool", "Also replace the static seal key that build made. Every server restarts twice, one at a time.", "rekey", "false"
     ),
     "holdfast_audit": Setting(
         "list",
@@ -157,8 +160,8 @@ SETTINGS = {
         "bool",
         "shrink: allow steps that leave no majority of healthy voters. restore: also a snapshot of another cluster, or one that does not "
         "know the token. snapshot: also in the place of another cluster's. rotate_certificates: also what was made less than a day ago. "
-        "build, with certificates from elsewhere: also older ones than the hosts have. rekey: also while somebody else "
-        "replaces the shares.",
+        "build: also older certificates from elsewhere than the hosts have, and a changed seal that cannot be checked against the cluster. "
+        "rekey: also while somebody else replaces the shares.",
         "shrink, restore, snapshot, rotate_certificates, build, rekey",
         "false",
     ),
@@ -202,6 +205,7 @@ TAKEN = {
     "holdfast_node_restart": "holdfast_restart",
     "holdfast_node_seal": "holdfast_seal",
     "holdfast_node_seal_key_src": "holdfast_secrets_dir",
+    "holdfast_node_previous_seal_key_src": "holdfast_secrets_dir",
     "holdfast_node_audit": "holdfast_audit",
     "holdfast_node_state": "the playbook for it",
     "holdfast_node_way_back": "the playbooks, which know it",

@@ -16,7 +16,7 @@ from ansible.errors import AnsibleError
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import CustodyError
 from ansible_collections.holdfast.raft.plugins.module_utils._secrets import VAULT_HEADER, is_vault_encrypted
 
-OPTIONS = ("shares_file", "token_file", "seal_key_file")
+OPTIONS = ("shares_file", "token_file", "seal_key_file", "previous_seal_key_file")
 
 
 def read(loader: t.Any, path: str) -> bytes:

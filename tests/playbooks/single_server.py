@@ -4,6 +4,7 @@
 from __future__ import annotations
 
 import base64
+import contextlib
 import json
 import os
 import pathlib
@@ -31,14 +32,58 @@ def until(condition: t.Callable[[], object]) -> None:
         time.sleep(0.05)
 
 
-class SingleServer:
+class Api:
+    """A client of one server."""
+
+    def __init__(self, url: str, token: str = "", ca_cert: pathlib.Path | None = None) -> None:
+        self.url, self.token, self.ca_cert = url, token, ca_cert
+
+    def request(self, method: str, path: str, body: object = None) -> requests.Response:
+        with requests.Session() as session:
+            session.trust_env, session.verify = False, str(self.ca_cert) if self.ca_cert else True
+            content = {"data" if isinstance(body, bytes) else "json": body}
+            return session.request(method, f"{self.url}/v1/{path}", headers={"X-Vault-Token": self.token}, timeout=60, **content)
+
+    def unseal(self, shares: t.Sequence[str]) -> None:
+        for share in shares:
+            self.request("PUT", "sys/unseal", {"key": share})
+        until(lambda: self.request("GET", "sys/health").status_code == 200)
+
+    def makes_a_root_token(self, shares: t.Sequence[str]) -> bool:
+        """Let the server itself judge the keys, independently of the collection."""
+        base = "sys/generate-root-token" if self.request("GET", "sys/generate-root-token/attempt").ok else "sys/generate-root"
+        started = self.request("PUT", f"{base}/attempt", {}).json()
+        nonce = started.get("data", started)["nonce"]
+        for share in shares:
+            response = self.request("PUT", f"{base}/update", {"key": share, "nonce": nonce}).json()
+            if token := (response.get("data") or response).get("encoded_token"):
+                return bool(base64.b64decode(token + "=="))
+        self.request("DELETE", f"{base}/attempt")
+        return False
+
+
+def shares_in(path: pathlib.Path) -> list[str]:
+    stored = json.loads(path.read_text())
+    return list(stored.get("keys_base64") or stored["recovery_keys_base64"])
+
+
+@contextlib.contextmanager
+def transit_seal(program: str, home: pathlib.Path) -> t.Iterator[dict[str, str]]:
+    """Run a server with a transit key, and give the settings of a seal that uses it."""
+    with SingleServer(program, home) as service:
+        service.request("POST", "sys/mounts/transit", {"type": "transit"}).raise_for_status()
+        service.request("POST", "transit/keys/unseal", {}).raise_for_status()
+        yield {"address": service.url, "token": service.token, "mount_path": "transit", "key_name": "unseal"}
+
+
+class SingleServer(Api):
     """Use it as a context manager: it is initialised with two of three keys, and its keys are in `keys`."""
 
-    def __init__(self, program: str, home: pathlib.Path, seal: dict[str, t.Any] | None = None) -> None:
-        self.program, self.home, self.seal, self.token = program, home, seal, ""
+    def __init__(self, program: str, home: pathlib.Path, seal: dict[str, t.Any] | None = None, port: int = 0) -> None:
+        self.program, self.home, self.seal = program, home, seal
         self.keys, self.seal_key = home / "secrets" / "init.json", home / "secrets" / "seal.key"
-        self.port = free_base()
-        self.url = f"http://127.0.0.1:{self.port}"
+        self.port = port or free_base()
+        super().__init__(f"http://127.0.0.1:{self.port}")
 
     def __enter__(self) -> SingleServer:
         for directory in ("data", "secrets"):
@@ -73,31 +118,8 @@ class SingleServer:
         self.process.kill()
         self.process.wait()
 
-    def request(self, method: str, path: str, body: object = None) -> requests.Response:
-        with requests.Session() as session:
-            session.trust_env = False
-            return session.request(method, f"{self.url}/v1/{path}", json=body, headers={"X-Vault-Token": self.token}, timeout=60)
-
     def shares(self) -> list[str]:
-        stored = json.loads(self.keys.read_text())
-        return list(stored.get("keys_base64") or stored["recovery_keys_base64"])
-
-    def unseal(self, shares: t.Sequence[str]) -> None:
-        for share in shares:
-            self.request("PUT", "sys/unseal", {"key": share})
-        until(lambda: self.request("GET", "sys/health").status_code == 200)
-
-    def makes_a_root_token(self, shares: t.Sequence[str]) -> bool:
-        """Let the server itself judge the keys, independently of the collection."""
-        base = "sys/generate-root-token" if self.request("GET", "sys/generate-root-token/attempt").ok else "sys/generate-root"
-        started = self.request("PUT", f"{base}/attempt", {}).json()
-        nonce = started.get("data", started)["nonce"]
-        for share in shares:
-            response = self.request("PUT", f"{base}/update", {"key": share, "nonce": nonce}).json()
-            if token := (response.get("data") or response).get("encoded_token"):
-                return bool(base64.b64decode(token + "=="))
-        self.request("DELETE", f"{base}/attempt")
-        return False
+        return shares_in(self.keys)
 
     def options(self, **more: object) -> dict[str, t.Any]:
         """Return the options of a module that talks to this server."""

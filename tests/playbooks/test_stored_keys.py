@@ -10,11 +10,12 @@ import pathlib
 import subprocess
 import sys
 import tarfile
+import time
 import typing as t
 
 import pytest
 from local_cluster import collections_path
-from single_server import HOLDFAST, PROGRAMS, SingleServer
+from single_server import HOLDFAST, PROGRAMS, SingleServer, transit_seal, until
 
 sys.path.insert(0, str(collections_path()))
 
@@ -46,10 +47,7 @@ def started(program: str, seal: str, home: pathlib.Path) -> t.Iterator[SingleSer
     with contextlib.ExitStack() as stack:
         block: dict[str, t.Any] | None = {"static": {}} if seal == "static" else None
         if seal == "transit":
-            service = stack.enter_context(SingleServer(LIVE, home / "transit"))
-            service.request("POST", "sys/mounts/transit", {"type": "transit"}).raise_for_status()
-            service.request("POST", "transit/keys/unseal", {}).raise_for_status()
-            block = {"transit": {"address": service.url, "token": service.token, "mount_path": "transit", "key_name": "unseal"}}
+            block = {"transit": stack.enter_context(transit_seal(LIVE, home / "transit"))}
         yield stack.enter_context(SingleServer(program, home, block))
 
 
@@ -98,6 +96,23 @@ def test_the_static_seal_key_is_proven(program: str, tmp_path: pathlib.Path) -> 
         run_module(raft_snapshot.main, server.options(path=tmp_path / "a.snap"))
         with pytest.raises(ModuleFailed, match=r"does not open .*, which was sealed with the key one"):
             run_module(raft_snapshot.main, {"path": str(tmp_path / "a.snap"), "state": "checked", "seal_key_file": str(other)})
+
+
+def test_a_proof_is_no_backup(tmp_path: pathlib.Path) -> None:
+    """Every build would silence the alert about an old snapshot."""
+
+    def saved() -> float:
+        return float(
+            server.request("GET", "sys/metrics?format=prometheus").text.split("\nholdfast_snapshot_saved_timestamp_seconds ")[1].split()[0]
+        )
+
+    with SingleServer(HOLDFAST, tmp_path) as server:
+        assert proofs(server, server.keys)[0] == "proven"
+        proven = time.time()
+        assert saved() == 0
+        run_module(raft_snapshot.main, server.options(path=tmp_path / "a.snap"))
+        until(lambda: saved() > 0)
+        assert saved() >= int(proven)
 
 
 @pytest.mark.parametrize("program", PRODUCTS)

@@ -78,7 +78,7 @@ def test_two_controllers_never_restart_two_servers_at_once(cluster: LocalCluster
 def test_another_run_that_goes_on_restarting(cluster: LocalCluster, tmp_path: pathlib.Path) -> None:
     """Its turn counts, though all servers answer: the one that it restarts is about to go down."""
     before, leader = {name: cluster.pid(name) for name in NAMES}, cluster.leader()
-    turn = ["sh", str(ROOT / "playbooks" / "files" / "turn.sh"), str(cluster.state / "cluster" / "etc" / leader / "turn")]
+    turn = ["sh", str(ROOT / "playbooks" / "tasks" / "files" / "turn.sh"), str(cluster.state / "cluster" / "etc" / leader / "turn")]
     ended = threading.Event()
 
     def go_on() -> None:

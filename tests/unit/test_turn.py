@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Runs on different controllers restart one server at a time: playbooks/files/turn.sh, on the host of the leader."""
+"""Runs on different controllers restart one server at a time: playbooks/tasks/files/turn.sh, on the host of the leader."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ import pytest
 from ansible_collections.holdfast.raft.tests.unit.conftest import ROOT
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import in_time
 
-TEXT = (ROOT / "playbooks" / "files" / "turn.sh").read_text()
+TEXT = (ROOT / "playbooks" / "tasks" / "files" / "turn.sh").read_text()
 LONG = 1000
 
 

@@ -22,7 +22,12 @@ path "sys/storage/raft/snapshot" {
   capabilities = ["read"]
 }
 
-# Whether the servers may have audit devices yet.
+# To refuse what the token could not finish, also if it lacks the policy default.
+path "sys/capabilities-self" {
+  capabilities = ["update"]
+}
+
+# Whether the servers may have an automatic seal and audit devices yet.
 path "sys/storage/raft/upgrade" {
   capabilities = ["read"]
 }

@@ -5,6 +5,10 @@ path "sys/rotate" {
   capabilities = ["update", "sudo"]
 }
 
+path "sys/rotate/root" {
+  capabilities = ["update", "sudo"]
+}
+
 path "sys/rotate/root/*" {
   capabilities = ["read", "update", "delete", "sudo"]
 }

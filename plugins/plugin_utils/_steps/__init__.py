@@ -9,7 +9,7 @@ from __future__ import annotations
 import typing as t
 
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import Ask, Found, Plan
-from ansible_collections.holdfast.raft.plugins.plugin_utils._steps import build, clean, show, shrink, snapshot
+from ansible_collections.holdfast.raft.plugins.plugin_utils._steps import build, clean, rekey, show, shrink, snapshot
 
 Step = t.Callable[[Plan, Ask, Found], Found]
 STEPS: dict[tuple[str, str], Step] = {
@@ -24,7 +24,8 @@ STEPS: dict[tuple[str, str], Step] = {
     ("snapshot", "plan"): snapshot.snapshot,
     ("snapshot", "end"): snapshot.older,
     ("restore", "plan"): snapshot.restore,
-    ("rekey", "plan"): build.rekey,
+    ("rekey", "read"): rekey.hosts,
+    ("rekey", "plan"): rekey.rekey,
     ("rekey", "end"): show.rekeyed,
 }
 

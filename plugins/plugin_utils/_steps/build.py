@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import json
 import os
-import time
 
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._servers import KINDS
@@ -28,7 +27,7 @@ def build(plan: Plan, ask: Ask, _earlier: Found) -> Found:
     found = ask("raft_preflight", **_options(plan), hosts=_survey(plan), **more)
     if plan.playbook == "grow" and not found["initialized"]:
         raise RaftError("No server of the inventory is initialised; build the cluster first, with the playbook holdfast.raft.build.")
-    seal_key_due = _seal_key_due(plan, found["automatic"])
+    seal_key_due = _seal_key_due(plan, found)
     return {
         **_judged(plan, found),
         **_membership(plan, found),
@@ -46,12 +45,11 @@ def _audited(plan: Plan, initialized: bool) -> bool:
     return asked and (initialized or not (plan.leave_sealed or plan.check_mode))
 
 
-def _seal_key_due(plan: Plan, automatic: bool) -> bool:
-    """Whether the key that unseals the servers has to be made. C(automatic): they unseal themselves already. Raises RaftError where it
-    would be another one than theirs."""
+def _seal_key_due(plan: Plan, found: Found) -> bool:
+    """Return True if the static seal key has to be made. Raise RaftError if the servers may have another one already."""
     if not plan.seal_key or os.path.isfile(plan.seal_key):
         return False
-    if automatic:
+    if found["automatic"] and found["seal_type"] in ("", "static"):
         raise RaftError(
             f"{plan.seal_key} is not on this controller, and the servers unseal themselves with the key in it. Nothing was changed. Copy "
             "it from the controller that built the cluster, or write into it what current_key is in the configuration of a server. If they "
@@ -74,6 +72,8 @@ def rolling_restart(plan: Plan, ask: Ask, _earlier: Found) -> Found:
     if away:
         units = ", ".join(dict.fromkeys(map(plan.service_of, away)))
         raise RaftError(f"{', '.join(away)}: sealed or stopped. Nothing was restarted; start {units} there, and unseal it, first.")
+    if installs:
+        _seal_key_due(plan, found)
     if found["joining"]:
         way = "let them join" if service else "use the playbook build"
         raise RaftError(f"{', '.join(found['joining'])}: not members yet. Nothing was restarted; {way} first.")
@@ -86,16 +86,6 @@ def upgrade(plan: Plan, ask: Ask, _earlier: Found) -> Found:
         hosts = [surveyed(member, plan.hostvars[host], present=False) for host, member in plan.members.items()]
         ask("raft_preflight", hosts=hosts, shares_file="", shares_command=[])  # nothing is opened yet
     return {"versions": ask("raft_info", token="", token_file="", token_command=[])["nodes"]}
-
-
-def rekey(plan: Plan, _ask: Ask, _earlier: Found) -> Found:
-    """The new shares are made as those of a new cluster. No share of a keeper is overwritten: each time has its directory."""
-    wanted = new_cluster(plan)
-    for name in ("secret_shares", "secret_threshold"):
-        wanted[name] = plan.given.number(f"holdfast_{name}", 0)  # else as many as there are
-    if wanted["share_dir"]:
-        wanted["share_dir"] += time.strftime("/%Y%m%dT%H%M%SZ", time.gmtime())
-    return {"new_cluster": wanted, "shares_place": plan.places.keys.place, "snapshots": plan.places.snapshots}
 
 
 def _survey(plan: Plan) -> list[Found]:
@@ -114,6 +104,7 @@ def _options(plan: Plan) -> Found:
         "certificate_dir": places.certificates.directory,
         # Those of the collection's own CA have a better way out: new keys for all.
         "older_certificates": not places.certificates.own_ca and given.flag("holdfast_force"),
+        "force_seal": given.flag("holdfast_force"),
         "leave_sealed": plan.leave_sealed,
         "ha_storage": plan.in_database,
         **new_cluster(plan),

@@ -9,10 +9,8 @@ from __future__ import annotations
 
 import glob
 import os
-import time
 
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
-from ansible_collections.holdfast.raft.plugins.plugin_utils._places import same_content
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import RETIRED, Ask, Found, Plan
 
 
@@ -60,7 +58,8 @@ def forget(plan: Plan, ask: Ask, earlier: Found) -> Found:
             f"left there, and so were the certificates in {places.certificates.directory}. If their cluster is gone, remove them by hand"
         }
     shares = places.keys.shares_file
-    files = [*([shares, f"{shares}.pending", f"{shares}.lock"] if shares else []), places.shares, places.seal_key, places.environment]
+    files = [shares, f"{shares}.pending", f"{shares}.lock"] if shares else []
+    files += [places.shares, places.seal_key, places.previous_seal_key, places.environment]
     if places.state and not _others(places.state):
         files.append(places.state)
     gone = [host for host in plan.here if (plan.hostvars[host].get("_holdfast_node_seen") or {"kept": "never seen"}).get("kept") == ""]
@@ -77,13 +76,7 @@ def _keys_of_snapshots(plan: Plan) -> list[Found]:
     places = plan.places
     if not any(glob.glob(f"{glob.escape(places.snapshots)}/**/*.{ending}", recursive=True) for ending in ("snap", "dump")):
         return []
-    stem = f"{places.old_keys}/before-clean-{time.strftime('%Y%m%dT%H%M%SZ', time.gmtime())}"
-    saved = glob.glob(f"{glob.escape(places.old_keys)}/*")
-    return [
-        {"src": path, "dest": f"{stem}.{ending}"}
-        for path, ending in ((places.keys.shares_file, "keys.json"), (places.seal_key, "seal.key"))
-        if os.path.isfile(path) and not any(same_content(path, other) for other in saved)
-    ]
+    return places.unsaved("clean", [places.keys.shares_file, places.seal_key, places.previous_seal_key])
 
 
 def _owners(path: str) -> list[str]:

@@ -66,6 +66,8 @@ def _keys(plan: Plan, ask: Ask, info: Found) -> tuple[list[str], str]:
     stored = _key_summary.Stored(
         shares=places.keys.place if places.keys.shares_command or os.path.isfile(places.keys.shares_file) else "",
         seal_key=plan.seal_key if os.path.isfile(plan.seal_key) else "",
+        previous_seal_key=plan.previous_seal_key if os.path.isfile(plan.previous_seal_key) else "",
+        unused_seal_key=places.seal_key if not plan.seal_key and os.path.isfile(places.seal_key) else "",
         ca_key=ca_key if os.path.isfile(ca_key) else "",
         old_keys=places.old_keys if glob.glob(f"{glob.escape(places.old_keys)}/*") else "",
     )
@@ -75,7 +77,9 @@ def _keys(plan: Plan, ask: Ask, info: Found) -> tuple[list[str], str]:
         return lines, ""
     proofs = {"failed": True, "msg": "the cluster has no leader, or its CA is not here"}
     if any(node["is_leader"] for node in info["nodes"]) and places.certificates.known:
-        proofs = ask("raft_keys_info", tolerate=True, seal_key_file=stored.seal_key or None)
+        proofs = ask(
+            "raft_keys_info", tolerate=True, seal_key_file=stored.seal_key or None, previous_seal_key_file=stored.previous_seal_key or None
+        )
     verdict, fault = _key_summary.verdict(stored, proofs, held_by_others=plan.leave_sealed)
     return [*verdict, *lines], fault
 

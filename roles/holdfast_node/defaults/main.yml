@@ -42,6 +42,7 @@ holdfast_node_retry_join: "{{ holdfast_retry_join | default([], true) }}"
 holdfast_node_service_environment: "{{ holdfast_environment | default({}, true) }}"
 holdfast_node_seal: "{{ holdfast_seal | default({}, true) }}"
 holdfast_node_seal_key_src: ""
+holdfast_node_previous_seal_key_src: ""
 holdfast_node_audit: "{{ holdfast_audit | default([], true) }}"
 holdfast_node_service_manager: auto
 holdfast_node_become: true

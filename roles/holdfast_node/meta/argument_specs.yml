@@ -230,6 +230,10 @@ argument_specs:
         type: path
         description: A file on the controller with the key of the seal V(static), in hex or base64, where O(holdfast_node_seal)
           gives none.
+      holdfast_node_previous_seal_key_src:
+        type: path
+        description: A file on the controller with the key that was used before that of O(holdfast_node_seal_key_src). The
+          server opens what either key has sealed. It is ignored while it does not exist.
       holdfast_node_audit:
         type: list
         description: Where the server logs all requests, a list of dictionaries with C(type), C(path), C(description) and

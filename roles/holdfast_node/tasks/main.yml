@@ -43,6 +43,7 @@
     service_environment: "{{ holdfast_node_service_environment }}"
     seal: "{{ holdfast_node_seal }}"
     seal_key_src: "{{ holdfast_node_seal_key_src | default(omit, true) }}"
+    previous_seal_key_src: "{{ holdfast_node_previous_seal_key_src | default(omit, true) }}"
     audit: "{{ holdfast_node_audit }}"
     service_manager: "{{ holdfast_node_service_manager | default(omit, true) }}"
     seen: "{{ _holdfast_node_seen | default(omit) }}"

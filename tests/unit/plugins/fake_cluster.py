@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A cluster in memory that answers over real TLS as OpenBao 2.6 does (test_fake_cluster compares it with transcripts).
+"""A cluster in memory that answers over real TLS as OpenBao 2.6 does.
+
+test_fake_cluster.py compares it with recordings, and tests/playbooks/test_fakes.py with running servers of each product.
 
 It knows only what the modules use: init, seal, join, membership, autopilot, leadership, snapshots. Faults are attributes.
 """
@@ -83,6 +85,7 @@ class FakeCluster:
         self.authorities = [{"sha256": "0" * 64, "not_before": "2026-01-01T00:00:00Z"}]  # of the cluster port
         self.policies: dict[str, str] = {}
         self.capabilities = ["root"]  # what sys/capabilities-self answers for every path
+        self.asked_for_capabilities = False
         self.denied: set[str] = set()  # paths that the policies of the token do not allow
         self.authorized: list[tuple[str, str]] = []  # requests with the right token
         self.calls: list[str] = []
@@ -184,6 +187,7 @@ class FakeNode:
         if token != self.cluster.token and token not in self.cluster.newer_tokens:
             return 403, ["permission denied"]
         if path == "sys/capabilities-self":  # what the policy default allows
+            self.cluster.asked_for_capabilities = True
             if not self.cluster.capabilities:
                 return 403, ["permission denied"]
             return 200, {asked: ["deny"] if asked in self.cluster.denied else self.cluster.capabilities for asked in body["paths"]}
@@ -411,6 +415,8 @@ class FakeNode:
     def _change(self, call: str, node_id: str, dr_token: str) -> Reply:
         assert self.cluster is not None
         cluster = self.cluster
+        if call != "remove-peer" and (cluster.vault or not self.extensions):
+            return 404, ["unsupported path"]
         if not node_id:
             return 400, ["no server id provided"]
         if call == "remove-peer":
@@ -422,12 +428,10 @@ class FakeNode:
                 if cluster.holdfast:
                     return 200, {"data": None, "warnings": [f"dr_operation_token was ignored: {dr_token}"]}
             return 204, None
-        if not self.extensions:
-            return 404, ["unsupported path"]
         member = cluster.members.get(node_id)
         if call == "promote":
             if member is None or not member.permanent:
-                return 500, ["1 error occurred:\n\t* server is not a non-voter\n\n"]
+                return 400 if cluster.holdfast else 500, ["1 error occurred:\n\t* server is not a non-voter\n\n"]
             member.permanent, member.rounds = False, 2
         elif member is not None and member.permanent:
             return 500, ["1 error occurred:\n\t* server is already a non-voter\n\n"]
@@ -445,7 +449,7 @@ class FakeNode:
             with tarfile.open(fileobj=io.BytesIO(raw), mode="r:gz") as tar:
                 parts = {m.name: tar.extractfile(m).read() for m in tar}  # type: ignore[union-attr]
         except (tarfile.TarError, OSError, EOFError):
-            return 500, ["1 error occurred:\n\t* failed to decompress snapshot: gzip: invalid header\n\n"]
+            return 400 if self.cluster.holdfast else 500, ["1 error occurred:\n\t* failed to decompress snapshot: gzip: invalid header\n\n"]
         key_id = parts["SHA256SUMS.sealed"].split()[0].decode()
         if key_id != self.cluster.key_id and not force:
             text = "possibly the snapshot is using a different set of unseal keys; use the snapshot-force API to bypass this check"

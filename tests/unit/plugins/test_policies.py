@@ -78,6 +78,7 @@ class Work:
         self.run(raft_step_down, node_ids=["n1"])
         self.run(raft_peer, node_ids=["n1"], state="absent", wait_timeout=15)
         self.status()
+        run_module(raft_upgrade.main, self.lab.params(self.cluster), check=True)  # The playbook upgrade asks first if it could finish.
 
     def upgrade(self) -> None:
         self.run(raft_upgrade)
@@ -105,7 +106,8 @@ def asked(cluster: FakeCluster) -> set[tuple[str, str]]:
 def test_sufficient_and_no_more(lab: Lab, tmp_path: pathlib.Path, job: str) -> None:
     work = Work(lab, tmp_path)
     getattr(work, job)()
-    assert asked(work.cluster) - NEEDLESS == rights(job)
+    optional = {("sys/capabilities-self", "update")} if work.cluster.asked_for_capabilities else set()  # The policy default has it, too.
+    assert asked(work.cluster) - NEEDLESS == rights(job) - optional
 
 
 def test_every_policy_is_written_and_tested() -> None:

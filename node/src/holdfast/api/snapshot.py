@@ -33,10 +33,11 @@ def _restorer(core: HoldfastCore) -> Restorer:
     return core.restorer
 
 
-async def _save(core: HoldfastCore, _: Request) -> Answer:
+async def _save(core: HoldfastCore, request: Request) -> Answer:
     restorer = _restorer(core)
     source = _Data(await restorer.snapshots.open())
-    saved = partial(core.metrics.snapshot_saved, time.time())
+    # A client that asks for a range gets the whole snapshot, but it keeps no backup.
+    saved = (lambda: None) if b"range" in request.headers else partial(core.metrics.snapshot_saved, time.time())
     stream = archive_stream(source, restorer.sealer)
     try:
         first = await anext(stream)  # what fails now is an error yet, not a broken download

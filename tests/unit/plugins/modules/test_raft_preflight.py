@@ -37,6 +37,20 @@ def test_audit_devices_wait_until_the_upgrade_is_finished(build: Build) -> None:
     assert build.run()["waiting"] == LEADER_LAST
 
 
+def test_a_seal_waits_until_the_upgrade_is_finished(build: Build) -> None:
+    wanted = {"static": {"disabled": False, "fingerprints": {"a": "b"}, "key_name": ""}}
+    build.pending()
+    for entry in build.hosts.values():
+        entry["seal"] = {"configured": {}, "wanted": wanted, "missing": []}
+    build.cluster.holdfast, build.cluster.format = True, 2
+    assert "holdfast_seal has to wait until the upgrade is finished" in build.refused()
+    build.cluster.format = 3
+    assert build.run()["restarting"] == LEADER_LAST
+    build.hosts["n2"]["seal"]["missing"] = ["transit.mount_path"]
+    with pytest.raises(ModuleFailed, match=r"holdfast_seal lacks transit\.mount_path, which n2 needs"):
+        build.run()
+
+
 def test_a_controller_without_the_libraries(build: Build, monkeypatch: pytest.MonkeyPatch) -> None:
     """A first build, which asks no server yet, installed all of them before it said so."""
     monkeypatch.setattr(raft_preflight._preflight, "LIBRARIES", ("requests", "no_such_library"))

@@ -3,6 +3,8 @@
 
 from __future__ import annotations
 
+import dataclasses
+
 import pytest
 
 from ansible_collections.holdfast.raft.plugins.plugin_utils._key_summary import Stored, backups, verdict
@@ -14,7 +16,14 @@ ALL = Stored("/init.json", "/seal.key", "/ca.key", "/old-keys")
     ("stored", "seal_type", "named"),
     [
         (Stored(), "", []),
-        (ALL, "shamir", ["/init.json: unseal keys and root token", "/ca.key and ca.pem: the CA", "/old-keys: keys of older snapshots"]),
+        (Stored(unused_seal_key="/seal.key"), "shamir", ["/seal.key: a former seal key"]),
+        (Stored(seal_key="/seal.key"), "transit", ["/seal.key: a former seal key", "the key of the seal transit"]),
+        (Stored(seal_key="/seal.key", previous_seal_key="/p.key"), "static", ["/seal.key: seal key", "/p.key: the seal key before it"]),
+        (
+            dataclasses.replace(ALL, seal_key=""),
+            "shamir",
+            ["/init.json: unseal keys and root token", "/ca.key and ca.pem: the CA", "/old-keys: keys of older snapshots"],
+        ),
         (Stored("/init.json", "/seal.key"), "static", ["/init.json: recovery keys and root token", "/seal.key: seal key"]),
         (Stored(), "transit", ["the key of the seal transit"]),
     ],

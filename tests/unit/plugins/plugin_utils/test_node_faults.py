@@ -179,3 +179,18 @@ def test_a_version_without_audit_devices() -> None:
     assert "holdfast 0.1.0 has no audit devices" in configuration.protection_fault({}, audit, "holdfast", "0.1.0")
     assert not configuration.protection_fault({}, [], "holdfast", "0.1.0")
     assert not configuration.protection_fault({}, audit, "holdfast", "0.10.0")
+
+
+@pytest.mark.parametrize(
+    ("server", "version", "seal", "settings", "refused"),
+    [
+        ("OpenBao", "2.7.0", ["awskms"], [], True),
+        ("OpenBao", "2.10.1", ["static", "pkcs11"], ["ui"], True),
+        ("OpenBao", "2.7.0", ["awskms"], ["plugin"], False),
+        ("OpenBao", "2.7.0", ["transit"], [], False),
+        ("OpenBao", "2.6.2", ["awskms"], [], False),
+        ("Vault", "2.7.0", ["awskms"], [], False),
+    ],
+)
+def test_seals_that_need_a_plugin(server: str, version: str, seal: list[str], settings: list[str], refused: bool) -> None:
+    assert ("only as a plugin" in configuration.seal_plugin_fault(Release(server, version, "x86_64", ""), seal, settings)) == refused

@@ -13,6 +13,7 @@ from ansible_collections.holdfast.raft.tests.unit.conftest import ROOT
 from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import plan
 
 SAME = {"a": {"holdfast_node_id": "x"}, "b": {"holdfast_node_id": "x"}}
+ROTATE = {"holdfast_rotate_seal_key": "yes", "holdfast_seal": {"static": {}}}
 ROWS: list[tuple[str, dict[str, t.Any], str]] = [
     ("build", {}, ""),
     ("build", {"limit": ["n1"]}, ""),
@@ -30,6 +31,14 @@ ROWS: list[tuple[str, dict[str, t.Any], str]] = [
     ("grow", {}, "prod/pki/ca.pem is not on this controller, so the cluster cannot be asked"),
     ("rotate_certificates", {"holdfast_ca_cert": "/c.pem"}, "are not made by this collection"),
     ("rotate_certificates", {}, "so there is nothing to rotate"),
+    ("rekey", {"holdfast_service": "vault"}, ""),
+    ("rekey", {**ROTATE, "holdfast_seal": {}}, "replaces only a key that build made"),
+    ("rekey", {**ROTATE, "holdfast_seal": {"static": {"current_key": "k"}}}, "replaces only a key that build made"),
+    ("rekey", {**ROTATE, "holdfast_seal": {"static": {"disabled": True}}}, "replaces only a key that build made"),
+    ("rekey", {**ROTATE, "holdfast_storage": "postgresql"}, "Change the key by hand"),
+    ("rekey", {**ROTATE, "limit": ["n1", "n2"]}, "this run leaves out n3"),
+    ("rekey", {**ROTATE, "holdfast_remove": "n2"}, "this run leaves out n2"),
+    ("rekey", ROTATE, "secrets/seal.key is not on this controller"),
     ("shrink", {"holdfast_remove": "n3"}, ""),
     ("shrink", {"holdfast_remove": "n8"}, "must name hosts of the inventory (not: n8)"),
     ("shrink", {"holdfast_remove": "n1 n2 n3"}, "leave at least one of the group holdfast"),
@@ -73,6 +82,13 @@ def test_the_newest_snapshot_is_named(tmp_path: pathlib.Path) -> None:
     for name in ("holdfast-1.snap", "holdfast-2.snap", "other-3.snap"):
         (tmp_path / name).touch()
     assert refused(plan("restore", holdfast_snapshot_dir=str(tmp_path))).endswith(f"The newest here is {tmp_path}/holdfast-2.snap")
+
+
+def test_an_encrypted_seal_key_is_not_rotated(tmp_path: pathlib.Path) -> None:
+    (tmp_path / "seal.key").write_text("00" * 32)
+    assert not refused(plan("rekey", holdfast_secrets_dir=str(tmp_path), **ROTATE))
+    (tmp_path / "seal.key").write_text("$ANSIBLE_VAULT;1.1;AES256\n00")
+    assert "back encrypted" in refused(plan("rekey", holdfast_secrets_dir=str(tmp_path), **ROTATE))
 
 
 def test_every_playbook_has_its_rules() -> None:

@@ -17,6 +17,7 @@ URLS = [f"https://n{number}:8200" for number in (1, 2, 3)]
 JUDGED: Found = {
     "initialized": True,
     "automatic": False,
+    "seal_type": "",
     "settled": False,
     "certificates_due": False,
     "restarting": [],
@@ -201,6 +202,7 @@ def test_the_key_that_unseals_the_servers_is_made_once(tmp_path: pathlib.Path) -
     assert build.build(plan(**wish), new, {})["seal_key_due"], "also where the servers had shares until now"
     with pytest.raises(RaftError, match=r"seal\.key is not on this controller, .* Copy it from the controller that built the cluster"):
         build.build(plan(**wish), there, {})
+    assert build.build(plan(**wish), Servers(raft_preflight={**JUDGED, "automatic": True, "seal_type": "transit"}), {})["seal_key_due"]
     (tmp_path / "seal.key").write_text("00")
     assert not build.build(plan(**wish), new, {})["seal_key_due"]
     assert not build.build(plan(**wish), there, {})["seal_key_due"]

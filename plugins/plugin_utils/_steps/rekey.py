@@ -1,0 +1,50 @@
+# Copyright (c) 2026, the holdfast developers
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The plan of a rekey: the new shares and, on request, a new static seal key."""
+
+from __future__ import annotations
+
+import time
+
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import Ask, Found, Plan
+from ansible_collections.holdfast.raft.plugins.plugin_utils._steps.build import new_cluster, rolling_restart
+from ansible_collections.holdfast.raft.plugins.plugin_utils._steps.shrink import leaving
+
+
+def hosts(plan: Plan, _ask: Ask, _earlier: Found) -> Found:
+    """Leave the hosts alone, unless their servers get a new seal key."""
+    return {} if plan.rotates_seal_key else {"ours": [], "others": []}
+
+
+def rekey(plan: Plan, ask: Ask, earlier: Found) -> Found:
+    """Plan the new shares like those of a new cluster. Each rekey has its own directory, so that no key holder's share is overwritten."""
+    wanted = new_cluster(plan)
+    for name in ("secret_shares", "secret_threshold"):
+        wanted[name] = plan.given.number(f"holdfast_{name}", 0)  # else as many as there are
+    if wanted["share_dir"]:
+        wanted["share_dir"] += time.strftime("/%Y%m%dT%H%M%SZ", time.gmtime())
+    rotation = _rotation(plan, ask, earlier) if plan.rotates_seal_key else {"rotating": []}
+    return {"new_cluster": wanted, "shares_place": plan.places.keys.place, "snapshots": plan.places.snapshots, **rotation}
+
+
+def _rotation(plan: Plan, ask: Ask, earlier: Found) -> Found:
+    """Plan the rotation of the seal key, or the rest of one that was interrupted. Raise RaftError if it could not be finished."""
+    restarts = rolling_restart(plan, ask, earlier)
+    proofs = ask("raft_keys_info", seal_key_file=plan.seal_key, previous_seal_key_file=plan.previous_seal_key)
+    if proofs["seal_type"] != "static":
+        raise RaftError(f"The cluster has the seal {proofs['seal_type']}, not static. Nothing was changed; run the playbook build first")
+    for name, what in (("seal_key", f"seal key in {plan.seal_key}"), ("shares", f"recovery keys in {plan.places.keys.place}")):
+        if proofs[name]["status"] != "proven":
+            reason = proofs[name]["reason"] or "the cluster has another one"
+            raise RaftError(f"A new seal key needs the {what}, and the proof failed: {reason}. Nothing was changed")
+    if unnamed := leaving(ask("raft_info"), map(vars, plan.members.values()), ()).unnamed:
+        raise RaftError(
+            f"The members {', '.join(unnamed)} are not in the inventory, so they would not get the new seal key. Nothing was changed. Add "
+            "them, or remove them with the playbook shrink"
+        )
+    resumed = proofs["previous_seal_key_needed"]
+    retired = [plan.previous_seal_key] if resumed else [plan.previous_seal_key, plan.seal_key]
+    return {**restarts, "rotating": plan.wanted, "saved": plan.places.unsaved("rekey", retired), "resumed": resumed}
