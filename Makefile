@@ -215,12 +215,14 @@ test-units: venv ## Unit tests of the collection
 	$(PYTEST) tests/unit
 
 LIVE_TESTS ?= live and not gate
+LIVE_SEQUENCES ?= tests/playbooks/test_sequences.py
 
 .PHONY: test-live
 test-live: venv ## The modules on servers of the OpenBao or Vault that BAO_BIN names, else on a Vault of conda-forge
 	@program=$$($(BIN)/python tools/live_server.py) || exit 1; \
 	[ -n "$$program" ] || { echo "test-live: skipped, there is no OpenBao or Vault"; exit 0; }; \
-	BAO_BIN="$$program" $(BIN)/python -m pytest -q -n 3 --dist loadfile --durations=12 -m "$(LIVE_TESTS)" tests/live tests/playbooks/test_stored_keys.py
+	BAO_BIN="$$program" $(BIN)/python -m pytest -q -n 3 --dist loadfile --durations=12 -m "$(LIVE_TESTS)" tests/live \
+	  tests/playbooks/test_stored_keys.py tests/playbooks/test_fakes.py $(LIVE_SEQUENCES)
 
 .PHONY: sim
 sim: venv ## The consensus under 500 seeds of crashes, cuts, bad disks and torn writes

@@ -14,6 +14,7 @@ units       ansible-test units of the plugins, with what tests/unit/requirements
 ee          what the execution environment is made from: ansible-builder finds it, and pip can install it
 core        the unit tests of the collection with the other ansible-core that it supports
 plays       the plays that take too long for every day: on PostgreSQL, with limited rights, without keys, killed half way, and so on
+sequences   random sequences of playbooks, 30 for each of holdfast, Vault and the OpenBao that BAO_BIN names
 Everything is made below .state/gates, but for what ansible-test keeps in ~/.ansible/test.
 What this machine has no Python or other program for is named and left out.
 """
@@ -47,6 +48,7 @@ subprocess.run([sys.executable, "-m", "ensurepip"], stdout=subprocess.DEVNULL, c
 words = [word for word in sys.argv[1:] if word not in ("--no-setuptools", "--no-wheel")]
 sys.exit(subprocess.run([sys.executable, "-m", "pip", "install", *words]).returncode)
 """
+SEQUENCES = "tests/playbooks/test_sequences.py"
 BUILDER = "ansible-builder==3.2.0"
 COLLECTIONS = "ansible==12.3.0"  # it has awx.awx 24.6.1 and community.hashi_vault 7.1.0
 HVAC_TESTS = ("pytest==7.4.4", "parameterized==0.8.1", "pyhcl==0.4.5", "packaging==23.2", "requests")  # as hvac 2.4.0 asks for them
@@ -130,7 +132,7 @@ def integration() -> bool:
 
 def live() -> bool:
     """What is installed stays in its directory for the next time."""
-    return run("make", "--no-print-directory", "test-live", "LIVE_TESTS=live")
+    return run("make", "--no-print-directory", "test-live", "LIVE_TESTS=live", "LIVE_SEQUENCES=")
 
 
 def ee() -> bool:
@@ -229,7 +231,18 @@ def licences() -> bool:
 
 
 def plays() -> bool:
-    return run(sys.executable, "-m", "pytest", "-q", "-n", "2", "--dist", "loadfile", "-m", "gate", "tests/playbooks")
+    return run(
+        sys.executable, "-m", "pytest", "-q", "-n", "2", "--dist", "loadfile", "-m", "gate", f"--ignore={SEQUENCES}", "tests/playbooks"
+    )
+
+
+def sequences() -> bool:
+    """Run all seeds on each product that is at hand."""
+    programs = [program for program in dict.fromkeys([live_server.vault(), os.environ.get("BAO_BIN", "")]) if program]
+    if len(programs) < 2:
+        print("sequences: not run on both Vault and OpenBao. They need micromamba or conda, and BAO_BIN", flush=True)
+    command = (sys.executable, "-m", "pytest", "-q", "-n", "3", SEQUENCES)
+    return all([run(*command, BAO_BIN=""), *(run(*command, "-m", "live", BAO_BIN=program) for program in programs)])
 
 
 GATES: dict[str, t.Callable[[], bool]] = {
@@ -246,6 +259,7 @@ GATES: dict[str, t.Callable[[], bool]] = {
     "ee": ee,
     "core": core,
     "plays": plays,
+    "sequences": sequences,
 }
 
 
