@@ -77,7 +77,7 @@
         name: holdfast.raft.holdfast_node
         rolespec_validate: false
       vars:
-        # At once only what holds no data yet; the others one by one, below.
+        # At once only what serves nobody; the others one by one, below.
         holdfast_node_restart: "{{ inventory_hostname in holdfast_plan.fresh }}"
 
 - name: Make the servers one cluster, unless they are

@@ -23,6 +23,8 @@ bugfixes:
     upgrade is finished are refused before any restart. A stopped server no longer gets a wrong seal key in the place of its own.
   - playbooks - C(build) heeds C(holdfast_secret_shares) and C(holdfast_secret_threshold) for the recovery keys of a new cluster, and makes
     the static seal key for a cluster that leaves another automatic seal.
+  - playbooks - a rollback keeps a static seal key that the restart has added. C(build) restarts a server at once if its automatic seal has
+    not opened it and its configuration has changed.
   - playbooks - C(shrink) names each removed server that it did not stop, and a first C(build) with C(--limit) is refused at once.
   - playbooks - as in 0.1.0, a restart works with that version's policy C(holdfast-members), each host may have its own
     C(holdfast_wait_timeout), and C(make cluster) installs C(.venv/bin/holdfast).

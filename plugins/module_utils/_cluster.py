@@ -195,6 +195,7 @@ class Node:
     leader_address: str = ""
     applied_index: int | None = None
     committed_index: int | None = None
+    seal_warning: str = ""  # why its automatic seal does not work, if it says so
 
     @property
     def reachable(self) -> bool:
@@ -241,6 +242,7 @@ def parse_node(url: str, seal: Json, health: Json, leader: Json) -> Node:
         leader_address=leader.get("leader_address", ""),
         applied_index=leader.get("raft_applied_index"),
         committed_index=leader.get("raft_committed_index"),
+        seal_warning="; ".join(map(str, seal.get("warnings") or ())),
     )
 
 

@@ -28,7 +28,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils import _node_neighbo
 from ansible_collections.holdfast.raft.plugins.module_utils import _node_sight as sight
 from ansible_collections.holdfast.raft.plugins.module_utils import _seal_blocks
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError, Refused
-from ansible_collections.holdfast.raft.plugins.module_utils._node_changes import Changes, Owner, bring_back, keep
+from ansible_collections.holdfast.raft.plugins.module_utils._node_changes import Changes, Owner, amend, bring_back, keep
 from ansible_collections.holdfast.raft.plugins.module_utils._node_owner import CLUSTER, LEFT, check_kind, kind_here, why_it_stays
 from ansible_collections.holdfast.raft.plugins.module_utils._node_reach import out_of_reach
 from ansible_collections.holdfast.raft.plugins.module_utils._node_removal import drop, left_over, removable, remove
@@ -366,6 +366,7 @@ class Node:
         try:
             self._write(texts)
             self._process.check(start)
+            amend(places.kept, places.configuration, lambda old: _seal_blocks.for_rollback(old, texts[places.configuration]))
             stopped = True
             self._service.restart(start)
         except (RaftError, OSError) as exc:

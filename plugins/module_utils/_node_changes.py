@@ -160,6 +160,15 @@ def keep(place: str, files: t.Iterable[str]) -> None:
         json.dump(names, stream)
 
 
+def amend(place: str, file: str, edit: t.Callable[[str], str]) -> None:
+    """Edit the copy of a file that `keep` has made."""
+    name = json.loads(text_of(os.path.join(place, LIST)))[file]
+    before = text_of(os.path.join(place, name)) if name else ""
+    if (after := edit(before)) != before:
+        with open(os.path.join(place, name), "w", encoding="utf-8") as stream:
+            stream.write(after)
+
+
 def bring_back(place: str) -> bool:
     """Whether there was something to bring back: doing it again changes nothing."""
     try:

@@ -21,7 +21,7 @@ FORCE = "If you are sure that the new seal opens the data, set holdfast_force=tr
 
 
 class Block(t.TypedDict):
-    """One seal block. `fingerprints` has the static keys by ID; that of a key which only the host can read is empty."""
+    """One seal block. `fingerprints` has the static keys by ID, the current one first; empty for a key that only the host can read."""
 
     disabled: bool
     fingerprints: dict[str, str]
@@ -65,6 +65,23 @@ def _fingerprint(text: str) -> str:
     return hashlib.sha256(b"fingerprint" + key).hexdigest()[:8] if key else ""
 
 
+def for_rollback(old: str, new: str) -> str:
+    """Return the old configuration, with the static seal of the new one if that adds a key.
+
+    A server that has started with the added key may protect the root key with it at once. Without it, the server would stay sealed.
+    """
+    before, after = (describe(text).get("static") for text in (old, new))
+    if not before or not after or before["disabled"] or after["disabled"] or not all(after["fingerprints"].values()):
+        return old
+    if (
+        not set(after["fingerprints"].items()) - set(before["fingerprints"].items())
+        or not after["fingerprints"].keys() & before["fingerprints"]
+    ):
+        return old
+    block = re.compile(r'^seal "static" \{\n.*?^\}', re.DOTALL | re.MULTILINE)
+    return old.replace(block.findall(old)[0], block.findall(new)[0])
+
+
 def is_set_elsewhere(settings: t.Iterable[str], variables: t.Iterable[str]) -> bool:
     """Return True if a server's other settings or its environment choose its seal or its static key."""
     return "seal" in settings or any(name.endswith("_SEAL_TYPE") or "_STATIC_SEAL_" in name for name in variables)
@@ -96,7 +113,7 @@ def fault(wanted: Blocks, configured: t.Sequence[Blocks], protection: Protection
     guessed = set(map(enabled, configured))
     seal_type = protection.seal_type or (guessed.pop() if len(guessed) == 1 and not force else "")
     present = [blocks[seal_type] for blocks in configured if seal_type in blocks]
-    if not present:
+    if not present or seal_type == "shamir":
         return ""
     if seal_type not in wanted:
         return (
@@ -119,21 +136,23 @@ def fault(wanted: Blocks, configured: t.Sequence[Blocks], protection: Protection
 
 
 def _static_fault(wanted: t.Mapping[str, str], present: t.Sequence[Block], key_id: str) -> str:
-    """Return why none of the wanted keys opens the data. Without `key_id`, any key that the hosts have may be the right one.
+    """Return why the wanted keys may not open the data. Without `key_id`, the current key of every host has to stay.
 
     No key is wanted while seal.key is missing, which the plan judges by itself.
     """
-    needed = [pair for block in present for pair in block["fingerprints"].items() if key_id in ("", pair[0])]
-    if not needed or not wanted or any(name in wanted and (wanted[name] == mark or not (wanted[name] and mark)) for name, mark in needed):
+    keys = [list(block["fingerprints"].items()) for block in present]
+    needed = [pair for pairs in keys for pair in (pairs if key_id else pairs[:1]) if key_id in ("", pair[0])]
+    lacking = [(name, mark) for name, mark in needed if name not in wanted or (mark and wanted[name] not in ("", mark))]
+    if not wanted or not lacking or (key_id and lacking != needed):
         return ""
-    for name, mark in needed:
-        if mark and mark in wanted.values():
-            return (
-                f"the seal key is the right one, but the cluster knows it by the ID {name}, so a restarted server would stay sealed. Set "
-                f"current_key_id: '{name}' in holdfast_seal, below static"
-            )
+    name, mark = lacking[0]
+    if mark and mark in wanted.values():
+        return (
+            f"the seal key is the right one, but the cluster knows it by the ID {name}, so a restarted server would stay sealed. Set "
+            f"current_key_id: '{name}' in holdfast_seal, below static"
+        )
     return (
-        f"the cluster's root key is protected by the seal key {needed[0][0]}, which is not among the keys of this run (seal.key, "
+        f"the cluster's root key is protected by the seal key {name}, which is not among the keys of this run (seal.key, "
         f"{PREVIOUS_KEY_FILE} or holdfast_seal), so a restarted server would stay sealed. Put that key back; it is in the configuration "
-        "of each server. To get a new key, run the playbook rekey with holdfast_rotate_seal_key=true" + ("" if key_id else f". {FORCE}")
+        f'of each server. To get a new key, see "Rotate the seal key" in docs/operate.md{"" if key_id else f". {FORCE}"}'
     )

@@ -65,7 +65,7 @@ def unseal(client: Client, shares: t.Sequence[str], waiter: Waiter, wait: bool =
         lambda now: not now.sealed,
         f"{node.url} to be unsealed",
         tolerate=(Unreachable, ApiError),
-        describe=lambda now: f"sealed, {now.progress} of {now.threshold} shares",
+        describe=lambda now: f"sealed, {now.progress} of {now.threshold} shares" if takes_shares(now) else now.seal_warning or "sealed",
     )
 
 

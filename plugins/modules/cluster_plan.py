@@ -73,7 +73,7 @@ initialized:
   type: bool
   sample: true
 fresh:
-  description: The hosts that hold no data yet, so that they may restart at any time.
+  description: The hosts that may restart at any time, since they hold no data yet or their automatic seal has not opened them.
   returned: see RV(initialized)
   type: list
   elements: str

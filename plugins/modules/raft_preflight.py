@@ -262,6 +262,13 @@ automatic:
   type: bool
   sample: false
   version_added: 0.2.0
+stuck:
+  description: Those of RV(restarting) whose automatic seal has not opened them. They serve nobody, and only a restart can unseal them.
+  returned: success
+  type: list
+  elements: str
+  sample: []
+  version_added: 0.3.0
 seal_type:
   description: The seal of a cluster that exists. Empty if no server answers, and during a seal migration.
   returned: success
@@ -316,6 +323,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._rollout import Sigh
 from ansible_collections.holdfast.raft.plugins.module_utils._secrets import shares_in, token_in
 from ansible_collections.holdfast.raft.plugins.module_utils._servers import HOLDFAST, KINDS
 from ansible_collections.holdfast.raft.plugins.module_utils._session import Cluster, cut_off, read_nodes, strangers
+from ansible_collections.holdfast.raft.plugins.module_utils._unseal import opens_by_restart
 from ansible_collections.holdfast.raft.plugins.module_utils._waiter import Waiter
 
 SEEN = ("host", "node_id", "url", "non_voter", "present", "running", "state", "restart")
@@ -394,6 +402,9 @@ def preflight(module: AnsibleModule) -> dict[str, object]:
         **({"info": _info.read(Cluster(list(nodes), settings), list(nodes.values()))} if settled else {}),
         "restarting": [host.host for host in _preflight.leader_last(work.restarting, sight)],
         "waiting": [host.host for host in _preflight.leader_last(waiting, sight)],
+        "stuck": [
+            host.host for host in work.restarting if host.url in nodes and nodes[host.url].sealed and opens_by_restart(nodes[host.url])
+        ],
         "unsealing": [host.host for host in work.sealed],
         "joining": [host.host for host in work.joining],
         "called": {} if params["installs"] else {host.host: host.node_id for host in hosts},

@@ -126,11 +126,11 @@ def run(module: AnsibleModule) -> dict[str, object]:
     if kind_of(status) is None:
         raise Refused(f"{leader.url} is no secret store; nothing was changed")
     base = rekey_path(status)
-    rotations = {ROTATE_ROOT: "root key"} if params["rotate_root_key"] and has_auto_unseal(status) else {}
-    if rotations and kind_of(status) == VAULT:
+    new_root = params["rotate_root_key"] and has_auto_unseal(status)
+    if new_root and kind_of(status) == VAULT:
         raise Refused("rotate_root_key: Vault cannot replace only its root key; nothing was changed. Leave the option out")
-    rotations[ROTATE] = "data key"
-    _rights.check(leader, {f"{base}/init": _rights.UPDATE, f"{base}/update": _rights.UPDATE, **dict.fromkeys(rotations, _rights.SUDO)})
+    rotations = dict.fromkeys([ROTATE, *([ROTATE_ROOT] if new_root else [])], _rights.SUDO)
+    _rights.check(leader, {f"{base}/init": _rights.UPDATE, f"{base}/update": _rights.UPDATE, **rotations})
     if module.check_mode:
         return {"changed": True, "former_shares_file": "", "share_files": []}
     wish = {
@@ -148,11 +148,17 @@ def run(module: AnsibleModule) -> dict[str, object]:
             files = _pgp.write(params["share_dir"], params["pgp_key_files"], answer["keys_base64"])
         except OSError as exc:
             module.warn(f"the encrypted shares are in {kept.place} only, since {params['share_dir']} cannot be written: {exc.strerror}")
-    for path, key in rotations.items():
-        try:
-            leader.put(path, {})
-        except RaftError as exc:
-            module.warn(f"the new shares are valid, but the {key} is the old one: {exc}. Run: write -force {path}")
+    try:
+        if new_root:
+            leader.put(ROTATE_ROOT, {})
+        leader.put(ROTATE, {})
+    except RaftError as exc:
+        if new_root:
+            raise RaftError(
+                f"the new shares in {kept.place} are valid, but the root key or the data key is the old one: {exc}. Until a rekey has "
+                "replaced both, an old seal key and an old snapshot still open new data. Run this again"
+            ) from exc
+        module.warn(f"the new shares are valid, but the data key is the old one: {exc}. Run: operator rotate")
     return {"changed": True, "former_shares_file": before, "share_files": files}
 
 

@@ -128,7 +128,9 @@ def seal_key_that_cannot_be_rotated(plan: Plan) -> str:
     static = plan.given.value("holdfast_seal")["static"] if plan.seal_key else None
     left_out = sorted(set(plan.groups[plan.group]) - (set(plan.called) - set(plan.removed)))
     if not plan.seal_key or static:
-        reason = "replaces only a key that build made, with holdfast_seal: {static: {}}. For other keys, see Another key in docs/server.md"
+        reason = (
+            "replaces only a key that build made, while holdfast_seal is exactly {static: {}}. Otherwise see Another key in docs/server.md"
+        )
     elif plan.in_database:
         reason = "cannot see which key protects data in PostgreSQL. Change the key by hand: see Another key in docs/server.md"
     elif left_out:

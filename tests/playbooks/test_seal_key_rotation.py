@@ -3,6 +3,7 @@
 
 from __future__ import annotations
 
+import json
 import os
 import pathlib
 
@@ -69,3 +70,26 @@ def test_a_rotation_that_was_cut_off_continues_with_its_key(cluster: LocalCluste
     assert not [secret for secret in (new, real.read_text()) if secret in output]
     assert {path.read_text() for path in cluster.state.glob("cluster-old-keys/*.seal.key")} == {old, new}
     assert cluster.play("build").changed == 0
+
+
+@pytest.mark.gate
+def test_a_rollback_during_a_rotation_leaves_the_server_open(cluster: LocalCluster, key: pathlib.Path) -> None:
+    """The server starts and takes up the new key, but the controller cannot talk to it."""
+    mutual = {"tls_require_and_verify_client_cert": True, "tls_client_ca_file": str(cluster.ca_cert)}
+    cluster.play("rekey", *ROTATE, "-e", json.dumps({"holdfast_node_listener_settings": mutual, "holdfast_wait_timeout": 20}), fails=True)
+    assert not cluster.get("sys/seal-status")["sealed"]
+    assert "seal key: proven" in cluster.play("build").output
+
+
+@pytest.mark.gate
+def test_build_opens_a_server_that_lacks_its_key(cluster: LocalCluster, key: pathlib.Path) -> None:
+    """The server was rolled back to the previous key alone, as version 0.2.0 did."""
+    away = key.rename(cluster.state / "away.key")
+    key.with_name("previous.seal.key").rename(key)
+    cluster.stop("n1")
+    assert "which this server has neither as current_key" in " ".join(
+        cluster.play("build", "-e", "holdfast_wait_timeout=10 holdfast_force=true", fails=True).output.split()
+    )
+    key.rename(key.with_name("previous.seal.key"))
+    away.rename(key)
+    assert "seal key: proven" in cluster.play("build").output

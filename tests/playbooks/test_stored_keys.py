@@ -19,7 +19,10 @@ from single_server import HOLDFAST, PROGRAMS, SingleServer, transit_seal, until
 
 sys.path.insert(0, str(collections_path()))
 
+from ansible_collections.holdfast.raft.plugins.module_utils import _contents
+from ansible_collections.holdfast.raft.plugins.module_utils._client import Client, Settings
 from ansible_collections.holdfast.raft.plugins.module_utils._contents import Contents
+from ansible_collections.holdfast.raft.plugins.module_utils._proof import present_state
 from ansible_collections.holdfast.raft.plugins.module_utils._servers import kind_of
 from ansible_collections.holdfast.raft.plugins.modules import raft_keys_info, raft_rekey, raft_snapshot
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import FIXTURES, ModuleFailed, run_module
@@ -96,6 +99,18 @@ def test_the_static_seal_key_is_proven(program: str, tmp_path: pathlib.Path) -> 
         run_module(raft_snapshot.main, server.options(path=tmp_path / "a.snap"))
         with pytest.raises(ModuleFailed, match=r"does not open .*, which was sealed with the key one"):
             run_module(raft_snapshot.main, {"path": str(tmp_path / "a.snap"), "state": "checked", "seal_key_file": str(other)})
+
+
+@pytest.mark.parametrize("program", PRODUCTS[:1] if IS_VAULT else PRODUCTS)
+def test_the_root_key_is_replaced_on_request(program: str, tmp_path: pathlib.Path) -> None:
+    def root_key() -> bytes | None:
+        state = present_state(Client(server.url, Settings(token=server.token, given=(server.url,))))
+        return _contents._decrypted(bytes.fromhex(server.seal_key.read_text()), state._values[_contents.ROOT_KEY])
+
+    with started(program, "static", tmp_path) as server:
+        before = root_key()
+        rekey(server, server.keys, rotate_root_key=True)
+        assert len({before, root_key()} - {None}) == 2
 
 
 def test_a_proof_is_no_backup(tmp_path: pathlib.Path) -> None:

@@ -28,8 +28,11 @@ def build(plan: Plan, ask: Ask, _earlier: Found) -> Found:
     if plan.playbook == "grow" and not found["initialized"]:
         raise RaftError("No server of the inventory is initialised; build the cluster first, with the playbook holdfast.raft.build.")
     seal_key_due = _seal_key_due(plan, found)
+    stuck = [] if plan.leave_sealed else found["stuck"]  # They restart at once: the new configuration may have the key that they lack.
     return {
         **_judged(plan, found),
+        "fresh": [*found["fresh"], *stuck],
+        "restarting": [host for host in found["restarting"] if host not in stuck],
         **_membership(plan, found),
         "pki": pki,
         "certificates_due": found["certificates_due"],

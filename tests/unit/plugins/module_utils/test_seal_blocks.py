@@ -15,6 +15,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._seal_blocks import 
     Protection,
     describe,
     fault,
+    for_rollback,
     is_set_elsewhere,
     missing_settings,
 )
@@ -41,6 +42,7 @@ PRESENT, BOTH = static("old", OLD), static("new", NEW, previous_key_id="old", pr
     [
         ({}, PRESENT, SHAMIR, False, ""),
         (PRESENT, {}, SHAMIR, False, ""),  # a migration is given up
+        ({"shamir": {}}, {}, SHAMIR, False, ""),
         (PRESENT, BOTH, KNOWN, False, ""),
         (PRESENT, static("old", OLD, disabled=True), KNOWN, False, ""),
         (PRESENT, {**static("old", OLD, disabled=True), "transit": TRANSIT}, KNOWN, False, ""),
@@ -60,6 +62,8 @@ PRESENT, BOTH = static("old", OLD), static("new", NEW, previous_key_id="old", pr
         (PRESENT, static("new", NEW, disabled=True), KNOWN, False, "not among the keys"),
         (PRESENT, static("old", NEW), KNOWN, False, "not among the keys"),
         (BOTH, static("new", NEW), KNOWN, False, "protected by the seal key old"),
+        (BOTH, PRESENT, UNKNOWN, False, "protected by the seal key new"),
+        (BOTH, PRESENT, KNOWN, False, ""),
         (PRESENT, static("other", OLD), KNOWN, False, "Set current_key_id: 'old'"),
         ({"transit": TRANSIT}, {"transit": {**TRANSIT, "token": "s.next", "mount_path": "moved"}}, Protection("transit"), False, ""),
         ({"transit": TRANSIT}, {"transit": {**TRANSIT, "key_name": "next"}}, Protection("transit", "v1"), False, "transit key unseal"),
@@ -70,6 +74,23 @@ PRESENT, BOTH = static("old", OLD), static("new", NEW, previous_key_id="old", pr
 def test_fault(configured: dict[str, t.Any], wanted: dict[str, t.Any], protection: Protection, force: bool, text: str) -> None:
     found = fault(blocks(wanted), [blocks(configured)], protection, force)
     assert (text in found, bool(found)) == (True, bool(text)), found
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "keeps_new"),
+    [
+        (PRESENT, BOTH, True),
+        (static("old", OLD, previous_key_id="older", previous_key="c3" * 32), BOTH, True),
+        (BOTH, static("new", NEW), False),
+        (PRESENT, static("new", NEW), False),
+        (PRESENT, static("new", "file:///missing", previous_key_id="old", previous_key=OLD), False),
+        (PRESENT, {}, False),
+        ({}, PRESENT, False),
+    ],
+)
+def test_a_rollback_keeps_an_added_key(old: dict[str, t.Any], new: dict[str, t.Any], keeps_new: bool) -> None:
+    before, after = (protected({"seal": json.dumps(seal), "audit": ""}, HOLDFAST) for seal in (old, new))
+    assert for_rollback(f"ui = false\n{before}", f"ui = true\n{after}") == f"ui = false\n{after if keeps_new else before}"
 
 
 def test_a_description_has_no_secret() -> None:

@@ -18,6 +18,7 @@ JUDGED: Found = {
     "initialized": True,
     "automatic": False,
     "seal_type": "",
+    "stuck": [],
     "settled": False,
     "certificates_due": False,
     "restarting": [],
