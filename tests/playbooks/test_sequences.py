@@ -18,7 +18,7 @@ from single_server import HOLDFAST, transit_seal
 
 LIVE = os.environ.get("BAO_BIN", "")
 SEEDS, STEPS = 30, 4
-IN_CI = {"holdfast": 0, "live": 0}
+IN_CI = {"holdfast": 12, "live": 16}  # Each restores a snapshot from before a change of keys.
 
 
 @pytest.fixture(scope="module")
