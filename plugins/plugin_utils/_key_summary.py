@@ -45,6 +45,17 @@ def backups(stored: Stored, seal_type: str) -> list[str]:
     return [f"back up {line}" for wanted, line in lines if wanted]
 
 
+def after_migration(seal: t.Any, seal_type: str) -> list[str]:
+    """Return a warning if the inventory still has the seal that the cluster has left."""
+    blocks = seal.items() if isinstance(seal, dict) and seal_type else ()
+    return [
+        f"WARNING: the cluster has left the seal {name}. Remove it from holdfast_seal and run the playbook build. Until then OpenBao and "
+        "Vault do not unseal themselves after a restart"
+        for name, block in blocks
+        if name != seal_type and isinstance(block, dict) and str(block.get("disabled")).lower() == "true"
+    ]
+
+
 def verdict(stored: Stored, proofs: t.Mapping[str, t.Any], held_by_others: bool) -> tuple[list[str], str]:
     """Return the lines about the result of raft_keys_info, and the error with which the run has to fail, if any."""
     if proofs.get("failed"):

@@ -163,7 +163,8 @@ class Sequence:
         if old != "shamir":
             self.cluster.variables["holdfast_seal"][old] = {**self.product.seals[old], "disabled": True}
         with self.writing():
-            self.play("build")
+            output = self.play("build")
+        assert (f"has left the seal {old}" in output) == (old != "shamir")
         self.set_seal(new)
 
     def restart(self) -> None:
@@ -186,6 +187,9 @@ class Sequence:
         self.history.append("power failure")
         for host in self.hosts:
             os.kill(self.cluster.pid(host), signal.SIGKILL)
+        if self.seal != "shamir" and any("disabled = true" in path.read_text() for path in self.home.glob("cluster/etc/*/*.hcl")):
+            self.history.append("build, as the migration has asked")
+            self.play("build")
         for server in map(self.server, self.hosts):
             until(lambda server=server: self.unseals(server, shares_in(self.cluster.shares_file)))
         assert self.stored() >= self.written

@@ -7,7 +7,7 @@ import dataclasses
 
 import pytest
 
-from ansible_collections.holdfast.raft.plugins.plugin_utils._key_summary import Stored, backups, verdict
+from ansible_collections.holdfast.raft.plugins.plugin_utils._key_summary import Stored, after_migration, backups, verdict
 
 ALL = Stored("/init.json", "/seal.key", "/ca.key", "/old-keys")
 
@@ -46,3 +46,17 @@ def test_verdict(seal_type: str, shares: str, seal_key: str, held_by_others: boo
     proofs = {"seal_type": seal_type, "shares": {"status": shares, "reason": "why"}, "seal_key": {"status": seal_key, "reason": ""}}
     lines, found = verdict(ALL, proofs, held_by_others)
     assert (line in "".join(lines), bool(lines), fault in found, bool(found)) == (True, bool(line), True, bool(fault))
+
+
+@pytest.mark.parametrize(
+    ("seal", "seal_type", "warns"),
+    [
+        ({"static": {"disabled": True}, "transit": {}}, "transit", True),
+        ({"static": {"disabled": "true"}}, "shamir", True),
+        ({"static": {"disabled": True}}, "static", False),
+        ({"static": None}, "shamir", False),
+        (None, "shamir", False),
+    ],
+)
+def test_a_seal_that_was_left(seal: object, seal_type: str, warns: bool) -> None:
+    assert ("has left the seal static" in "".join(after_migration(seal, seal_type))) == warns
