@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import time
 from collections.abc import AsyncGenerator, Awaitable, Callable, Iterator
-from functools import partial
 
 from holdfast.core.core import HoldfastCore
 from holdfast.core.formats import SAFEGUARDED, SAFEGUARDS
@@ -36,8 +35,12 @@ def _restorer(core: HoldfastCore) -> Restorer:
 async def _save(core: HoldfastCore, request: Request) -> Answer:
     restorer = _restorer(core)
     source = _Data(await restorer.snapshots.open())
-    # A client that asks for a range gets the whole snapshot, but it keeps no backup.
-    saved = (lambda: None) if b"range" in request.headers else partial(core.metrics.snapshot_saved, time.time())
+    taken, is_backup = time.time(), b"range" not in request.headers  # A range is ignored, but says that a part will do.
+
+    async def saved() -> None:
+        if is_backup:
+            await core.metrics.snapshot_saved(taken)
+
     stream = archive_stream(source, restorer.sealer)
     try:
         first = await anext(stream)  # what fails now is an error yet, not a broken download
