@@ -130,6 +130,7 @@
         - name: Unseal the members that are sealed
           holdfast.raft.raft_unseal:
             url: "{{ holdfast_plan.asked }}"
+            recovery_keys: "{{ holdfast_plan.leaves_a_seal }}"
             ignore: "{{ ['uninitialized'] + (['unreachable'] if ansible_check_mode else []) }}"
             wait_timeout: "{{ _hf_wait_timeout }}"
           run_once: true

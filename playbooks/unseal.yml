@@ -22,6 +22,7 @@
     - name: Unseal them, from the controller
       holdfast.raft.raft_unseal:
         url: "{{ holdfast_plan.here }}"
+        recovery_keys: "{{ holdfast_plan.leaves_a_seal }}"
         ignore: "{{ ['uninitialized'] if holdfast_partial | default('') | holdfast.raft.flag(false) else [] }}"
         partial: "{{ holdfast_partial | default('') | holdfast.raft.flag(false) }}"
         wait_timeout: "{{ _hf_wait_timeout }}"

@@ -25,6 +25,7 @@ bugfixes:
     the static seal key for a cluster that leaves another automatic seal.
   - playbooks - a rollback keeps a static seal key that the restart has added. C(build) restarts a server at once if its automatic seal has
     not opened it and its configuration has changed.
+  - playbooks - OpenBao moves from one automatic seal to another. The last server used to stay sealed, since it waits for recovery keys.
   - playbooks - C(shrink) names each removed server that it did not stop, and a first C(build) with C(--limit) is refused at once.
   - playbooks - as in 0.1.0, a restart works with that version's policy C(holdfast-members), each host may have its own
     C(holdfast_wait_timeout), and C(make cluster) installs C(.venv/bin/holdfast).

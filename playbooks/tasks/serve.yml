@@ -7,6 +7,7 @@
     - name: Unseal it
       holdfast.raft.raft_unseal:
         url: "{{ _hf_me.url }}"
+        recovery_keys: "{{ holdfast_plan.leaves_a_seal }}"
         wait_timeout: "{{ _hf_wait_timeout }}"
       when: not _hf_leave_sealed
 

@@ -46,6 +46,13 @@ options:
         only when its last share was among them. Joining servers take shares too.
     type: bool
     default: false
+  recovery_keys:
+    description:
+      - Give the shares to a sealed server with an automatic seal, too. OpenBao and Vault wait for them while their configuration has a
+        disabled seal, also when the seal migration is over.
+    type: bool
+    default: false
+    version_added: 0.3.0
 seealso:
   - module: holdfast.raft.raft_seal
   - module: holdfast.raft.raft_bootstrap
@@ -96,6 +103,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils import _module
 from ansible_collections.holdfast.raft.plugins.module_utils._client import Client
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster import Node
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import CustodyError, RaftError, TimedOut, Unreachable
+from ansible_collections.holdfast.raft.plugins.module_utils._servers import HOLDFAST
 from ansible_collections.holdfast.raft.plugins.module_utils._session import ELECTION, Cluster, read_nodes, try_node
 from ansible_collections.holdfast.raft.plugins.module_utils._unseal import (
     add,
@@ -154,7 +162,8 @@ class Unsealing:
             if not node.reachable:
                 raise Unreachable(node.error)
         patience = Waiter(min(OPENS_ITSELF, self.waiter.left()))
-        late = [node for node in nodes if node.sealed and opens_by_restart(node) and not self._opens(node.url, patience)]
+        shut = [node for node in nodes if node.sealed and opens_by_restart(node) and not self._takes_recovery_keys(node)]
+        late = [node for node in shut if not self._opens(node.url, patience)]
         if self.wait and late:
             raise RaftError(_needs_restart(late))
         return nodes
@@ -233,8 +242,17 @@ class Unsealing:
                     raise
                 return node  # the next look tells how far it came, and a share that is given twice counts once
             server.now = try_node(client)
+        elif node.sealed and self._takes_recovery_keys(node):
+            with contextlib.suppress(Unreachable):
+                submit(client, node, self.shares)
+            server.now = try_node(client)
         server.given = True
         return server.now
+
+    def _takes_recovery_keys(self, node: Node) -> bool:
+        """Return True if the recovery keys are to open this server. holdfast never waits for them after a migration."""
+        wanted = self.module.params["recovery_keys"] and len(self.shares) >= max(node.threshold, 1)
+        return bool(wanted) and opens_by_restart(node) and node.product != HOLDFAST.name
 
     def _check(self, node: Node) -> None:
         """Raises RaftError for a server that cannot be unsealed, before it is touched."""
@@ -307,6 +325,7 @@ def main() -> None:
             **_module.shares(),
             **_module.waiting(),
             "ignore": {"type": "list", "elements": "str", "choices": ["uninitialized", "unreachable"], "default": []},
+            "recovery_keys": {"type": "bool", "default": False, "no_log": False},
             "partial": {"type": "bool", "default": False},
         },
         supports_check_mode=True,

@@ -45,14 +45,13 @@ def backups(stored: Stored, seal_type: str) -> list[str]:
     return [f"back up {line}" for wanted, line in lines if wanted]
 
 
-def after_migration(seal: t.Any, seal_type: str) -> list[str]:
+def after_migration(disabled_seals: t.Iterable[str], seal_type: str) -> list[str]:
     """Return a warning if the inventory still has the seal that the cluster has left."""
-    blocks = seal.items() if isinstance(seal, dict) and seal_type else ()
     return [
         f"WARNING: the cluster has left the seal {name}. Remove it from holdfast_seal and run the playbook build. Until then OpenBao and "
         "Vault do not unseal themselves after a restart"
-        for name, block in blocks
-        if name != seal_type and isinstance(block, dict) and str(block.get("disabled")).lower() == "true"
+        for name in disabled_seals
+        if seal_type not in ("", name)
     ]
 
 

@@ -121,6 +121,13 @@ class Plan:
         return self.places.previous_seal_key if self.seal_key else ""
 
     @functools.cached_property
+    def disabled_seals(self) -> list[str]:
+        """Return the seals that the cluster is to leave, or has left."""
+        seal = self.given.value("holdfast_seal")
+        blocks = seal.items() if isinstance(seal, dict) else ()
+        return [name for name, block in blocks if isinstance(block, dict) and str(block.get("disabled")).lower() == "true"]
+
+    @functools.cached_property
     def rotates_seal_key(self) -> bool:
         return self.playbook == "rekey" and self.given.flag("holdfast_rotate_seal_key")
 
@@ -152,6 +159,7 @@ class Plan:
             "certificate_dir": self.places.certificates.directory,
             "seal_key": self.seal_key,
             "previous_seal_key": self.previous_seal_key,
+            "leaves_a_seal": bool(self.disabled_seals),
             "old_keys": self.places.old_keys,
             "service": self.service,
             "wanted": self.wanted,

@@ -74,7 +74,7 @@ def _keys(plan: Plan, ask: Ask, info: Found) -> tuple[list[str], str]:
     seal_type = next((node["seal_type"] for node in info["nodes"] if node["initialized"] and node["seal_type"]), "")
     lines = _key_summary.backups(stored, seal_type)
     if plan.playbook in BUILDS and not any(node["migrates"] for node in info["nodes"]):
-        lines += _key_summary.after_migration(plan.given.value("holdfast_seal"), seal_type)
+        lines += _key_summary.after_migration(plan.disabled_seals, seal_type)
     if plan.playbook not in PROVING or plan.check_mode or not info["initialized"]:
         return lines, ""
     proofs = {"failed": True, "msg": "the cluster has no leader, or its CA is not here"}

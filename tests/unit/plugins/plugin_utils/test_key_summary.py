@@ -8,6 +8,7 @@ import dataclasses
 import pytest
 
 from ansible_collections.holdfast.raft.plugins.plugin_utils._key_summary import Stored, after_migration, backups, verdict
+from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import plan
 
 ALL = Stored("/init.json", "/seal.key", "/ca.key", "/old-keys")
 
@@ -59,4 +60,4 @@ def test_verdict(seal_type: str, shares: str, seal_key: str, held_by_others: boo
     ],
 )
 def test_a_seal_that_was_left(seal: object, seal_type: str, warns: bool) -> None:
-    assert ("has left the seal static" in "".join(after_migration(seal, seal_type))) == warns
+    assert ("has left the seal static" in "".join(after_migration(plan(holdfast_seal=seal).disabled_seals, seal_type))) == warns
