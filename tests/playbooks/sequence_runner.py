@@ -40,7 +40,7 @@ class Product:
 
 @dataclasses.dataclass(frozen=True)
 class State:
-    """What a cluster or a snapshot must hold, and what opens it."""
+    """The expected data of a cluster or a snapshot, and the keys that open it."""
 
     written: frozenset[str]
     seal: str
