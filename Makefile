@@ -142,7 +142,7 @@ check-collection:
 	ansible-lint --offline
 	antsibull-changelog lint
 
-PYTEST := $(CURDIR)/$(BIN)/python -m pytest -q -n 3 --dist loadfile --no-loadscope-reorder
+PYTEST := $(CURDIR)/$(BIN)/python -m pytest -q -n 3 --dist loadfile --no-loadscope-reorder --tb=short
 # A test runs in `make test` unless a marker moves it to `make test-slow` or `make gates`; see CONTRIBUTING.md.
 SLOW := slow or root or postgres
 FAST_NODE_TESTS := -m "not ($(SLOW))"

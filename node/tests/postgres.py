@@ -95,13 +95,14 @@ class Postgres:
                 os.chown(path, int(str(self._user["user"])), int(str(self._user["group"])))
 
     def _run(self, program: str, *arguments: object) -> None:
-        subprocess.run(
+        done = subprocess.run(
             [self._place / program, *map(str, arguments)],
-            check=True,
+            check=False,
             capture_output=True,
             cwd=self.folder,
             **self._user,  # type: ignore[call-overload]
         )
+        assert done.returncode == 0, f"{program} failed: {done.stderr.decode(errors='replace')[-2000:]}"
 
     def start(self) -> None:
         """Return when it takes connections."""

@@ -36,10 +36,11 @@ def watched() -> Iterator[None]:
 
 
 @pytest.fixture(autouse=True)
-def never_held() -> Iterator[None]:
+def never_held(tmp_path: Path) -> Iterator[None]:
     """No request may hold a server's event loop: all its other clients would wait.
 
     A virtual machine can lose a tenth of a second anywhere (a statvfs took 99 ms of processor time). The same place twice is ours.
+    It asks for `tmp_path` so that the logs in there are read before they are removed.
     """
     yield
     found = held()
