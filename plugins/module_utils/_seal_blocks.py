@@ -15,7 +15,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._secrets import seal
 PREVIOUS_KEY_FILE = "previous.seal.key"  # Beside seal.key. While it exists, the servers get its key as previous_key.
 # The settings without which no server starts. OpenBao and Vault have defaults for those of HOLDFAST_NEEDS.
 NEEDED = {"transit": ("mount_path", "key_name"), "awskms": ("kms_key_id",), "static": ("current_key_id",)}
-HOLDFAST_NEEDS = {"transit": ("address", "token")}
+HOLDFAST_NEEDS = {"transit": ("address",)}
 VARIABLE_ENDINGS = {"address": ("_ADDR",), "kms_key_id": ("_SEAL_KEY_ID", "_WRAPPER_KEY_ID")}  # Others end with the name of their setting.
 FORCE = "If you are sure that the new seal opens the data, set holdfast_force=true"
 

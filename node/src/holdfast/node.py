@@ -74,6 +74,9 @@ class Node:
             self.storage = storage = self.config.storage.open(self._surroundings())
             await storage.start()
             self.core = make_core(storage, self.config, self.router.paths, self.seals)
+            await self.core.known.load()
+            if self.config.seal is not None and self.config.seal.weakness and not self.core.initialized():
+                raise NodeError(self.config.seal.weakness)
             await self.core.start()
             self.core.restorer = self._restorer(storage)
             pipeline = Pipeline(self.core, self.router)

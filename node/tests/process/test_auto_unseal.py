@@ -161,3 +161,21 @@ def test_on_other_storages(kind: str, tmp_path: Path, request: pytest.FixtureReq
         assert not any("Traceback" in server.log.read_text() for server in servers)
     finally:
         group.close()
+
+
+def test_a_path_as_the_key_is_refused_only_for_new_storage(tmp_path: Path) -> None:
+    path = "/etc/openbao/keys/unseal-key.bin"
+    server = Server(tmp_path, "n1")
+    try:
+        configure(server, {"current_key_id": "1", "current_key": path})
+        server.launch()
+        wait_for(server.ended, "the start is refused")
+        assert "current_key looks like a path" in server.log.read_text()
+        configure(server, {"current_key_id": "1", "current_key": path.encode().hex()})  # the same key
+        server.start()
+        assert server.post("sys/init", {}).status == 200
+        configure(server, {"current_key_id": "1", "current_key": path})
+        restart(server)
+        wait_for(lambda: not status(server)["sealed"], "it unseals itself")
+    finally:
+        server.kill()

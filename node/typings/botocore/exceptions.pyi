@@ -8,3 +8,9 @@ class HTTPClientError(BotoCoreError): ...
 
 class ClientError(Exception):
     response: dict[str, Any]
+
+class ConnectionClosedError(HTTPClientError):
+    def __init__(self, *, endpoint_url: str) -> None: ...
+
+class EndpointConnectionError(ConnectionError):
+    def __init__(self, *, endpoint_url: str) -> None: ...

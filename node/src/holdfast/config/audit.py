@@ -11,6 +11,7 @@ from holdfast.hcl import values as v
 from holdfast.hcl.block import Block, as_blocks, labelled
 from holdfast.hcl.errors import ConfigError
 from holdfast.hcl.read import Reader, scalars, unknown
+from holdfast.hcl.syntax import Octal
 
 BY_API, PREFIXING = "unsafe_allow_api_audit_creation", "allow_audit_log_prefixing"
 SETTINGS: dict[str, Reader] = {"type": v.string, "path": v.string, "description": v.string, "local": v.boolean}
@@ -69,6 +70,13 @@ def _option(block: Block, key: str) -> str:
     value = block[key]
     if isinstance(value, bool):
         return str(value).lower()
-    if not isinstance(value, str):  # a number of rights would be read in another base than it was written in
-        raise ConfigError(f"{block.where(key)}: the option {key} of an audit device must be a text in quotes")
-    return value
+    if isinstance(value, Octal):
+        return f"0{value:o}" if value else "0"
+    if isinstance(value, float) and value.is_integer():
+        return str(int(value))
+    try:
+        return v.string(value)
+    except ValueError:
+        raise ConfigError(
+            f"{block.where(key)}: the option {key} of an audit device must be a text or a number"
+        ) from None

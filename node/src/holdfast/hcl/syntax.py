@@ -38,6 +38,10 @@ class Object(list[Item]):
     """What stands between braces, in order; keys may repeat."""
 
 
+class Octal(int):
+    """A number that was written with a leading zero, such as the mode of a file."""
+
+
 class HclError(ValueError):
     """Not HCL. The text says what was expected, and quotes nothing: a value may be secret. `line` and `column` count from 1."""
 
@@ -223,7 +227,7 @@ class _Parser:
                 return float(word)
         except ValueError:
             raise self.error("a number is not valid") from None
-        return -value if word[0] == "-" else value
+        return Octal(value) if word[0] == "0" and word.isdecimal() else -value if word[0] == "-" else value
 
     def _heredoc(self, start: re.Match[str]) -> str:
         """The lines up to the one with the word; after "<<-" without the indentation of that one, if all have it."""

@@ -38,7 +38,9 @@ def boolean(value: Any) -> bool:
 
 
 def integer(value: Any) -> int:
-    """A whole number, also as a string."""
+    """A whole number, also as a string, or as a program writes it into JSON: 2.0, 1e3."""
+    if isinstance(value, float) and value.is_integer():
+        return int(value)
     if isinstance(value, bool) or not isinstance(value, int | str):
         raise ValueError("a whole number is expected")
     try:

@@ -31,6 +31,7 @@ _MAX_TEXT = 500  # characters of a refusal that are shown
 _CONNECT, _READ = 5.0, 15.0  # seconds
 _MOST_CA, _MOST_KEY = 256 * 1024, 16 * 1024  # characters
 _NO_KEY = "client_key is not an unencrypted PEM private key (RSA, EC, Ed25519)"
+_NOT_ACCEPTED = "the server's certificate is not accepted"
 _NO_CERTIFICATE = "client_cert is not a PEM certificate"
 _BLOCK = re.compile(r"-----BEGIN ([A-Z0-9 ]+)-----(.*?)-----END", re.DOTALL)
 # Algorithms in PKCS #8, as DER: rsaEncryption, id-ecPublicKey, id-Ed25519.
@@ -55,10 +56,12 @@ class RemoteError(Exception):
     """The leader could not be asked, or refused. One sentence.
 
     `status`: of an answer of this API that refuses, else 0. `trusted`: it came from a server whose certificate was verified.
+    `transient`: the connection failed, or the server is busy or failing, so the same request may succeed in a moment.
     """
 
-    def __init__(self, reason: str, status: int = 0, *, trusted: bool = False) -> None:
+    def __init__(self, reason: str, status: int = 0, *, trusted: bool = False, transient: bool = False) -> None:
         super().__init__(reason)
+        self.transient = transient
         self.status = status
         self.trusted = trusted
 
@@ -73,12 +76,16 @@ class TlsMaterialError(ValueError):
 
 @dataclass(frozen=True, slots=True)
 class TlsMaterial:
-    """PEM texts and the name to verify; all optional, certificate and key only together. `prefix`: of their settings' names."""
+    """PEM texts and the name to verify; all optional, certificate and key only together. `prefix`: of their settings' names.
+
+    `ca` replaces the system's CAs, and `more_cas` adds to them.
+    """
 
     ca: str = ""
     cert: str = ""
     key: str = field(default="", repr=False)
     servername: str = ""
+    more_cas: str = ""
     prefix: str = field(default="leader_", compare=False)
 
     def context(self) -> ssl.SSLContext:
@@ -109,6 +116,8 @@ class TlsMaterial:
                 context = ssl.create_default_context(
                     cafile=_file(folder, "ca.pem", self.ca) if self.ca.strip() else None
                 )
+                if self.more_cas:
+                    context.load_verify_locations(_file(folder, "more.pem", self.more_cas))
             except ssl.SSLError:
                 raise TlsMaterialError(f"{self.prefix}ca_cert is not a PEM certificate") from None
             context.minimum_version = ssl.TLSVersion.TLSv1_2
@@ -177,7 +186,8 @@ def _context(material: TlsMaterial) -> ssl.SSLContext:
 class _Sockets:
     """The connections of one call, so that they can be cut while a thread waits on them."""
 
-    def __init__(self) -> None:
+    def __init__(self, unix_socket: str = "") -> None:
+        self._unix_socket = unix_socket
         self._open: list[socket.socket] = []
         self._cut = False
 
@@ -203,7 +213,8 @@ class _Sockets:
 
         class Plain(urllib3.connection.HTTPConnection):
             def _new_conn(self) -> socket.socket:
-                sock = super()._new_conn()
+                local = sockets._unix_socket and (self.host, self.port) == ("localhost", 80)  # else it was redirected
+                sock = _connect_unix(sockets._unix_socket) if local else super()._new_conn()
                 sockets.add(sock)
                 return sock
 
@@ -222,17 +233,29 @@ class _Sockets:
         return {"http": PlainPool, "https": SecurePool}
 
 
+def _connect_unix(path: str) -> socket.socket:
+    sock = socket.socket(socket.AF_UNIX)
+    try:
+        sock.settimeout(_CONNECT)
+        sock.connect(path)
+    except OSError:
+        sock.close()
+        raise
+    return sock
+
+
 class RemoteClient:
     """Calls one leader's API. `open` makes it."""
 
-    def __init__(self, address: str, tls: TlsMaterial, context: ssl.SSLContext) -> None:
+    def __init__(self, address: str, tls: TlsMaterial, context: ssl.SSLContext, unix_socket: str = "") -> None:
+        self._unix_socket = unix_socket
         self.address = address
         self._tls = tls
         self._context = context
 
     @classmethod
-    async def open(cls, address: str, tls: TlsMaterial) -> RemoteClient:
-        """Raises TlsMaterialError, and RemoteError for an unusable address."""
+    async def open(cls, address: str, tls: TlsMaterial, unix_socket: str = "") -> RemoteClient:
+        """Raises TlsMaterialError, and RemoteError for an unusable address. `unix_socket` serves http://localhost."""
         address = _lower_scheme(address.rstrip("/"))
         context = await asyncio.get_running_loop().run_in_executor(_THREADS, tls.context)
         try:
@@ -244,7 +267,7 @@ class RemoteClient:
             usable = False
         if not usable:
             raise RemoteError("the address must be a URL like https://10.0.0.1:8200, without user name, ? and #")
-        return cls(address, tls, context)
+        return cls(address, tls, context, unix_socket)
 
     @property
     def endpoint(self) -> str:
@@ -276,7 +299,7 @@ class RemoteClient:
 
         Ends after DEADLINE seconds; when it is cancelled, the connection is cut at once.
         """
-        sockets = _Sockets()
+        sockets = _Sockets(self._unix_socket)
         loop = asyncio.get_running_loop()
         try:
             async with asyncio.timeout(DEADLINE):
@@ -327,7 +350,7 @@ class RemoteClient:
                 response.release_conn()
                 return response.status, response.headers, text
         except urllib3.exceptions.HTTPError as error:
-            raise RemoteError(_reason(error)) from None
+            raise RemoteError(_reason(error), transient=not _reason(error).startswith(_NOT_ACCEPTED)) from None
         except (OSError, ValueError) as error:
             raise RemoteError(f"{type(error).__name__}: {error}") from None
 
@@ -347,7 +370,7 @@ def _reason(error: Exception) -> str:
             break
         cause, seen = inner, seen + 1
     if isinstance(cause, ssl.SSLCertVerificationError):
-        return f"the server's certificate is not accepted: {cause.verify_message}"
+        return f"{_NOT_ACCEPTED}: {cause.verify_message}"
     if isinstance(cause, ConnectionRefusedError):
         return "connection refused"
     text = str(cause) or type(cause).__name__
@@ -362,9 +385,14 @@ def _document(status: int, text: bytes, trusted: bool) -> dict[str, Any]:
     if not isinstance(document, dict):
         document = {}
     if status != 200:
-        errors = document.get("errors")
+        errors, transient = document.get("errors"), status in (412, 429) or status >= 500
         if not isinstance(errors, list):
-            raise RemoteError(f"the server answered {status}, not in the form of this API")
+            raise RemoteError(f"the server answered {status}, not in the form of this API", transient=transient)
         shown = "; ".join(str(error).strip() for error in errors)[:_MAX_TEXT]
-        raise RemoteError(f"the server answered {status}" + (f": {shown}" if shown else ""), status, trusted=trusted)
+        raise RemoteError(
+            f"the server answered {status}" + (f": {shown}" if shown else ""),
+            status,
+            trusted=trusted,
+            transient=transient,
+        )
     return document

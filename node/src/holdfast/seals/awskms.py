@@ -29,6 +29,7 @@ from holdfast.hcl.block import Block
 from holdfast.hcl.errors import ConfigError
 from holdfast.hcl.read import scalars, unknown
 from holdfast.seals.given import Given, NoCredentials
+from holdfast.seals.retry import Transient, retried
 from holdfast.seals.shamir import decrypt
 from holdfast.seals.types import KEY_SIZE, OtherKey, Seal, SealAway, SealError
 
@@ -46,7 +47,7 @@ _ELSEWHERE = {
     "shared_creds_profile": "set AWS_PROFILE in the environment",
     "web_identity_token_file": "set AWS_WEB_IDENTITY_TOKEN_FILE in the environment",
     "role_session_name": "set AWS_ROLE_SESSION_NAME in the environment",
-    "role_arn": "set AWS_ROLE_ARN in the environment, or name the role in a profile of AWS_CONFIG_FILE",
+    "role_arn": "name the role in a profile of AWS_CONFIG_FILE. AWS_ROLE_ARN counts only with AWS_WEB_IDENTITY_TOKEN_FILE",
     "key_not_required": "leave it out, since the seal always needs its key",
     "disallow_env_vars": "leave it out, and remove the variables that are not to count",
 }
@@ -56,6 +57,7 @@ _REFUSALS = {
     "KMSInvalidStateException": "enable the key, or cancel its deletion",
     "NotFoundException": "check kms_key_id and region",
 }
+_BUSY = ("ThrottlingException", "KMSInternalException", "DependencyTimeoutException", "KeyUnavailableException")
 _CONNECT, _READ, _DEADLINE = 3.0, 6.0, 10.0  # seconds; the last one for all of a call
 # Threads of their own: while AWS lets its callers wait, those of the disk and of the policies are free.
 _THREADS = ThreadPoolExecutor(max_workers=4, thread_name_prefix=KIND)
@@ -70,6 +72,7 @@ class AwsKmsSettings:
     endpoint: str
     credentials: tuple[Given, ...] = field(repr=False)  # as _CREDENTIALS, or none
     kind: str = KIND
+    weakness: str = ""
 
     @property
     def keys(self) -> tuple[str, ...]:
@@ -128,9 +131,9 @@ class AwsKms:
 
     async def _ask(self, what: str, values: Mapping[str, Any], wanted: Sequence[str]) -> list[Any]:
         """These fields of the answer. Raises SealError and SealAway."""
+        loop = asyncio.get_running_loop()
         try:
-            async with asyncio.timeout(_DEADLINE):
-                return await asyncio.get_running_loop().run_in_executor(_THREADS, self._call, what, values, wanted)
+            return await retried(lambda: loop.run_in_executor(_THREADS, self._call, what, values, wanted), _DEADLINE)
         except TimeoutError:
             raise SealAway(
                 f"{self._where} gave no answer within {_DEADLINE:g} s: check region, endpoint and the network"
@@ -138,7 +141,8 @@ class AwsKms:
 
     def _call(self, what: str, values: Mapping[str, Any], wanted: Sequence[str]) -> list[Any]:
         # What botocore says about an error may quote the request, so none of its texts is shown.
-        from botocore.exceptions import ClientError, NoCredentialsError, PartialCredentialsError
+        from botocore.exceptions import ClientError, HTTPClientError, NoCredentialsError, PartialCredentialsError
+        from botocore.exceptions import ConnectionError as NotConnected
 
         try:
             client = self._client = self._client or connect(self._settings)
@@ -147,11 +151,16 @@ class AwsKms:
         except SealError:  # of `connect`
             raise
         except ClientError as error:
-            self._client = None  # the next call reads the credentials anew
             code = str(error.response.get("Error", {}).get("Code", ""))
+            shown = code if re.fullmatch(r"[A-Za-z.]{1,64}", code) else "an error"
+            status = error.response.get("ResponseMetadata", {}).get("HTTPStatusCode", 0)
+            if code in _BUSY or status == 429 or status >= 500:
+                raise Transient(
+                    f"{self._where} answered {shown} to {what}: AWS is busy or failing; try again"
+                ) from None
+            self._client = None  # the next call reads the credentials anew
             if code == "InvalidCiphertextException":  # it has looked at it
                 raise SealError(f"no key of {self._where} opens it: it is damaged, or from another region") from None
-            shown = code if re.fullmatch(r"[A-Za-z.]{1,64}", code) else "an error"
             way = _REFUSALS.get(code, "check the credentials, region and the clock")
             raise SealAway(f"{self._where} answered {shown} to {what}: {way}") from None
         except (NoCredentialsError, PartialCredentialsError):
@@ -161,7 +170,7 @@ class AwsKms:
                 "or set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY"
             ) from None
         except Exception as error:  # botocore has many; none may end the attempts of a sealed server
-            raise SealAway(
+            raise (Transient if isinstance(error, NotConnected | HTTPClientError) else SealAway)(
                 f"{self._where} cannot be asked ({type(error).__name__}): "
                 "check region, endpoint, the credentials and the network"
             ) from None
@@ -208,6 +217,7 @@ def parse(block: Block, environ: Mapping[str, str], warnings: list[str]) -> AwsK
     if endpoint := environ.get("AWS_KMS_ENDPOINT"):
         variables["endpoint"] = "AWS_KMS_ENDPOINT", endpoint
     found = {name: value.strip() for name, value in scalars(block, SETTINGS, variables).items()}
+    found["kms_key_id"] = found.get("kms_key_id") or environ.get("AWSKMS_WRAPPER_KEY_ID", "").strip()
     unknown(block, (*SETTINGS, *_ELSEWHERE), f'seal "{KIND}"', warnings)
     if not found.get("kms_key_id"):
         raise ConfigError(f'{block.where()}: seal "{KIND}" needs kms_key_id, the id, ARN or alias of a key in AWS KMS')

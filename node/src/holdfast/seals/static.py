@@ -8,6 +8,7 @@ $CREDENTIALS_DIRECTORY, where systemd puts the credentials of a service.
 from __future__ import annotations
 
 import hmac
+import re
 import secrets
 from collections.abc import Mapping
 from dataclasses import dataclass, replace
@@ -31,6 +32,7 @@ SETTINGS = {name: v.string for name in ("current_key_id", "current_key", "previo
 VARIABLES = {f"STATIC_SEAL_{name.upper()}": name for name in SETTINGS}
 _FORMS = "32 bytes, as they are, in hex or in base64 (openssl rand -out FILE 32 makes one)"
 _BLANKS = b" \t\r\n\v\f"
+_PATH = re.compile(rb"(?:/|\.{1,2}/|~/|\$|file:|env:)[ -~]*|[\w./-]*/[\w.-]*\.\w+")
 _HEX = b"0123456789abcdefABCDEF"
 
 
@@ -132,6 +134,7 @@ class StaticSettings:
 
     sources: tuple[Source, ...]
     kind: str = KIND
+    weakness: str = ""
 
     @property
     def keys(self) -> tuple[str, ...]:
@@ -189,4 +192,21 @@ def parse(block: Block, environ: Mapping[str, str], warnings: list[str]) -> Stat
     if len(keys) == 2 and (keys[0] == keys[1]) != (sources[0].key_id == sources[1].key_id):
         same = "are one key with two names" if keys[0] == keys[1] else "are two keys with one name"
         raise ConfigError(f"{block.where()}: current_key and previous_key {same}: each key needs an id of its own")
-    return StaticSettings(tuple(sources))
+    weakness = _weakness(sources[0])
+    if weakness:
+        warnings.append(weakness)
+    return StaticSettings(tuple(sources), weakness=weakness)
+
+
+def _weakness(source: Source) -> str:
+    """Return a message if a path has been taken for the key, because it has the length of one."""
+    if not source.mark or source.given.file is not None:
+        return ""
+    text = source.given.read()
+    # A key in base64 may begin with a slash too, but it has capital letters.
+    if not _PATH.fullmatch(text) or (len(text) != KEY_SIZE and any(65 <= letter <= 90 for letter in text)):
+        return ""
+    return (
+        f"{source.where} looks like a path, but the text itself would be the key, which is easy to guess. Write file://PATH. "
+        "If a cluster has this key already, move it to previous_key and give it a new current_key"
+    )

@@ -9,11 +9,17 @@ from __future__ import annotations
 import asyncio
 import base64
 import contextlib
+import hashlib
+import hmac
 import logging
+import math
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
+
+from cryptography import x509
+from cryptography.hazmat.primitives.serialization import Encoding
 
 from holdfast.barrier import blob
 from holdfast.barrier.memory import Key
@@ -21,9 +27,10 @@ from holdfast.hcl import environment
 from holdfast.hcl import values as v
 from holdfast.hcl.block import Block
 from holdfast.hcl.errors import ConfigError
-from holdfast.hcl.read import scalars, unknown
-from holdfast.remote.client import RemoteClient, RemoteError, TlsMaterial, TlsMaterialError
+from holdfast.hcl.read import leniently, scalars, unknown
+from holdfast.remote.client import DEADLINE, RemoteClient, RemoteError, TlsMaterial, TlsMaterialError
 from holdfast.seals.given import Given, NoCredentials
+from holdfast.seals.retry import Transient, retried
 from holdfast.seals.types import OtherKey, Seal, SealAway, SealError
 
 KIND = "transit"
@@ -31,7 +38,7 @@ _PEM = ("tls_ca_cert", "tls_client_cert", "tls_client_key")  # files
 SETTINGS = {
     **dict.fromkeys(("address", "token", "mount_path", "key_name", "namespace", "key_id_prefix"), v.string),
     "disable_renewal": v.boolean,
-    **dict.fromkeys((*_PEM, "tls_server_name"), v.string),
+    **dict.fromkeys((*_PEM, "tls_ca_path", "tls_server_name"), v.string),
 }
 VARIABLES = {
     "TRANSIT_SEAL_ADDR": "address",
@@ -46,11 +53,19 @@ _OF_CLIENTS = {
     "ADDR": "address",
     "TOKEN": "token",
     "CACERT": "tls_ca_cert",
+    "CAPATH": "tls_ca_path",
     "CLIENT_CERT": "tls_client_cert",
     "CLIENT_KEY": "tls_client_key",
     "TLS_SERVER_NAME": "tls_server_name",
 }
-_SHORTEST, _AGAIN = 5.0, 30.0  # seconds between two renewals of the token, and after one that failed
+# OpenBao's other names for these variables. Earlier versions ignored them, so they replace nothing that is set.
+_OF_WRAPPER = {
+    name.replace("_SEAL_", "_WRAPPER_"): key for name, key in VARIABLES.items() if name.startswith("TRANSIT_SEAL_")
+}
+_SHORTEST, _AGAIN = 0.5, 30.0  # the shortest pause between two renewals of the token, and the longest after a failure
+_UNIX = "unix://"
+# RSA keys take no associated data. Its hash precedes the plaintext then, and the blob has this in place of an IV.
+_HASH_FIRST = b"aad-sha256"
 
 
 @dataclass(frozen=True, slots=True)
@@ -66,6 +81,7 @@ class TransitSettings:
     renews: bool
     tls: TlsMaterial
     kind: str = KIND
+    weakness: str = ""
 
     @property
     def keys(self) -> tuple[str, ...]:
@@ -83,10 +99,17 @@ class TransitSettings:
     async def open(self) -> Seal:
         """See `AutoSeal.open`."""
         try:
-            client = await RemoteClient.open(self.address, self.tls)
+            if self.address.startswith(_UNIX):
+                client = await RemoteClient.open("http://localhost", self.tls, self.address.removeprefix(_UNIX))
+            else:
+                client = await RemoteClient.open(self.address, self.tls)
         except (RemoteError, TlsMaterialError) as error:
             raise SealAway(f"{self.address}: {error}") from None
         return Transit(self, client)
+
+
+class _NoAssociatedData(SealAway):
+    """The type of the key does not take associated data."""
 
 
 class Transit:
@@ -101,17 +124,32 @@ class Transit:
 
     async def wrap(self, data: bytes | bytearray, aad: bytes = b"") -> bytes:
         """As `Seal.wrap`."""
+        try:
+            return await self._encrypt(data, aad)
+        except _NoAssociatedData:
+            return await self._encrypt(hashlib.sha256(aad).digest() + data, b"", _HASH_FIRST)
+
+    async def _encrypt(self, data: bytes | bytearray, aad: bytes, mark: bytes = b"") -> bytes:
         answer = await self._ask("encrypt", {"plaintext": base64.b64encode(data).decode()}, aad)
         text = answer.get("ciphertext")
         if not isinstance(text, str) or text.count(":") != 2:
             raise SealAway(f"{self._settings.address} answered with no ciphertext")
-        return blob.encode(text.encode(), key_id=self._settings.key_id_prefix + text.split(":")[1])
+        return blob.encode(text.encode(), mark, key_id=self._settings.key_id_prefix + text.split(":")[1])
 
     async def unwrap(self, sealed: bytes, aad: bytes = b"") -> Key:
         """As `Seal.unwrap`."""
-        text = _parsed(sealed).ciphertext.decode("utf-8", "replace")
+        found = _parsed(sealed)
+        text = found.ciphertext.decode("utf-8", "replace")
         if text.count(":") != 2:
             raise OtherKey("it was sealed by unseal shares, or by another kind of seal")
+        if found.iv != _HASH_FIRST:
+            return await self._decrypt(text, aad)
+        plaintext, expected = await self._decrypt(text, b""), hashlib.sha256(aad).digest()
+        if not hmac.compare_digest(plaintext[: len(expected)], expected):
+            raise SealError("it was sealed for another purpose: message authentication failed")
+        return Key(memoryview(plaintext)[len(expected) :])
+
+    async def _decrypt(self, text: str, aad: bytes) -> Key:
         answer = await self._ask("decrypt", {"ciphertext": text}, aad)
         try:
             return Key.from_base64(str(answer["plaintext"])) if answer["plaintext"] else Key()
@@ -131,14 +169,30 @@ class Transit:
         settings = self._settings
         if aad:
             body |= {"associated_data": base64.b64encode(aad).decode()}
+
+        async def call() -> dict[str, Any]:
+            try:
+                return await self._call(f"{settings.mount_path}/{what}/{settings.key_name}", body)
+            except RemoteError as error:
+                raise self._failure(error, what, aad) from None
+
         try:
-            answer = await self._call(f"{settings.mount_path}/{what}/{settings.key_name}", body)
-        except RemoteError as error:
-            if error.status == 400 and what == "decrypt":  # it has looked at it
-                raise SealError(f"the key {self.kind}/{settings.key_name} does not open it: {error}") from None
-            raise SealAway(f"{settings.address}: {error}") from None
+            answer = await retried(call, DEADLINE)
+        except TimeoutError:
+            raise SealAway(f"{settings.address}: no answer within {DEADLINE:g} s") from None
         data = answer.get("data")
         return data if isinstance(data, dict) else {}
+
+    def _failure(self, error: RemoteError, what: str, aad: bytes) -> SealError:
+        settings = self._settings
+        text = f"{settings.address}: {error}"
+        if error.status == 400 and what == "decrypt":  # it has looked at it
+            return SealError(f"the key {self.kind}/{settings.key_name} does not open it: {error}")
+        if error.status == 400 and aad and "associated_data" in str(error):
+            return _NoAssociatedData(text)
+        if error.status == 403 and not settings.token.text:
+            return SealAway(f"{text}; the seal has no token: set token, or give the address of a proxy that adds one")
+        return Transient(text) if error.transient else SealAway(text)
 
     async def _call(self, path: str, body: dict[str, Any]) -> dict[str, Any]:
         """The token is read each time: an agent may write another one into its file."""
@@ -151,21 +205,32 @@ class Transit:
 
     async def _renew(self) -> None:
         log = logging.getLogger("holdfast.seal")
-        told = ""
+        loop = asyncio.get_running_loop()
+        told, failures, expires = "", 0, math.inf
         while True:
             try:
                 auth = (await self._call("auth/token/renew-self", {})).get("auth") or {}
                 if not auth.get("renewable"):
                     return
-                told, pause = "", max(_SHORTEST, float(auth["lease_duration"]) * 2 / 3)
+                ttl = float(auth["lease_duration"])
+                told, failures, expires, pause = "", 0, loop.time() + ttl, ttl / 2
             except (RemoteError, LookupError, TypeError, ValueError, AttributeError) as error:
-                if isinstance(error, RemoteError) and error.status == 400:  # such as a token that never ends
+                status = error.status if isinstance(error, RemoteError) else 0
+                if status == 400:  # such as a token that never ends
                     return
                 if str(error) != told:
                     told = str(error)
-                    log.warning("the token of the seal was not renewed, which is tried again: %s", error)
-                pause = _AGAIN
-            await asyncio.sleep(pause)
+                    advice = "; it has expired, or lacks update on auth/token/renew-self" if status == 403 else ""
+                    log.warning("the token of the seal was not renewed, which is tried again: %s%s", error, advice)
+                failures += 1
+                pause = _retry_pause(failures, expires - loop.time())
+            await asyncio.sleep(max(_SHORTEST, pause))
+
+
+def _retry_pause(failures: int, left: float) -> float:
+    """Return the seconds until the next attempt to renew a token that expires in `left` seconds."""
+    backoff = min(_AGAIN, 2.0 ** min(failures - 1, 10))
+    return min(backoff, left / 3) if left > 0 else backoff
 
 
 def _parsed(sealed: bytes) -> blob.Blob:
@@ -177,22 +242,21 @@ def _parsed(sealed: bytes) -> blob.Blob:
 
 def parse(block: Block, environ: Mapping[str, str], warnings: list[str]) -> TransitSettings:
     """See `registry.Parse`. Nobody is asked yet."""
-    if scalars(block, {"tls_skip_verify": v.boolean}).get("tls_skip_verify"):
-        where = block.where("tls_skip_verify")
-        raise ConfigError(f"{where}: tls_skip_verify is not supported: name the CA of the other cluster in tls_ca_cert")
     found = scalars(block, SETTINGS, environment.overrides(environ, VARIABLES))
     for key, (_, text) in environment.overrides(environ, _OF_CLIENTS).items():
         if not found.get(key):
             found[key] = text
+    for name, key in _OF_WRAPPER.items():
+        if found.get(key, "") == "" and environ.get(name):
+            found |= leniently(block, key, SETTINGS[key], warnings, (name, environ[name]))
     unknown(block, (*SETTINGS, "tls_skip_verify"), f'seal "{KIND}"', warnings)
-    for key in ("address", "token", "mount_path", "key_name"):
+    for key in ("address", "mount_path", "key_name"):
         if not found.get(key):
             raise ConfigError(f'{block.where()}: seal "{KIND}" needs {key}')
-    if not found["address"].startswith(("https://", "http://")):
-        raise ConfigError(f"{block.where('address')}: address must be a URL like https://10.0.0.1:8200")
+    _check_address(block, found["address"], environ, warnings)
     if bool(found.get("tls_client_cert")) != bool(found.get("tls_client_key")):
         raise ConfigError(f"{block.where()}: tls_client_cert and tls_client_key must be given together")
-    token = Given(found["token"].strip(), environ)
+    token = Given(found.get("token", "").strip(), environ)
     try:
         token.read()
     except NoCredentials as error:
@@ -200,6 +264,7 @@ def parse(block: Block, environ: Mapping[str, str], warnings: list[str]) -> Tran
     except ValueError as error:
         raise ConfigError(f"{block.where('token')}: token: {error}") from None
     ca, cert, key = (_pem(block, name, found.get(name, "")) for name in _PEM)
+    more_cas = "" if ca else _cas_below(block, found.get("tls_ca_path", ""), warnings)
     return TransitSettings(
         address=found["address"],
         token=token,
@@ -207,9 +272,43 @@ def parse(block: Block, environ: Mapping[str, str], warnings: list[str]) -> Tran
         key_name=found["key_name"],
         namespace=found.get("namespace", "").strip("/"),
         key_id_prefix=found.get("key_id_prefix", ""),
-        renews=not found.get("disable_renewal", False),
-        tls=TlsMaterial(ca, cert, key, found.get("tls_server_name", ""), prefix="tls_"),
+        renews=bool(token.text) and not found.get("disable_renewal", False),
+        tls=TlsMaterial(ca, cert, key, found.get("tls_server_name", ""), more_cas, prefix="tls_"),
     )
+
+
+def _check_address(block: Block, address: str, environ: Mapping[str, str], warnings: list[str]) -> None:
+    if not address.startswith(("https://", "http://", _UNIX + "/")):
+        raise ConfigError(
+            f"{block.where('address')}: address must be a URL like https://10.0.0.1:8200 or unix:///run/bao.sock"
+        )
+    if scalars(block, {"tls_skip_verify": v.boolean}).get("tls_skip_verify"):
+        where = block.where("tls_skip_verify")
+        if address.startswith("https://"):
+            raise ConfigError(
+                f"{where}: tls_skip_verify is not supported: name the CA of the other cluster in tls_ca_cert"
+            )
+        warnings.append(f"{where}: tls_skip_verify has no effect, since the address does not use TLS")
+    scheme = address.partition(":")[0]
+    names = ("BAO_PROXY_ADDR", "VAULT_PROXY_ADDR", f"{scheme.upper()}_PROXY", f"{scheme}_proxy")
+    if scheme != "unix" and (name := next((name for name in names if environ.get(name)), "")):
+        warnings.append(f'{block.where("address")}: seal "{KIND}" connects directly, and does not use {name}')
+
+
+def _cas_below(block: Block, directory: str, warnings: list[str]) -> str:
+    """Return the certificates in a directory tree. Faults are only warnings, since earlier versions start with any value."""
+    if not directory:
+        return ""
+    found = []
+    top = Path(directory)
+    with contextlib.suppress(OSError, ValueError):
+        for path in [top] if top.is_file() else sorted(top.rglob("*")):
+            with contextlib.suppress(OSError, ValueError):  # Such a directory often has keys and other files too.
+                certificates = x509.load_pem_x509_certificates(path.read_bytes()) if path.is_file() else []
+                found += [one.public_bytes(Encoding.PEM).decode() for one in certificates]
+    if not found:
+        warnings.append(f"{block.where('tls_ca_path')}: tls_ca_path: {directory} has no readable PEM certificate")
+    return "".join(dict.fromkeys(found))
 
 
 def _pem(block: Block, name: str, path: str) -> str:

@@ -60,6 +60,7 @@ class AutoSeal(Protocol):
     `keys`: names, without secrets, of what a server with this block can unwrap, that of `wrap` first. Servers tell them each
     other, and nothing is sealed with a key that one of them lacks.
     `secret_files`: files in which somebody who copies the data must not find a key.
+    `weakness`: why no new cluster may get this seal, or "". A cluster that has it already still starts.
     """
 
     @property
@@ -70,6 +71,9 @@ class AutoSeal(Protocol):
 
     @property
     def secret_files(self) -> tuple[Path, ...]: ...
+
+    @property
+    def weakness(self) -> str: ...
 
     async def open(self) -> Seal:
         """The seal. Raises SealAway when it cannot be used yet: it is asked for again then."""

@@ -58,7 +58,8 @@ def block(options: str) -> str:
         (block('prefix = "x"'), "needs allow_audit_log_prefixing = true"),
         (block('format = "jsonx"'), 'unknown format type "jsonx"'),
         (block('log_raw = "perhaps"'), "log_raw must be true or false"),
-        (block("mode = 0644"), "must be a text in quotes"),
+        (block("mode = [6]"), "must be a text or a number"),
+        (block("mode = 999"), "rights of a file in octal"),
         (block('mode = "4755"'), "rights of a file in octal"),
     ],
 )
@@ -79,3 +80,11 @@ def test_what_is_no_boolean_allows_nothing_and_is_a_warning(tmp_path: Path) -> N
     config = load(tmp_path, 'allow_audit_log_prefixing = "on"\nunsafe_allow_api_audit_creation = 2')
     assert (config.audit.by_api, config.audit.prefixing) == (False, False)
     assert sum("the default counts" in warning for warning in config.warnings) == 2
+
+
+@pytest.mark.parametrize(
+    ("option", "text"), [("mode = 0640", "0640"), ("mode = 640", "640"), ("mode = 640.0", "640"), ("log_raw = 0", "0")]
+)
+def test_a_number_as_an_option_is_read_as_it_was_written(tmp_path: Path, option: str, text: str) -> None:
+    (device,) = load(tmp_path, block(option)).audit.declared
+    assert device.options[option.split()[0]] == text

@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 
 from holdfast.config import ConfigError, load_config
-from holdfast.hcl.values import duration
+from holdfast.hcl.values import duration, integer
 from holdfast.storage.registry.inmem import InmemConfig
 from holdfast.storage.registry.raft import RaftConfig
 
@@ -422,3 +422,12 @@ def test_the_seal_of_the_environment(tmp_path: Path) -> None:
 def test_bad_durations(value: Any) -> None:
     with pytest.raises(ValueError, match="duration"):
         duration(value)
+
+
+@pytest.mark.parametrize(("written", "read"), [(2.0, 2), (1e3, 1000), (2.5, None), (float("inf"), None), (True, None)])
+def test_a_whole_number_as_a_program_writes_it(written: float, read: int | None) -> None:
+    if read is None:
+        with pytest.raises(ValueError, match="a whole number is expected"):
+            integer(written)
+    else:
+        assert repr(integer(written)) == repr(read)

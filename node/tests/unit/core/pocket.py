@@ -47,6 +47,7 @@ class PocketSettings:
     pocket: tuple[bytes, ...]
     kind: str = KIND
     secret_files: tuple[Path, ...] = ()
+    weakness: str = ""
     away: list[str] = field(default_factory=list, compare=False)  # why it cannot be used now
 
     @property

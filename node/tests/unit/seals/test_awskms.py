@@ -9,7 +9,13 @@ from typing import Any
 
 import boto3.session
 import pytest
-from botocore.exceptions import BotoCoreError, ClientError, NoCredentialsError
+from botocore.exceptions import (
+    BotoCoreError,
+    ClientError,
+    ConnectionClosedError,
+    EndpointConnectionError,
+    NoCredentialsError,
+)
 from moto.moto_server.threaded_moto_server import ThreadedMotoServer
 
 from holdfast.barrier import blob
@@ -31,6 +37,7 @@ class Kms:
     def __init__(self) -> None:
         self.key = ARN + "1"
         self.failure: Exception | None = None
+        self.passing: list[Exception] = []  # each is raised once
         self.connected = 0
 
     def encrypt(self, KeyId: str, Plaintext: bytes) -> dict[str, Any]:
@@ -42,6 +49,8 @@ class Kms:
         return self._answer(KeyId=self.key, Plaintext=CiphertextBlob[::-1])
 
     def _answer(self, **fields: Any) -> dict[str, Any]:
+        if self.passing:
+            raise self.passing.pop()
         if self.failure is not None:
             raise self.failure
         return fields
@@ -166,7 +175,7 @@ def test_variables_and_files(tmp_path: Path) -> None:
         ({"secret_key": "file:///nowhere"}, "secret_key: /nowhere cannot be read: No such file"),
         ({"endpoint": "kms:443"}, "endpoint must be a URL like https://10.0.0.1:443"),
         ({"endpoint": f"https://a:{SECRET}@kms"}, "endpoint must be a URL like"),
-        ({"role_arn": "arn:x"}, "role_arn is not supported: set AWS_ROLE_ARN in the environment"),
+        ({"role_arn": "arn:x"}, "role_arn is not supported: name the role in a profile"),
         ({"shared_creds_profile": "x"}, "shared_creds_profile is not supported: set AWS_PROFILE"),
     ],
 )
@@ -215,3 +224,32 @@ async def test_with_the_api_of_kms(monkeypatch: pytest.MonkeyPatch, tmp_path: Pa
         server.stop()
     with pytest.raises(SealAway, match=rf"{url} cannot be asked \(\w+\): check region, endpoint"):
         await seal.unwrap(sealed)
+
+
+@pytest.mark.parametrize(
+    ("failure", "text"),
+    [
+        (refusal("ThrottlingException"), "AWS is busy or failing"),
+        (refusal("KMSInternalException"), "AWS is busy or failing"),
+        (
+            ClientError({"Error": {"Code": "503"}, "ResponseMetadata": {"HTTPStatusCode": 503}}, "Encrypt"),
+            "AWS is busy",
+        ),
+        (ConnectionClosedError(endpoint_url=ENDPOINT), "cannot be asked"),
+        (EndpointConnectionError(endpoint_url=ENDPOINT), "cannot be asked"),
+    ],
+)
+async def test_a_call_is_repeated_after_a_passing_failure(
+    kms: Kms, seal: Seal, monkeypatch: pytest.MonkeyPatch, failure: Exception, text: str
+) -> None:
+    monkeypatch.setattr("holdfast.seals.retry._PAUSES", (0.0, 0.0))
+    kms.passing = [failure] * 2
+    assert await seal.unwrap(await seal.wrap(b"x")) == b"x"
+    kms.passing = [failure] * 3
+    with pytest.raises(SealAway, match=text):
+        await seal.wrap(b"x")
+
+
+def test_the_wrapper_variable_replaces_nothing() -> None:
+    environ = {"AWSKMS_WRAPPER_KEY_ID": "k"}
+    assert [settings(environ, kms_key_id=given).key_id for given in ("", "alias/a")] == ["k", "alias/a"]

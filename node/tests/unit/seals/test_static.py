@@ -180,3 +180,22 @@ async def test_what_an_openbao_has_sealed() -> None:
     )
     seal = await settings(current_key_id="k1", current_key=key).open()
     assert await seal.unwrap(bytes.fromhex(sealed)) == combine_key([Key.from_hex(share) for share in shares], 2)
+
+
+@pytest.mark.parametrize(
+    ("text", "weak"),
+    [
+        ("/etc/openbao/keys/unseal-key.bin", True),
+        ("./secrets/openbao/unseal-key.bin", True),
+        ("secrets/openbao/unseal-key-1.bin", True),
+        ("$CREDENTIALS_DIRECTORY/seal1.key", True),
+        ("file:/etc/openbao/unseal-key.bin", True),
+        ("/etc/openbao/keys/unseal-key-for-the-server", True),
+        (base64.b64encode(b"\xff" + KEY[1:]).decode(), False),
+        ("0123456789abcdefghijklmnopqrstuv", False),
+    ],
+)
+def test_a_path_that_would_be_the_key(text: str, weak: bool) -> None:
+    assert bool(settings(current_key_id="1", current_key=text).weakness) is weak
+    assert bool(settings({"KEY": text}, current_key_id="1", current_key="env://KEY").weakness) is weak
+    assert not settings(current_key_id="2", current_key=OTHER.hex(), previous_key_id="1", previous_key=text).weakness

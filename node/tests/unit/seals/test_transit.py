@@ -3,12 +3,14 @@
 
 from __future__ import annotations
 
+import asyncio
 import base64
 import json
 import logging
 from collections.abc import AsyncIterator
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
+from socketserver import ThreadingUnixStreamServer
 from threading import Thread
 from typing import Any
 
@@ -17,8 +19,10 @@ import pytest
 from holdfast.barrier import blob
 from holdfast.hcl.block import from_plain
 from holdfast.hcl.errors import ConfigError
+from holdfast.seals import transit
 from holdfast.seals.transit import TransitSettings, parse
 from holdfast.seals.types import OtherKey, Seal, SealAway, SealError
+from tests import certificates
 
 
 class Other(ThreadingHTTPServer):
@@ -31,6 +35,9 @@ class Other(ThreadingHTTPServer):
         self.address = f"http://127.0.0.1:{self.server_port}"
         self.version = 1
         self.refusal: tuple[int, str] | None = None
+        self.failures: list[int] = []  # statuses for the next requests; 0 closes the connection
+        self.rsa = False
+        self.ttl = 3600
         self.asked: list[tuple[str, str | None]] = []
         Thread(target=self.serve_forever, daemon=True).start()
 
@@ -41,7 +48,9 @@ class Handler(BaseHTTPRequestHandler):
     def do_PUT(self) -> None:
         body = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
         self.server.asked.append((self.path, self.headers["X-Vault-Token"]))
-        status, answer = self.answer(body)
+        status, answer = (self.server.failures.pop(0), "busy") if self.server.failures else self.answer(body)
+        if not status:
+            return
         text = json.dumps(answer).encode()
         self.send_response(status)
         self.send_header("Content-Length", str(len(text)))
@@ -52,8 +61,10 @@ class Handler(BaseHTTPRequestHandler):
         if self.server.refusal is not None:
             return self.server.refusal[0], {"errors": [self.server.refusal[1]]}
         if self.path == "/v1/auth/token/renew-self":
-            return 200, {"auth": {"renewable": True, "lease_duration": 3600}}
+            return 200, {"auth": {"renewable": True, "lease_duration": self.server.ttl}}
         bound = body.get("associated_data", "")
+        if bound and self.server.rsa:
+            return 400, {"errors": ["'[0].associated_data' provided for non-AEAD cipher suite rsa-2048"]}
         if self.path == "/v1/keys/transit/encrypt/unseal":
             sealed = base64.b64encode(f"{bound}|{body['plaintext']}".encode()).decode()
             return 200, {"data": {"ciphertext": f"vault:v{self.server.version}:{sealed}"}}
@@ -69,6 +80,11 @@ class Handler(BaseHTTPRequestHandler):
 def settings(environ: Any = None, **values: Any) -> TransitSettings:
     given = {"token": "s.1", "mount_path": "keys/transit/", "key_name": "unseal", **values}
     return parse(from_plain(given, "server.json"), environ or {}, [])
+
+
+@pytest.fixture(autouse=True)
+def quick(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("holdfast.seals.retry._PAUSES", (0.0, 0.0, 0.0))
 
 
 @pytest.fixture
@@ -128,6 +144,7 @@ async def test_the_token_is_renewed_and_may_be_replaced(
     other: Other, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:
     monkeypatch.setattr("holdfast.seals.transit._AGAIN", 0.01)
+    monkeypatch.setattr("holdfast.seals.transit._SHORTEST", 0.01)
     caplog.set_level(logging.WARNING)
     file = tmp_path / "token"
     file.write_text("s.old\n")
@@ -159,7 +176,7 @@ def test_variables(other: Other) -> None:
     ("values", "text"),
     [
         ({}, 'seal "transit" needs address'),
-        ({"address": "https://a", "token": ""}, 'seal "transit" needs token'),
+        ({"address": "unix://relative.sock"}, "address must be a URL like"),
         ({"address": "a:8200"}, "address must be a URL like https://10.0.0.1:8200"),
         ({"address": "https://a", "tls_skip_verify": "true"}, "tls_skip_verify is not supported: name the CA"),
         ({"address": "https://a", "tls_ca_cert": "/nowhere"}, "tls_ca_cert: /nowhere cannot be read: No such file"),
@@ -175,3 +192,121 @@ def test_what_is_refused(values: dict[str, str], text: str) -> None:
         settings(**values)
     assert text in str(refused.value)
     assert "s.1" not in str(refused.value)
+
+
+@pytest.mark.parametrize("failures", [[0], [429], [500, 502, 503]])
+async def test_a_call_is_repeated_after_a_passing_failure(other: Other, seal: Seal, failures: list[int]) -> None:
+    other.failures = list(failures)
+    sealed = await seal.wrap(b"x")
+    other.failures = list(failures)
+    assert await seal.unwrap(sealed) == b"x"
+    assert len(other.asked) == 2 * (len(failures) + 1)
+
+
+async def test_a_refusal_is_not_repeated(other: Other, seal: Seal) -> None:
+    other.refusal = (403, "permission denied")
+    with pytest.raises(SealAway):
+        await seal.wrap(b"x")
+    assert len(other.asked) == 1
+
+
+async def test_repeats_end_at_the_deadline_with_the_last_error(
+    other: Other, seal: Seal, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("holdfast.seals.retry._PAUSES", (3600.0,))
+    monkeypatch.setattr(transit, "DEADLINE", 2.0)
+    other.refusal = (503, "Vault is sealed")
+    with pytest.raises(SealAway, match="Vault is sealed"):
+        await seal.wrap(b"x")
+
+
+@pytest.mark.parametrize(
+    ("failures", "left", "pause"), [(1, float("inf"), 1), (3, 3600, 4), (9000, 3600, 30), (6, 12, 4), (6, -1, 30)]
+)
+def test_a_renewal_is_tried_again_before_the_token_expires(failures: int, left: float, pause: float) -> None:
+    assert transit._retry_pause(failures, left) == pause
+
+
+async def test_a_token_with_a_short_period_is_renewed_after_a_failure(other: Other) -> None:
+    other.ttl = 1
+    seal = await settings(address=other.address).open()
+    async with asyncio.timeout(20):  # The pause after a failure used to be 30 seconds.
+        while not other.asked:
+            await asyncio.sleep(0.01)
+        await asyncio.sleep(0.1)
+        other.failures, before = [503], len(other.asked)
+        while len(other.asked) < before + 2:
+            await asyncio.sleep(0.01)
+    await seal.close()
+
+
+async def test_without_a_token_none_is_sent_or_renewed(other: Other) -> None:
+    seal = await settings(address=other.address, token="", tls_skip_verify="true").open()
+    assert await seal.unwrap(await seal.wrap(b"x")) == b"x"
+    assert [token for _, token in other.asked] == [None, None]
+    other.refusal = (403, "permission denied")
+    with pytest.raises(SealAway, match="the seal has no token: set token"):
+        await seal.wrap(b"x")
+
+
+async def test_a_proxy_on_a_unix_socket(other: Other, tmp_path_factory: pytest.TempPathFactory) -> None:
+    path = tmp_path_factory.mktemp("s") / "proxy"
+    seal = await settings(address=f"unix://{path}", token="").open()
+    with pytest.raises(SealAway, match="No such file"):
+        await seal.wrap(b"x")
+    with ThreadingUnixStreamServer(str(path), lambda request, _, __: Handler(request, ("", 0), other)) as proxy:
+        Thread(target=proxy.serve_forever, daemon=True).start()
+        try:
+            assert await seal.unwrap(await seal.wrap(b"x")) == b"x"
+        finally:
+            proxy.shutdown()
+
+
+async def test_a_key_without_associated_data_still_binds_it(other: Other, seal: Seal) -> None:
+    """A join must not make a server decrypt its root key."""
+    other.rsa = True
+    sealed, root_key = await seal.wrap(b"challenge", b"for n1"), blob.parse(await seal.wrap(b"root key"))
+    assert await seal.unwrap(sealed, b"for n1") == b"challenge"
+    forged = blob.encode(root_key.ciphertext, blob.parse(sealed).iv, root_key.key_id)
+    for value, aad in ((sealed, b"for n2"), (sealed, b""), (forged, b"for n1")):
+        with pytest.raises(SealError, match="sealed for another purpose"):
+            await seal.unwrap(value, aad)
+
+
+async def test_a_directory_of_cas(other: Other, tmp_path: Path) -> None:
+    directory = tmp_path / "cas" / "deeper"
+    directory.mkdir(parents=True)
+    ca = certificates.issue(directory, "ca", ca=True)  # Its private key lies beside it.
+    context = certificates.serving(certificates.issue(tmp_path, "localhost", ca))
+    with ThreadingHTTPServer(("127.0.0.1", 0), lambda request, client, _: Handler(request, client, other)) as secure:
+        secure.socket = context.wrap_socket(secure.socket, server_side=True)
+        Thread(target=secure.serve_forever, daemon=True).start()
+        given = {"address": f"https://127.0.0.1:{secure.server_port}", "disable_renewal": True}
+        try:
+            with pytest.raises(SealAway, match="certificate is not accepted"):
+                await (await settings(**given).open()).wrap(b"x")
+            assert await (await settings(tls_ca_path=str(tmp_path / "cas"), **given).open()).wrap(b"x")
+            assert await (await settings({"BAO_CAPATH": str(directory)}, **given).open()).wrap(b"x")
+        finally:
+            secure.shutdown()
+
+
+@pytest.mark.parametrize(
+    ("environ", "values", "text"),
+    [
+        ({}, {"tls_ca_path": "/nowhere"}, "tls_ca_path: /nowhere has no readable PEM certificate"),
+        ({}, {"address": "http://a", "tls_skip_verify": True}, "tls_skip_verify has no effect"),
+        ({"HTTPS_PROXY": "http://user:secret@p"}, {}, "connects directly, and does not use HTTPS_PROXY"),
+        ({"TRANSIT_WRAPPER_DISABLE_RENEWAL": "perhaps"}, {}, "true or false is expected"),
+    ],
+)
+def test_what_starts_with_a_warning(environ: dict[str, str], values: dict[str, Any], text: str) -> None:
+    warnings: list[str] = []
+    given = {"address": "https://a", "mount_path": "transit", "key_name": "k", **values}
+    parse(from_plain(given, "server.json"), environ, warnings)
+    assert [text in warning and "secret" not in warning for warning in warnings] == [True]
+
+
+def test_wrapper_variables_replace_nothing() -> None:
+    found = settings({"TRANSIT_WRAPPER_ADDR": "https://a", "TRANSIT_WRAPPER_KEY_NAME": "other"})
+    assert (found.address, found.key_name) == ("https://a", "unseal")

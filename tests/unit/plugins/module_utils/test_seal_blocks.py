@@ -103,7 +103,7 @@ def test_a_description_has_no_secret() -> None:
     [
         ({"transit": TRANSIT}, [], True, []),
         ({"transit": {**TRANSIT, "mount_path": ""}}, ["BAO_TRANSIT_SEAL_TOKEN"], True, ["transit.mount_path"]),
-        ({"transit": None}, [], True, ["transit.address", "transit.token", "transit.mount_path", "transit.key_name"]),
+        ({"transit": None}, [], True, ["transit.address", "transit.mount_path", "transit.key_name"]),
         ({"transit": None}, [], False, ["transit.mount_path", "transit.key_name"]),
         ({"transit": {}}, ["VAULT_ADDR", "BAO_TOKEN", "TRANSIT_WRAPPER_MOUNT_PATH", "VAULT_TRANSIT_SEAL_KEY_NAME"], True, []),
         ({"awskms": {"region": "eu-west-1"}}, [], False, ["awskms.kms_key_id"]),
