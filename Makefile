@@ -312,4 +312,5 @@ ifdef BASE
 else
 	$(BIN)/python -m bench
 	$(BIN)/python -m bench.raft_layer
+	$(BIN)/python -m bench.tokens
 endif

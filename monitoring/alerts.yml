@@ -20,6 +20,14 @@ groups:
           summary: "{{ $labels.instance }} is sealed"
           description: Run the playbook unseal. With auto-unseal, /v1/sys/health says why it stays sealed.
 
+      - alert: HoldfastSealFails
+        expr: vault_seal_unreachable_time{job=~"holdfast.*"} > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "The seal of {{ $labels.instance }} does not work, so a restart would leave it sealed"
+          description: Read its log, and repair the key service, its credentials or the key file. Restart nothing meanwhile.
+
       - alert: HoldfastNoLeader
         expr: >-
           count by (job) (up{job=~"holdfast.*"})

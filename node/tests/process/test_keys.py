@@ -3,6 +3,8 @@
 
 from __future__ import annotations
 
+import gzip
+import re
 import signal
 import threading
 from collections.abc import Callable
@@ -212,3 +214,53 @@ def test_a_server_that_dies_after_the_answer(make_cluster: Make) -> None:
         )
         for server in cluster.servers.values():
             cluster.unseal(server)
+
+
+def test_restores_between_old_and_new_keys(make_cluster: Make) -> None:
+    """The old keys must not open the new snapshot, and each restore has to say which keys are valid."""
+    cluster = make_cluster(2)
+    cluster.mount()
+    leader = cluster.leader()
+    standby = next(server for server in cluster.servers.values() if server is not leader)
+    old = leader.get("sys/storage/raft/snapshot").body
+    new_keys, _ = rekey(cluster, leader)
+    assert put(leader, "today", "1") == 200
+    new = leader.get("sys/storage/raft/snapshot").body
+    assert not re.search(rb"core/(upgrade/|rekey-response)", gzip.decompress(new))
+    said = "the restore has changed the unseal keys"
+
+    answer = standby.post("sys/storage/raft/snapshot-force", old)
+    assert (answer.status, answer.json["warnings"][0].startswith(said)) == (200, True)
+    assert said in leader.log.read_text()
+    assert leader.get("sys/storage/raft/snapshot-status").json["warnings"] == answer.json["warnings"]
+    assert cluster.leader().post("sys/storage/raft/snapshot", old).status == 204
+    for server in cluster.servers.values():
+        server.kill()
+        server.start()
+    for server in cluster.servers.values():
+        cluster.unseal(server)
+
+    answer = cluster.leader().post("sys/storage/raft/snapshot-force", new)
+    assert (answer.status, said in answer.headers["warning"]) == (204, True)
+    cluster.keys, cluster.threshold = new_keys, 3
+    for server in cluster.servers.values():
+        wait_for(lambda server=server: server.get("sys/seal-status").json["sealed"], "it has sealed itself")  # type: ignore[misc]
+        cluster.unseal(server)
+    assert value_of(cluster.leader(), "today") == "1"
+
+
+def test_a_newer_snapshot_with_the_same_unseal_keys_seals_no_server(make_cluster: Make) -> None:
+    cluster = make_cluster(2)
+    leader = cluster.leader()
+    cluster.keys, cluster.threshold = rekey(cluster, leader)[0], 3
+    snapshots = [leader.get("sys/storage/raft/snapshot").body]
+    for _ in range(2):
+        assert leader.post("sys/rotate/root").status == 204
+    snapshots.append(leader.get("sys/storage/raft/snapshot").body)
+    for snapshot in snapshots:
+        for server in cluster.servers.values():
+            lead(cluster, server)
+        assert cluster.leader().post("sys/storage/raft/snapshot", snapshot).status == 204
+    for server in cluster.servers.values():
+        assert server.get("sys/key-status").status == 200
+        assert "sealing" not in server.log.read_text()

@@ -37,7 +37,8 @@ async def _write(core: HoldfastCore, request: Request) -> Answer | None:
         if own and client is not None and not await opened.tokens.stored(client):
             raise ApiError(403, "permission denied")
         if client is None and isinstance(mount.engine, AuthMethod) and isinstance(asked, AuthRequest):
-            return await opened.logins.login(mount, mount.engine, asked)
+            request.login = await opened.logins.login(mount, mount.engine, asked)
+            return request.login
         return await mount.engine.handle(asked)
     finally:
         opened.mounts.running.end(writer)

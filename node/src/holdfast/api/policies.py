@@ -48,18 +48,24 @@ async def _write_legacy(core: HoldfastCore, request: Request) -> Answer | None:
     older = not request.data.get("policy") and bool(request.data.get("rules"))
     if older:
         request.data["policy"] = request.data["rules"]
-    await _write_policy(core, request)
-    return Answer(warnings=["'rules' is deprecated, please use 'policy' instead"]) if older else None
+    warnings = ["'rules' is deprecated, please use 'policy' instead"] if older else []
+    warnings += await _store_policy(core, request)
+    return Answer(warnings=warnings) if warnings else None
 
 
-async def _write_policy(core: HoldfastCore, request: Request) -> None:
+async def _write_policy(core: HoldfastCore, request: Request) -> Answer | None:
+    warnings = await _store_policy(core, request)
+    return Answer(warnings=warnings) if warnings else None
+
+
+async def _store_policy(core: HoldfastCore, request: Request) -> list[str]:
     data = request.data
     text = fields.string(data, "policy")
     for name in ("ttl", "expiration"):
         if data.get(name):
             raise ApiError(400, f"{name} of a policy is not supported; leave it out")
     cas = fields.check_and_set(data, "cas")
-    await core.unsealed().policies.put(request.params["name"], text, cas, fields.boolean(data, "cas_required"))
+    return await core.unsealed().policies.put(request.params["name"], text, cas, fields.boolean(data, "cas_required"))
 
 
 async def _delete_policy(core: HoldfastCore, request: Request) -> None:
@@ -116,7 +122,7 @@ _POLICY = (
 )
 _PATHS = (
     Parameter("paths", "[]string", "The paths to judge."),
-    Parameter("path", "[]string", "The same, by its older name."),
+    Parameter("path", "[]string", "The same, by its older name.", same_as="paths"),
 )
 _NAME = frozenset({"name"})
 
@@ -134,7 +140,10 @@ ROUTES = (
         "sys/policy/*name",
         {_READ: _read_legacy, _UPDATE: _write_legacy, _DELETE: _delete_policy},
         "Read, write or delete a policy (older form).",
-        parameters=(*_POLICY, Parameter("rules", help="The same as policy, by its older name.", longest=STORED)),
+        parameters=(
+            *_POLICY,
+            Parameter("rules", help="The same as policy, by its older name.", longest=STORED, same_as="policy"),
+        ),
         caseless=_NAME,
     ),
     Route(

@@ -8,10 +8,10 @@ import base64
 from typing import Any
 
 from holdfast.core.core import HoldfastCore
-from holdfast.core.rekey import Made, Rekey, Wanted
+from holdfast.core.rekey import Made, Rekey, Wanted, made_before
 from holdfast.core.request import Request
-from holdfast.core.route import SMALL, Form, Handler, Namespaces, Route, Token
-from holdfast.core.unsealing import parse_share
+from holdfast.core.route import SMALL, Form, Handler, Namespaces, Route, Token, Where
+from holdfast.core.unsealing import check_length, parse_share
 from holdfast.logical import fields
 from holdfast.logical.answer import Answer, ApiError, Operation
 from holdfast.logical.row import CERTIFICATES, Parameter
@@ -21,6 +21,10 @@ _OPEN = "disable_unauthed_rekey_endpoints"
 _DOUBT = (
     "leadership moved while the new shares were stored, and nobody knows yet whether they are valid: keep the old ones "
     "too until a server has been unsealed with the new ones"
+)
+_REPEAT = (
+    "if this was the last share, the new shares may be valid: keep the old ones, and repeat this request within a day to get "
+    "the new ones (on a sealed server at sys/rotate/last-response)"
 )
 
 # The older form is bare, and every field is always there.
@@ -78,19 +82,20 @@ class _Shares:
         return Answer(_STATE | state if self._bare else state)
 
     def _made(self, made: Made) -> Answer:
-        attempt = made.attempt
         return Answer(
             {
-                "nonce": attempt.nonce,
+                "nonce": made.nonce,
                 "complete": True,
-                "keys": [share.hex() for share in made.shares],
-                "keys_base64": [base64.b64encode(share).decode() for share in made.shares],
-                "pgp_fingerprints": attempt.fingerprints or None,
-                "backup": attempt.wanted.backup,
-                "verification_required": attempt.wanted.verify,
-                **({"verification_nonce": attempt.verification} if attempt.verification or not self._bare else {}),
+                "keys": made.shares,
+                "keys_base64": [base64.b64encode(bytes.fromhex(share)).decode() for share in made.shares],
+                "pgp_fingerprints": made.fingerprints or None,
+                "backup": made.backup,
+                "verification_required": bool(made.verification),
+                **({"verification_nonce": made.verification} if made.verification or not self._bare else {}),
+                **({"warnings": [_DOUBT]} if self._bare and not made.certain else {}),
             },
             warnings=None if made.certain else [_DOUBT],
+            irreplaceable=bool(made.shares) and not made.verification,
         )
 
     async def read(self, core: HoldfastCore, _: Request) -> Answer:
@@ -105,7 +110,7 @@ class _Shares:
             fields.boolean(data, "backup"),
             fields.boolean(data, "require_verification"),
         )
-        made = await self._rekey(core).begin(wanted, known=not self._bare)
+        made = await self._rekey(core).begin(wanted, request.gone, known=not self._bare)
         return self._made(made) if made is not None else await self._state(core)
 
     async def cancel(self, core: HoldfastCore, _: Request) -> None:
@@ -113,8 +118,21 @@ class _Shares:
 
     async def give(self, core: HoldfastCore, request: Request) -> Answer:
         nonce = self._share(request)
-        made = await self._rekey(core).add(parse_share(request.data), nonce)
+        made = await self._rekey(core).add(parse_share(request.data), nonce, request.gone)
         return self._made(made) if made is not None else await self._state(core)
+
+    async def give_again(self, core: HoldfastCore, request: Request) -> Answer:
+        if not core.sealed():  # It can check a token and audit the request, so it has to.
+            raise ApiError(400, "this server is unsealed: repeat the request with the last share at its own path")
+        nonce, share = self._share(request), parse_share(request.data)
+        check_length(share)
+        made = await made_before(core.storage, share, nonce)
+        if made is None:
+            raise ApiError(
+                400,
+                "this server is sealed, and knows of no rekey that this share and nonce completed within a day: unseal it first",
+            )
+        return self._made(made)
 
     async def read_verification(self, core: HoldfastCore, _: Request) -> Answer:
         attempt = self._rekey(core).attempt
@@ -187,7 +205,12 @@ def _routes(path: str, shares: str, *, recovery: bool, bare: bool) -> list[Route
         ),
     )
     if not bare:
-        return [Route(f"{path}/{name}", handlers, summary, parameters=more) for name, summary, handlers, more in rows]
+        return [
+            Route(
+                f"{path}/{name}", handlers, summary, parameters=more, after_failure=_REPEAT if name == "update" else ""
+            )
+            for name, summary, handlers, more in rows
+        ]
     return [
         Route(
             f"{path}/{name}",
@@ -200,6 +223,7 @@ def _routes(path: str, shares: str, *, recovery: bool, bare: bool) -> list[Route
             struct="RekeyRequest" if more is _WANTED else "RekeyUpdateRequest",
             parameters=more,
             unless=_OPEN,
+            after_failure=_REPEAT if name == "update" else "",
         )
         for name, summary, handlers, more in rows
     ]
@@ -215,11 +239,28 @@ def _backup(path: str, *, recovery: bool) -> Route:
 
 
 ROUTES = (
-    Route("sys/rotate/root", {_UPDATE: _new_root_key}, "A new root key; the shares stay.", sudo=frozenset({_UPDATE})),
+    Route(
+        "sys/rotate/root",
+        {_UPDATE: _new_root_key},
+        "A new root key and data key; the shares stay.",
+        sudo=frozenset({_UPDATE}),
+    ),
     *_routes("sys/rotate/root", "unseal shares", recovery=False, bare=False),
     *_routes("sys/rotate/recovery", "recovery shares", recovery=True, bare=False),
     *_routes("sys/rekey", "unseal shares", recovery=False, bare=True),
     *_routes("sys/rekey-recovery-key", "recovery shares", recovery=True, bare=True),
+    Route(
+        "sys/rotate/last-response",
+        {_UPDATE: _Shares(recovery=False, bare=True).give_again},
+        "Ask a sealed server for the lost response to the last share of a rekey.",
+        where=Where.HERE,
+        token=Token.NONE,
+        namespaces=Namespaces.ROOT_ONLY,
+        form=Form.BARE,
+        limit=SMALL,
+        struct="RekeyUpdateRequest",
+        parameters=_SHARE,
+    ),
     _backup("sys/rotate/root/backup", recovery=False),
     _backup("sys/rotate/recovery/backup", recovery=True),
     _backup("sys/rekey/backup", recovery=False),

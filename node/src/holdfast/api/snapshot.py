@@ -6,12 +6,15 @@ Bodies are streamed both ways, without a limit of size (reference/api.md: Snapsh
 
 from __future__ import annotations
 
+import re
 import time
 from collections.abc import AsyncGenerator, Awaitable, Callable, Iterator
 
+from holdfast.barrier.following import UPGRADES
 from holdfast.core.core import HoldfastCore
 from holdfast.core.formats import SAFEGUARDED, SAFEGUARDS
 from holdfast.core.metrics import SAVED_KEY
+from holdfast.core.rekey_response import RESPONSE_KEY
 from holdfast.core.request import Request
 from holdfast.core.route import Form, Namespaces, Route
 from holdfast.logical.answer import Answer, ApiError, Operation, unsupported_path
@@ -22,6 +25,9 @@ from holdfast.storage.types import SnapshotSource
 
 _READ, _UPDATE = Operation.READ, Operation.UPDATE
 _HEADERS = ((b"content-type", b"application/gzip"), (b"content-disposition", b"attachment"))
+# Saving a snapshot must not change what the next one holds, and no snapshot may lead from an old key to a new one.
+_LEFT_OUT = (SAVED_KEY, UPGRADES, RESPONSE_KEY)
+_UNQUOTABLE = re.compile(rb'[^ -~]|["\\]')  # what a quoted text in a header cannot hold
 
 
 def _restorer(core: HoldfastCore) -> Restorer:
@@ -51,7 +57,7 @@ async def _save(core: HoldfastCore, request: Request) -> Answer:
 
 
 class _Data:
-    """A state without the record of the last snapshot: to take one must not change what the next one holds."""
+    """A state without the keys in `_LEFT_OUT`."""
 
     def __init__(self, source: SnapshotSource) -> None:
         self._source = source
@@ -59,7 +65,7 @@ class _Data:
         self.servers, self.configuration_index = source.servers, source.configuration_index
 
     def entries(self) -> Iterator[tuple[str, bytes]]:
-        return (entry for entry in self._source.entries() if entry[0] != SAVED_KEY)
+        return (entry for entry in self._source.entries() if not entry[0].startswith(_LEFT_OUT))
 
     def close(self) -> None:
         self._source.close()
@@ -114,13 +120,17 @@ async def _replace(core: HoldfastCore, request: Request, *, force: bool) -> Answ
         await restorer.restore(stream, force, SAFEGUARDED if unfinished else ())
     except SnapshotError as error:
         raise ApiError(400, str(error)) from None
-    warnings = await core.state_warnings()
+    warnings = [*restorer.status.warnings, *await core.state_warnings()]
+    if warnings and core.sealed():  # Programs expect 204 for the snapshot of another cluster, and that has no body.
+        headers = tuple((b"warning", b'299 - "%b"' % _UNQUOTABLE.sub(b"?", text.encode())) for text in warnings)
+        return Answer(status=204, bare=True, headers=headers)
     return Answer(warnings=warnings) if warnings else None
 
 
 async def _status(core: HoldfastCore, _: Request) -> Answer:
     """How the last restore on the leader is doing, and what an administrator has to know of the restored state."""
-    return Answer(_restorer(core).status.body(), warnings=await core.state_warnings() or None)
+    status = _restorer(core).status
+    return Answer(status.body(), warnings=[*status.warnings, *await core.state_warnings()] or None)
 
 
 ROUTES = (

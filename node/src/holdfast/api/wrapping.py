@@ -61,7 +61,7 @@ async def _lookup(core: HoldfastCore, request: Request) -> Answer:
 
 
 async def _rewrap(core: HoldfastCore, request: Request) -> Answer:
-    return await core.unsealed().wrapping.rewrap(_token(request), request.path)
+    return await core.unsealed().wrapping.rewrap(_token(request))
 
 
 def _row(

@@ -7,22 +7,28 @@ import heapq
 import time
 
 from holdfast.consensus import clock
+from holdfast.eventloop.turns import free_in_turns
 
 JUMP = 60.0  # seconds by which the wall clock may part from the other one before it is doubted
 DOUBT = 900.0  # seconds until it is believed all the same
 _SPARE = 1000  # outdated entries that are not worth a clean-up
+_MOVED = 8  # entries that one call cleans up
 
 
 class Expiries:
-    """One time a token, however often that is renewed: whoever is called up too early is entered again."""
+    """One time a token, however often that is renewed: whoever is called up too early is entered again.
+
+    No call takes longer with more tokens. Outdated entries are cleaned up a few at a time, by moving the others to a new heap.
+    """
 
     def __init__(self) -> None:
         self._due: dict[str, float] = {}
         self._heap: list[tuple[float, str]] = []
+        self._old: list[tuple[float, str]] = []  # a heap that is being cleaned up
 
     def __len__(self) -> int:
         """How many entries there are in memory."""
-        return len(self._heap)
+        return len(self._heap) + len(self._old)
 
     def put(self, due: float, salted: str) -> bool:
         """Call `salted` up at `due` (Unix seconds), or earlier when that was asked before. Whether it is the first of all now."""
@@ -30,31 +36,38 @@ class Expiries:
             return False
         self._due[salted] = due
         heapq.heappush(self._heap, (due, salted))
-        return self._heap[0][1] == salted
+        return len(self._due) == 1 or self._earlier()[0][1] == salted
 
     def drop(self, salted: str) -> None:
         """The token is gone."""
         self._due.pop(salted, None)
-        if len(self._heap) > 2 * len(self._due) + _SPARE:
-            self._heap = [(due, known) for known, due in self._due.items()]
-            heapq.heapify(self._heap)
+        if not self._old and len(self._heap) > 2 * len(self._due) + _SPARE:
+            self._old, self._heap = self._heap, []
+        for _ in range(min(_MOVED, len(self._old))):
+            due, other = self._old.pop()  # Without its last entry it is still a heap.
+            if self._due.get(other) == due:
+                heapq.heappush(self._heap, (due, other))
 
     def clear(self) -> None:
         """Forget all."""
-        self._due.clear()
-        self._heap.clear()
+        for items in (self._due, self._heap, self._old):
+            free_in_turns(items)
+        self._due, self._heap, self._old = {}, [], []
 
     def first(self) -> float | None:
-        """When the next one is due; None when there is none."""
-        while self._heap and self._due.get(self._heap[0][1]) != self._heap[0][0]:
-            heapq.heappop(self._heap)
-        return self._heap[0][0] if self._heap else None
+        """Return when `pop` has to be called next, or None if no token is waiting."""
+        return self._earlier()[0][0] if self._due else None
 
-    def pop(self) -> str:
-        """The one that `first` spoke of."""
-        _, salted = heapq.heappop(self._heap)
+    def pop(self) -> str | None:
+        """Remove the entry that `first` spoke of. Return its token, or None if the entry was outdated."""
+        due, salted = heapq.heappop(self._earlier())
+        if self._due.get(salted) != due:
+            return None
         del self._due[salted]
         return salted
+
+    def _earlier(self) -> list[tuple[float, str]]:
+        return self._old if self._old and (not self._heap or self._old[0] < self._heap[0]) else self._heap
 
 
 class WallClock:

@@ -6,11 +6,12 @@ from __future__ import annotations
 import asyncio
 import os
 import re
+from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 
 import bcrypt
 
-from holdfast.logical.answer import ApiError
+from holdfast.logical.answer import ApiError, client_gone
 
 _COST = 10  # OpenBao's
 _LEAST, _MOST = 5, 12  # of hashes that were made elsewhere
@@ -39,9 +40,18 @@ def imported(text: str) -> bytes:
     return found[0].encode()
 
 
-async def matches(password: str, stored: bytes) -> bool:
-    """Whether it is the password of the hash `stored`. Without one it takes as long, so the time tells nobody who is a user."""
-    return await asyncio.wrap_future(_THREADS.submit(_check, password.encode()[:_LONGEST], stored))
+async def matches(password: str, stored: bytes, gone: Callable[[], bool]) -> bool:
+    """Return whether it is the password of the hash `stored`. Without a hash it takes as long, so nobody learns who is a user.
+
+    Raises ApiError, without hashing, if the client is `gone` when a thread becomes free.
+    """
+
+    def check() -> bool:
+        if gone():
+            raise client_gone()
+        return _check(password.encode()[:_LONGEST], stored)
+
+    return await asyncio.wrap_future(_THREADS.submit(check))
 
 
 def _hash(password: bytes) -> bytes:

@@ -7,6 +7,7 @@ Some have an older name, such as `policies`. What is written by it is stored und
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
+from dataclasses import replace
 from typing import Any
 
 from holdfast.auth import networks
@@ -23,7 +24,7 @@ PARAMETERS = (
     Parameter("token_no_default_policy", "bool", "Leave the policy default out."),
     Parameter("token_num_uses", "int", "How often a token may be used; 0: without limit."),
     Parameter("token_period", "duration", "Each renewal gives this much time again."),
-    Parameter("token_policies", "[]string", "Policies of the tokens."),
+    Parameter("token_policies", "[]string", "Policies of the tokens.", normalize=str.lower),
     Parameter("token_type", help="service or default."),
     Parameter("token_ttl", "duration", "Time to live of a token; 0: the mount's."),
     Parameter("token_strictly_bind_ip", "bool", "A token can be used only from the address of its login."),
@@ -42,8 +43,10 @@ class Settings:
         self.parameters = (
             *PARAMETERS,
             *(
-                Parameter(name, _KINDS["token_" + name], f"The same as token_{name}, by its older name.")
+                replace(item, name=name, help=f"The same as {item.name}, by its older name.", same_as=item.name)
                 for name in older
+                for item in PARAMETERS
+                if item.name == "token_" + name
             ),
         )
 

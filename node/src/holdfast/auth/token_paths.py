@@ -15,6 +15,7 @@ from holdfast.logical.answer import Answer, ApiError, wrapped
 from holdfast.logical.lease import Limits, time_to_live
 from holdfast.logical.row import Parameter
 from holdfast.mount.kind import MountKind
+from holdfast.mount.pages import PAGE, listing, page_bounds
 from holdfast.mount.routes import LIST, READ, UPDATE, MountRoute, Routes
 from holdfast.mount.view import View
 
@@ -26,9 +27,9 @@ _ACCESSOR = Parameter("accessor", help="The accessor of the token.")
 _INCREMENT = Parameter("increment", "duration", "How long the token is to live from now on.")
 _CREATE = (
     Parameter("id", help="The token itself; needs sudo."),
-    Parameter("policies", "[]string", "Policies of the token; those of its parent by default."),
+    Parameter("policies", "[]string", "Policies of the token; those of its parent by default.", normalize=str.lower),
     Parameter("ttl", "duration", "Time to live."),
-    Parameter("lease", "duration", "The same as ttl, by its older name."),
+    Parameter("lease", "duration", "The same as ttl, by its older name.", same_as="ttl"),
     Parameter("explicit_max_ttl", "duration", "Longest time to live, whatever is renewed."),
     Parameter("period", "duration", "A renewal gives this much time again; needs sudo."),
     Parameter("num_uses", "int", "How often it may be used; 0: without limit."),
@@ -37,7 +38,7 @@ _CREATE = (
     Parameter("no_default_policy", "bool", "Leave the policy default out."),
     Parameter("display_name", help="A name for people."),
     Parameter("meta", "map", "Texts that are shown with the token."),
-    Parameter("metadata", "map", "The same as meta."),
+    Parameter("metadata", "map", "The same as meta.", same_as="meta"),
     Parameter("type", help="service."),
     Parameter("entity_alias", help="Refused: there are no entities."),
 )
@@ -123,7 +124,7 @@ class TokenPaths(MountKind):
         for name in policies:
             if not await self._has_policy(name):
                 warnings.append(f'Policy "{name}" does not exist')
-        return Answer(auth=auth_body(token, entry), warnings=warnings or None)
+        return Answer(auth=auth_body(token, entry), warnings=warnings or None, display_name=entry.display_name)
 
     async def _lookup_self(self, request: AuthRequest) -> Answer:
         return Answer(_about(request.token, _caller(request).entry))
@@ -148,8 +149,8 @@ class TokenPaths(MountKind):
             raise ApiError(400, wrapped("invalid accessor"))
         return found
 
-    async def _accessors(self, _: AuthRequest) -> Answer:
-        return Answer({"keys": await self._tokens.accessors()})
+    async def _accessors(self, request: AuthRequest) -> Answer:
+        return listing(await self._tokens.accessors(*page_bounds(request.data)))
 
     async def _renew_self(self, request: AuthRequest) -> Answer:
         return await self._extend(request, request.token, _caller(request).salted)
@@ -216,10 +217,10 @@ class TokenPaths(MountKind):
         accessor = fields.string(request.data, "accessor")
         if not accessor:
             raise ApiError(400, wrapped("missing accessor"))
-        found = await self._tokens.by_accessor(accessor)
-        if found is None:
+        salted = await self._tokens.salted_by_accessor(accessor)
+        if salted is None:
             return Answer(warnings=["No token found with this accessor"])
-        await self._tokens.revoke(found[0])
+        await self._tokens.revoke(salted)
         return None
 
     routes = Routes(
@@ -260,7 +261,13 @@ class TokenPaths(MountKind):
             "Revoke the token behind an accessor.",
             parameters=(_ACCESSOR,),
         ),
-        MountRoute("accessors", {LIST: _accessors}, "List the accessors of all tokens.", sudo=frozenset({LIST})),
+        MountRoute(
+            "accessors",
+            {LIST: _accessors},
+            "List the accessors of all tokens.",
+            parameters=PAGE,
+            sudo=frozenset({LIST}),
+        ),
     )
 
 

@@ -12,6 +12,7 @@ from holdfast.mount.kind import MountKind
 from holdfast.mount.routes import MountRequest
 from holdfast.storage.types import Version
 
+_INVALID_CREDENTIALS = "invalid credentials"  # in the audit log
 Commit = Callable[
     [Mapping[str, Version], Mapping[str, bytes], Collection[str]], Awaitable[None]
 ]  # as `View.transaction`
@@ -19,12 +20,16 @@ Commit = Callable[
 
 @dataclass(slots=True)
 class AuthRequest(MountRequest):
-    """A request below `auth/`. `address` is the client's. A login has no `client`; `sudo`: its policies give that on this path."""
+    """A request below `auth/`. `address` is the client's. A login has no `client`; `sudo`: its policies give that on this path.
+
+    `gone` tells whether the client has closed its connection. Any thread may ask.
+    """
 
     address: str
     token: str = field(repr=False)
     client: Client | None
     sudo: bool
+    gone: Callable[[], bool]
 
 
 @dataclass(frozen=True, slots=True)
@@ -65,7 +70,12 @@ class WrongCredentials(ApiError):
     """400 for somebody whom the method knows: it counts towards a lockout. The text is the same as for a stranger."""
 
     def __init__(self, text: str) -> None:
-        super().__init__(400, text)
+        super().__init__(400, text, cause=_INVALID_CREDENTIALS)
+
+
+def invalid_credentials(text: str) -> ApiError:
+    """Return the 400 for a failed login that counts towards no lockout."""
+    return ApiError(400, text, cause=_INVALID_CREDENTIALS)
 
 
 class AuthMethod(MountKind):

@@ -11,7 +11,7 @@ from holdfast.auth import networks, passwords
 from holdfast.auth.entry import TokenEntry
 from holdfast.auth.records import Record, encode, load, texts
 from holdfast.auth.settings import Settings, policy_names
-from holdfast.auth.types import AuthMethod, AuthRequest, Lifetime, LoggedIn, WrongCredentials
+from holdfast.auth.types import AuthMethod, AuthRequest, Lifetime, LoggedIn, WrongCredentials, invalid_credentials
 from holdfast.eventloop.queues import Queues
 from holdfast.logical import fields
 from holdfast.logical.answer import Answer, ApiError, denied
@@ -56,13 +56,13 @@ class Userpass(AuthMethod):
     async def _login(self, request: AuthRequest) -> Answer:
         name, password = request.params["username"], fields.string(request.data, "password")
         if not password:
-            raise ApiError(400, "missing password")
+            raise ApiError(400, "missing password", cause="missing password")
         async with self._clients.turn(request.address):
             stored = (await self._user(name) or {}).get(_HASH) or ""
-            right = await passwords.matches(password, base64.b64decode(stored))
+            right = await passwords.matches(password, base64.b64decode(stored), request.gone)
         user = await self._user(name)  # as it is now
         if user is None or user.get(_HASH) != stored:
-            raise ApiError(400, _INVALID)
+            raise invalid_credentials(_INVALID)
         if not right:
             raise WrongCredentials(_INVALID)
         who = _SETTINGS.authentication(user, request.address, name, {"username": name})
@@ -114,6 +114,7 @@ class Userpass(AuthMethod):
 
         async def write() -> None:
             user, version = await load(self._view, key)
+            request.check_exists(user is not None)
             if user is None and not (create and hashed):
                 raise ApiError(400, _NO_PASSWORD if create else "username does not exist")
             user = user or _SETTINGS.new()

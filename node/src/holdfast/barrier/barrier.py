@@ -8,7 +8,7 @@ from collections.abc import AsyncIterator, Callable, Collection, Mapping
 from holdfast.barrier.following import follow
 from holdfast.barrier.keyring import KEYRING_KEY, BarrierError, Keyring, UnknownTerm, decrypt_secret, encrypt_value
 from holdfast.barrier.memory import Buffer, Key
-from holdfast.storage.types import ABSENT, Item, Storage, Version, as_item
+from holdfast.storage.types import ABSENT, Item, Storage, StorageError, Version, as_item
 
 
 class BarrierSealed(BarrierError):
@@ -74,6 +74,14 @@ class Barrier:
             uses = self.encryptions if keyring.active_term == known.active_term else 0
             # The root key is encrypted with it each time.
             self.open(keyring, version, uses + 1 if counted else None)
+
+    async def stored_by_us(self, keyring: Keyring) -> None:
+        """Use a keyring that this server has just stored, even if the storage does not answer now. Never raises."""
+        try:
+            await self.follow(counted=True)
+        except (StorageError, BarrierError):
+            if self._keyring is not None and self._keyring.active_term < keyring.active_term:
+                self.open(keyring, uses=0)
 
     def close(self) -> None:
         """Drop every key."""

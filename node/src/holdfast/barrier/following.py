@@ -29,6 +29,10 @@ UPGRADES: Final = "core/upgrade/"
 _NEVER = "0001-01-01T00:00:00Z"
 
 
+class KeysReplaced(BarrierError):
+    """The keys in memory do not lead to the stored keyring. Only the seal opens it."""
+
+
 def traces(before: Keyring, after: Keyring) -> dict[str, bytes]:
     """What to store with the keyring `after`, so that servers with `before`, or with an earlier one, can open it."""
     root = DataKey(1, after.root_key, _NEVER)
@@ -46,7 +50,7 @@ def _seal(keyring: Keyring, term: int, name: str, key: DataKey) -> bytes:
 async def follow(storage: Storage, known: Keyring) -> tuple[Keyring, Version]:
     """The stored keyring and its version, opened with what is `known`.
 
-    Raises BarrierError when that leads nowhere (the keys are another cluster's, or too much has changed since), and
+    Raises KeysReplaced when that leads nowhere (the keys are another cluster's, or too much has changed since), and
     StorageError.
     """
     while True:
@@ -63,7 +67,7 @@ async def follow(storage: Storage, known: Keyring) -> tuple[Keyring, Version]:
                 pass
             again = await storage.get(KEYRING_KEY)
             if (again.version if again else ABSENT) == version:  # else these were keys of two states
-                raise error from None
+                raise KeysReplaced(str(error)) from None
 
 
 async def _new_root_key(storage: Storage, known: Keyring) -> Key | None:

@@ -219,6 +219,10 @@ class Keyring:
         known = [replace(key, encryptions=0) for key in self.keys.values()]
         return Keyring(self.root_key, [*known, DataKey.new(self.active_term + 1)], self.rotation)
 
+    def renewed(self) -> Keyring:
+        """Return this keyring with a new root key and a new active key. Either alone would give the other away."""
+        return self.rotated().rooted(Key.random(KEY_SIZE))
+
     def counted(self, encryptions: int) -> Keyring:
         """With so many uses of the active key."""
         known = self.keys | {self.active_term: replace(self.active, encryptions=encryptions)}
@@ -231,6 +235,10 @@ class Keyring:
     def rooted(self, root_key: Key) -> Keyring:
         """Under another root key."""
         return Keyring(root_key, list(self.keys.values()), self.rotation)
+
+    def encrypt(self, key: str, plaintext: Buffer) -> bytes:
+        """Encrypt a value with the active key, without counting the use."""
+        return encrypt_value(self.ciphers[self.active_term], self.active_term, key, plaintext)
 
     def decrypt(self, key: str, value: bytes) -> bytes:
         """The plaintext of a value stored at `key`. Raises BarrierError."""

@@ -187,13 +187,17 @@ class Client:
         length = response.headers.get("content-length")
         return self._pieces(response), int(length) if length else None
 
-    def upload(self, path: str, file: BinaryIO) -> None:
-        """POST the content of a file. Raises ClientError."""
+    def upload(self, path: str, file: BinaryIO) -> Any:
+        """POST the content of a file, and return the response, {} for an empty one. Raises ClientError."""
         size = file.seek(0, os.SEEK_END)
         # The answer comes when the restore is visible: nobody can say beforehand how long that takes.
         response = self._request("POST", path, file, headers={"Content-Length": str(size)}, patience=None)
         if response.status not in (200, 204):
             raise self._failure("POST", path, response.status, response.data)
+        try:
+            return _with_data(numbers.decode(response.data)) or {}
+        except ValueError:
+            return {}
 
     def _call(
         self, method: str, path: str, body: bytes | None = None, parameters: Mapping[str, Any] | None = None

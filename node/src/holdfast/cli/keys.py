@@ -11,13 +11,14 @@ from typing import Any
 import click
 
 from holdfast.cli import standard
-from holdfast.cli.client import Client
+from holdfast.cli.client import Client, ClientError
 from holdfast.cli.flags import Command
 from holdfast.cli.options import client_command, format_option
 from holdfast.cli.output import columns, data_text, key_value, show
 from holdfast.cli.shares import public_key, show_keys
 
 _TARGETS = {"barrier": "sys/rotate/root", "recovery": "sys/rotate/recovery", "hsm": "sys/rotate/recovery"}
+_NOT_STARTED = "no rotation is in progress: begin with -init"
 _OLDER = {"barrier": "sys/rekey", "recovery": "sys/rekey-recovery-key", "hsm": "sys/rekey-recovery-key"}
 
 
@@ -67,6 +68,26 @@ class _Shares:
             click.echo(f"WARNING! {warning}", err=True)
         found: dict[str, Any] = answer.get("data") or answer
         return found
+
+    def sealed(self) -> bool:
+        """Return whether the server is sealed."""
+        return bool(self._client.get("sys/seal-status")["sealed"])
+
+    def give(self, body: dict[str, Any], *, sealed: bool) -> dict[str, Any]:
+        """Give one of the present keys. If the response is lost, the error says how to get it."""
+        if sealed:
+            return dict(self._client.send("PUT", "sys/rotate/last-response", body)["data"])
+        try:
+            return self.ask("PUT", "update", body)
+        except ClientError as error:
+            if error.errors == ("no rotation in progress",):
+                raise click.ClickException(_NOT_STARTED) from None
+            if error.errors or 0 < error.status < 500:  # The server has said what to do.
+                raise
+            raise click.ClickException(
+                f"{error}\n\nIf this was the last key, the new keys may be valid. Keep the old ones, and within a day "
+                f"give the same key again with -nonce={body['nonce']}."
+            ) from None
 
     def show(self, answer: dict[str, Any]) -> None:
         """How far it is, or the new shares."""
@@ -221,18 +242,22 @@ def _run(
 def _give(shares: _Shares, key: str, nonce: str, form: str, *, verify: bool) -> None:
     if sys.stdout is None:
         raise click.ClickException("standard output is closed, so nobody would get the new keys; nothing was changed")
-    status = shares.ask("GET", "verify" if verify else "init")
-    if not status["started"]:
-        raise click.ClickException("no rotation is in progress: begin with -init")
+    # With its nonce, the last key of a finished rotation can be given again, to get a response that was lost.
+    repeatable = bool(nonce) and not verify
+    sealed = repeatable and shares.sealed()
+    status: dict[str, Any] = {"started": False} if sealed else shares.ask("GET", "verify" if verify else "init")
+    if not (status["started"] or repeatable):
+        raise click.ClickException(_NOT_STARTED)
     if key and not nonce:
         raise click.ClickException("-nonce is missing: -init has printed it")
     if key == "-":
         key = standard.read_line()
     elif not key:
-        click.echo(f"Rotation nonce: {status['nonce']}", err=True)
+        nonce = nonce if repeatable else status["nonce"]
+        click.echo(f"Rotation nonce: {nonce}", err=True)
         key = click.prompt(f"{shares.holders} Key (will be hidden)", hide_input=True, err=True)
-        nonce = status["nonce"]
-    answer = shares.ask("PUT", "verify" if verify else "update", {"key": key.strip(), "nonce": nonce})
+    body = {"key": key.strip(), "nonce": nonce}
+    answer = shares.ask("PUT", "verify", body) if verify else shares.give(body, sealed=sealed)
     if verify and answer.get("complete") and not form:
         click.echo("Success! The new keys are valid now, and the old ones are not.")
     elif verify and answer.get("complete"):

@@ -14,6 +14,7 @@ from typing import Any, BinaryIO
 
 import click
 
+from holdfast.cli.answers import warn
 from holdfast.cli.client import Client
 from holdfast.cli.flags import Command, Group, any_format
 from holdfast.cli.options import client_command, format_option
@@ -156,7 +157,8 @@ def restore(client: Client, file: Path, force: bool) -> None:
             size = source.seek(0, os.SEEK_END)
             bar = stack.enter_context(click.progressbar(length=size, label="Restoring", file=sys.stderr))
             upload = _Reading(source, bar)
-        client.upload(path, upload)
+        answer = client.upload(path, upload)
+    warn(answer)
     click.echo("Success! The snapshot is restored.")
     if force:
         click.echo("If it came from another cluster, the servers are sealed now; that cluster's unseal keys open them.")

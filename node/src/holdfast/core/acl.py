@@ -5,20 +5,20 @@ from __future__ import annotations
 
 import math
 import time
-from collections.abc import Iterable, Mapping, MutableMapping
+from collections.abc import Iterable, Mapping, MutableMapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Any, TypeVar
 
 from holdfast.core.listing import fits_page
+from holdfast.core.parameter_rules import Rules, permits
 from holdfast.core.paths import Paths
-from holdfast.logical.answer import ApiError, Operation
+from holdfast.logical.answer import Operation
+from holdfast.logical.row import Parameter
 
 _LISTS = (Operation.LIST, Operation.SCAN)
 _WITH_DATA = (Operation.READ, Operation.UPDATE, Operation.PATCH)
-_COMPARED = 20_000_000  # characters of a value, times the texts of a rule that it is compared with: some milliseconds
 
 N = TypeVar("N", int, float)
-Parameters = dict[str, list[Any]]
 
 
 @dataclass(slots=True)
@@ -28,8 +28,8 @@ class Permission:
     seconds; with either, an answer has to be wrapped."""
 
     capabilities: frozenset[str]
-    allowed: Parameters = field(default_factory=dict)
-    denied: Parameters = field(default_factory=dict)
+    allowed: Rules = field(default_factory=dict)
+    denied: Rules = field(default_factory=dict)
     required: list[str] = field(default_factory=list)
     page: int = 0
     shown: str = ""
@@ -51,30 +51,14 @@ class Permission:
             _lower(self.most_wrap, other.most_wrap),
         )
 
-    def permits_data(self, data: Mapping[str, Any]) -> bool:
-        """Whether the parameters of a request pass required_, denied_ and allowed_parameters. Raises ApiError 400 for a text that is
-        too long to be compared.
+    def permits_data(self, data: Mapping[str, Any], parameters: Sequence[Parameter] = ()) -> bool:
+        """Return whether a request passes required_, denied_ and allowed_parameters. Raises as `parameter_rules.permits`.
 
-        Every parameter is looked up by its lower-case name, so two spellings of one name are both checked. A required one
-        counts only as the handlers read it: in lower case.
+        `parameters` are those that its route declares. A required one counts only as the handlers read it: in lower case.
         """
-        if any(name not in data for name in self.required):
+        if self.required and any(name not in data for name in self.required):
             return False
-        if not data:
-            return True
-        if "*" in self.denied:
-            return False
-        for name, value in data.items():
-            values = self.denied.get(name.lower())
-            if values is not None and _matches(value, values, wide=True):
-                return False
-        if not self.allowed:
-            return True
-        others = "*" in self.allowed
-        return all(
-            _matches(value, self.allowed[name.lower()]) if name.lower() in self.allowed else others
-            for name, value in data.items()
-        )
+        return not (self.allowed or self.denied) or permits(self.allowed, self.denied, data, parameters)
 
 
 def _lower(one: N, two: N) -> N:
@@ -82,7 +66,7 @@ def _lower(one: N, two: N) -> N:
     return min(one or two, two or one)
 
 
-def merged_parameters(one: Parameters, two: Parameters) -> Parameters:
+def merged_parameters(one: Rules, two: Rules) -> Rules:
     merged = dict(one)
     for name, values in two.items():
         known = merged.get(name)
@@ -92,48 +76,6 @@ def merged_parameters(one: Parameters, two: Parameters) -> Parameters:
             # Both whole: as an element of a list True equals 1, but a rule about the one says nothing of the other.
             merged[name] = [*known, *values] if known and values else []
     return merged
-
-
-def _matches(value: Any, values: list[Any], *, wide: bool = False) -> bool:
-    """Whether a rule names the value. As in OpenBao a "*" counts at either end of a longer text; `wide`: wherever it stands."""
-    if not values:
-        return True
-    if isinstance(value, str) and len(value) * len(values) > _COMPARED:
-        raise ApiError(
-            400,
-            f"a text of {len(value)} characters is too long for a policy that compares it with {len(values)} others",
-        )
-    for candidate in values:
-        if isinstance(candidate, str) and isinstance(value, str) and "*" in candidate and (wide or candidate != "*"):
-            if _fits(value, _pieces(candidate, wide)):
-                return True
-        elif candidate == value and isinstance(candidate, bool) == isinstance(value, bool):
-            return True
-    return False
-
-
-def _pieces(pattern: str, wide: bool) -> list[str]:
-    """What stands between the "*" that count."""
-    if wide:
-        return pattern.split("*")
-    before, after = pattern.startswith("*"), pattern.endswith("*")
-    return [""] * before + [pattern[before : len(pattern) - after]] + [""] * after
-
-
-def _fits(value: str, pieces: list[str]) -> bool:
-    """Whether `value` is the pieces in their order, with anything between. A regular expression takes a hundred times as long."""
-    first, last = pieces[0], pieces[-1]
-    if len(pieces) == 1:
-        return value == first
-    position, end = len(first), len(value) - len(last)
-    if position > end or not value.startswith(first) or not value.endswith(last):
-        return False
-    for piece in pieces[1:-1]:
-        position = value.find(piece, position, end)
-        if position < 0:
-            return False
-        position += len(piece)
-    return True
 
 
 @dataclass(frozen=True, slots=True)
@@ -235,6 +177,7 @@ class Acl:
         *,
         sudo: bool = False,
         wrap_ttl: float = 0.0,
+        parameters: Sequence[Parameter] = (),
     ) -> bool:
         """Whether the operation may run. `exists` False makes an update a "create"; see `asks`. May set the `limit` of a listing."""
         if self.root:
@@ -253,7 +196,7 @@ class Acl:
             return False
         if permission.page and operation in _LISTS:
             return fits_page(data, permission.page, required="limit" in permission.required)
-        return operation not in _WITH_DATA or permission.permits_data(data)
+        return operation not in _WITH_DATA or permission.permits_data(data, parameters)
 
     def asks(self, operation: Operation, path: str) -> bool:
         """Whether it matters to `allows` if there is something at `path` already."""

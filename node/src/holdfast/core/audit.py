@@ -27,11 +27,12 @@ _FAILED = "an audit device failed, and no other has written, so {}; the server's
 
 @dataclass(frozen=True, slots=True)
 class Outcome:
-    """How a request ends: the HTTP status, and the texts of `errors` or the answer as it leaves."""
+    """How a request ends: the HTTP status, and the texts of `errors` or the answer as it leaves. `cause`: see ApiError."""
 
     status: int
     errors: tuple[str, ...] = ()
     answer: Answer | None = None
+    cause: str = ""
 
 
 class AuditDevice(Protocol):

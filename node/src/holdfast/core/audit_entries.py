@@ -8,16 +8,16 @@ import hashlib
 import uuid
 from collections.abc import Callable, Container, Mapping
 from datetime import UTC, datetime
-from typing import Any
+from typing import Any, NamedTuple
 
 from holdfast.core.audit import AuditPoint, Outcome
 from holdfast.core.audit_hashing import Salt, hashed
 from holdfast.core.audit_settings import Style
-from holdfast.core.mount_entry import MountEntry
+from holdfast.core.mount_entry import AUTH_PATH, MountEntry
 from holdfast.core.request import MOST_FIELDS, Request
 from holdfast.core.route import Token
 from holdfast.logical.answer import Answer, Operation, wrapped
-from holdfast.logical.numbers import Encoded, Number, encode, encode_line
+from holdfast.logical.numbers import Encoded, encode, encode_line
 
 MountOf = Callable[[str], MountEntry | None]
 
@@ -25,6 +25,15 @@ _HERE = b"\0"  # where data belong; JSON has no such byte
 _NAMESPACE = {"id": "root"}
 # The text of such a refusal may repeat what was sent: `error` names its kind, and the text is data, which are hashed.
 _KINDS = {400: "invalid request", 403: "permission denied", 404: "unsupported path", 405: "unsupported operation"}
+_NO_CREDENTIALS = ("bool", "duration", "int")  # kinds of parameters
+
+
+class _Data(NamedTuple):
+    """The data of a request or a response, with the arguments for `hashed`."""
+
+    value: Any
+    clear: Container[str]
+    credential: Callable[[str], bool] | None = None
 
 
 class Entries:
@@ -43,7 +52,7 @@ class Entries:
         entry = self._entry("request", request, mount, refusal)
         if refusal is not None:
             entry["error"] = wrapped(_error(refusal)) if request.client else _error(refusal)
-        return await self._line(entry, (self._sent(request), _clear(mount, "request")))
+        return await self._line(entry, self._sent(request, mount))
 
     async def response(self, request: Request, outcome: Outcome) -> list[bytes]:
         """The entry of its end."""
@@ -53,10 +62,14 @@ class Entries:
         if data and self._style.elide_lists and request.operation is Operation.LIST:
             counted = {name: data.get(name) for name in ("keys", "key_info")}
             data = data | {name: len(value) for name, value in counted.items() if isinstance(value, list | dict)}
-        sent = self._sent(request)
-        hidden = sent is not request.data and sent.keys() != request.data.keys()  # a warning would repeat such a name
+        sent = self._sent(request, mount)
+        # A warning would repeat such a name.
+        hidden = sent.value is not request.data and sent.value.keys() != request.data.keys()
+        if request.login is not None and request.login.auth:
+            entry["auth"] = self._issued(request.login)
+            entry["auth"].pop("num_uses", None)
         entry["response"] = _filled(
-            auth=answer.auth and self._issued(answer.auth),
+            auth=answer.auth and self._issued(answer),
             **_mount(mount, "mount_running_plugin_version"),
             secret=_filled(lease_id=answer.lease_id),
             data=_place(data),
@@ -64,15 +77,16 @@ class Entries:
             wrap_info=answer.wrap_info and self._wrapping(answer.wrap_info),
         )
         if outcome.errors or outcome.status >= 500:
-            entry["error"] = wrapped(_error(outcome))
-        return await self._line(entry, (sent, _clear(mount, "request")), (data, _clear(mount, "response")))
+            login = request.inner is not None and request.inner.login
+            entry["error"] = _error(outcome) if login else wrapped(_error(outcome))
+        return await self._line(entry, sent, _Data(data, _clear(mount, "response")))
 
-    async def _line(self, entry: dict[str, Any], *data: tuple[Any, Container[str]]) -> list[bytes]:
+    async def _line(self, entry: dict[str, Any], *data: _Data) -> list[bytes]:
         """`entry` with the `data` that are not empty in their places."""
         first, *others = encode_line(entry).split(_HERE)
         line = [self._style.prefix.encode(), first]
-        for (value, clear), after in zip((item for item in data if item[0]), others, strict=True):
-            line += [*await hashed(value, self._salt, clear), after]
+        for item, after in zip((item for item in data if item.value), others, strict=True):
+            line += [*await hashed(item.value, self._salt, item.clear, item.credential), after]
         return line
 
     def _entry(self, kind: str, request: Request, mount: MountEntry | None, outcome: Outcome | None) -> dict[str, Any]:
@@ -113,30 +127,32 @@ class Entries:
         )
         return {"time": _time(datetime.now(UTC)), "type": kind, "auth": auth, "request": about}
 
-    def _sent(self, request: Request) -> Mapping[str, Any]:
-        """The data of a request. Numbers and names stand in clear, but where they may be a password: a number that is read as a
-        text, and an unknown name without a value, which is what a form makes of a wrongly quoted body."""
-        row = request.inner or request.route
-        if self._salt is None or row is None or row.any_fields or len(request.data) > MOST_FIELDS:
-            return request.data
-        kinds = {item.name: item.kind for item in row.parameters}
-        found = {}
-        for name, value in request.data.items():
-            if kinds.get(name) == "string" and type(value) in (int, float, Number):
-                found[name] = str(value)
-            else:
-                found[self._salt.hash(name) if value == "" and name not in kinds else name] = value
-        return found
+    def _sent(self, request: Request, mount: MountEntry | None) -> _Data:
+        """Return the data of a request. An unknown name without a value is hashed: a form makes that of a wrongly quoted body."""
+        row, data = request.inner or request.route, request.data
+        kinds = {item.name: item.kind for item in row.parameters} if row is not None else {}
+        if self._salt is not None and row is not None and not row.any_fields and len(data) <= MOST_FIELDS:
+            data = {
+                self._salt.hash(name) if value == "" and name not in kinds else name: value
+                for name, value in data.items()
+            }
+        # A mistyped path may have been meant for an auth method.
+        routed = request.inner is not None or (request.route is not None and not request.route.mounted)
+        if routed and not request.path.startswith(AUTH_PATH):
+            return _Data(data, _clear(mount, "request"), lambda name: kinds.get(name) == "string")
+        return _Data(data, _clear(mount, "request"), lambda name: kinds.get(name) not in _NO_CREDENTIALS)
 
     def _headers(self, request: Request) -> dict[str, list[str]]:
         texts = {name: value.decode(errors="replace") for name, value in self._point.sent(request).items()}
         return {name: [self._hash_header(text) if self._point.headers[name] else text] for name, text in texts.items()}
 
-    def _issued(self, auth: Mapping[str, Any]) -> dict[str, Any]:
-        """Of a token that an answer brings."""
+    def _issued(self, answer: Answer) -> dict[str, Any]:
+        """Describe the token that an answer brings."""
+        auth = answer.auth or {}
         return _filled(
             client_token=self._hash(auth.get("client_token")),
             accessor=self._accessor(auth.get("accessor")),
+            display_name=answer.display_name,
             **{
                 name: auth.get(name)
                 for name in ("policies", "token_policies", "metadata", "num_uses", "entity_id", "token_type")
@@ -202,4 +218,4 @@ def _clear(mount: MountEntry | None, side: str) -> Container[str]:
 
 
 def _error(outcome: Outcome) -> str:
-    return _KINDS.get(outcome.status) or "; ".join(outcome.errors) or "internal error"
+    return outcome.cause or _KINDS.get(outcome.status) or "; ".join(outcome.errors) or "internal error"

@@ -1,18 +1,19 @@
 # SPDX-License-Identifier: Apache-2.0
 """The data of a request or an answer as the JSON of an audit entry: every text is replaced by its HMAC, as OpenBao does it.
 
-Names of fields, numbers, booleans and texts that are times stay as they are.
+Names of fields, numbers, booleans and texts that are times stay as they are, except in a field that may hold a credential.
 """
 
 from __future__ import annotations
 
 import hmac
 import re
-from collections.abc import Container, Iterator
+from collections.abc import Callable, Container, Iterator
 from datetime import datetime
 from typing import Any
 
 from holdfast.eventloop.turns import Turns
+from holdfast.logical import fields
 from holdfast.logical.numbers import Number, decode, encode
 
 _PREFIX = "hmac-sha256:"
@@ -50,11 +51,16 @@ class Salt:
         yield f'"{_PREFIX}{digest.hexdigest()}"'.encode()
 
 
-async def hashed(data: Any, salt: Salt | None, clear: Container[str] = ()) -> list[bytes]:
-    """The JSON of `data` in pieces, made in turns. Nothing is hashed without `salt`, nor texts whose nearest name is in `clear`."""
+async def hashed(
+    data: Any, salt: Salt | None, clear: Container[str] = (), credential: Callable[[str], bool] | None = None
+) -> list[bytes]:
+    """The JSON of `data` in pieces, made in turns. Nothing is hashed without `salt`, nor texts whose nearest name is in `clear`.
+
+    `credential` tells the top-level fields in which every value is hashed, whatever its type.
+    """
     pieces, piece = [], bytearray()
     with Turns() as rest:
-        for part in _value(data, "", salt, clear):
+        for part in _value(data, "", salt, clear, False, credential):
             piece += part
             if not part or len(piece) > _WORK:
                 pieces.append(bytes(piece))
@@ -63,9 +69,20 @@ async def hashed(data: Any, salt: Salt | None, clear: Container[str] = ()) -> li
     return [*pieces, bytes(piece)]
 
 
-def _value(value: Any, name: str, salt: Salt | None, clear: Container[str]) -> Iterator[bytes]:
+def _value(
+    value: Any,
+    name: str,
+    salt: Salt | None,
+    clear: Container[str],
+    strict: bool,
+    credential: Callable[[str], bool] | None = None,
+) -> Iterator[bytes]:
     if isinstance(value, str):
-        yield from _text(value) if salt is None or name in clear or _is_time(value) else salt.steps(value)
+        yield from (
+            _text(value) if salt is None or name in clear or (not strict and _is_time(value)) else salt.steps(value)
+        )
+    elif strict and salt is not None and name not in clear and value is not None and type(value) in _PLAIN:
+        yield from salt.steps(fields.string({name: value}, name))  # as the handler reads it
     elif type(value) in _PLAIN:
         yield encode(value)
     elif isinstance(value, dict):
@@ -75,7 +92,7 @@ def _value(value: Any, name: str, salt: Salt | None, clear: Container[str]) -> I
                 yield b","
             yield from _text(str(key))
             yield b":"
-            yield from _value(item, key, salt, clear)
+            yield from _value(item, key, salt, clear, strict or (credential is not None and credential(key)))
         yield b"}"
     elif isinstance(value, list | tuple):
         yield b"["
@@ -83,16 +100,16 @@ def _value(value: Any, name: str, salt: Salt | None, clear: Container[str]) -> I
             items = value[start : start + _ITEMS]
             if start:
                 yield b","
-            if _PLAIN.issuperset(map(type, items)):
+            if not strict and _PLAIN.issuperset(map(type, items)):
                 yield encode(items)[1:-1]
                 continue
             for number, item in enumerate(items):
                 if number:
                     yield b","
-                yield from _value(item, name, salt, clear)
+                yield from _value(item, name, salt, clear, strict)
         yield b"]"
     else:  # whatever else can be sent may hold texts
-        yield from _value(decode(encode(value)), name, salt, clear)
+        yield from _value(decode(encode(value)), name, salt, clear, strict)
 
 
 def _text(text: str) -> Iterator[bytes]:

@@ -11,6 +11,7 @@ from collections.abc import Sequence
 from typing import Any
 
 from holdfast.auth.lockout import Lockouts
+from holdfast.barrier.following import KeysReplaced
 from holdfast.barrier.keyring import BarrierError
 from holdfast.barrier.memory import Key
 from holdfast.cluster.ca import ClusterCa
@@ -28,6 +29,7 @@ from holdfast.core.metrics import Metrics
 from holdfast.core.opening import POLL, Opener, leader_known, open_arriving, open_keyring
 from holdfast.core.own_seal import OwnSeals
 from holdfast.core.paths import Paths
+from holdfast.core.seal_health import SealHealth
 from holdfast.core.serving import TAKEOVER, Serving
 from holdfast.core.status import Status
 from holdfast.core.unsealed import Unsealed
@@ -76,6 +78,7 @@ class HoldfastCore(Serving):
         self._logger = logger
         self.known = Known(storage, logger)
         self.opener = Opener(storage, self.seals, self.known, logger)
+        self.seal_health = SealHealth(storage, self.seals, logger)
         self._kept_ca: ClusterCa | None = None
         self._one_at_a_time = asyncio.Lock()  # init, unseal, seal and join exclude each other
         self._changed = asyncio.Event()
@@ -123,6 +126,9 @@ class HoldfastCore(Serving):
             return sealed()
         if self._loader is not None and not self._loader.current():
             return ApiError(503, "the data was replaced by a restore while the request was under way; try again")
+        if self._loader is not None and isinstance(error, KeysReplaced):
+            self._loader.demand()
+            return ApiError(503, "the keys of the cluster were replaced while this server was away; try again")
         self._logger.error("stored data cannot be decrypted: %s", error)
         return ApiError(500, f"stored data cannot be decrypted: {error}")
 
@@ -281,6 +287,8 @@ class HoldfastCore(Serving):
             why = loader.trouble or "it did not answer in time; try again"
             raise ApiError(503, f"the storage cannot be read, so the node stays sealed: {why}")
         self._logger.info("unsealed")
+        self.opener.trouble = ""
+        self.seal_health.start()
         if self.ha is not None:
             self.ha.set_eligible(True)
 
@@ -352,9 +360,9 @@ class HoldfastCore(Serving):
         self._trouble = reason
         if replaced:
             self._logger.warning(
-                "the new state has other keys (%s): sealing; %s",
+                "the stored state has other keys (%s): sealing; %s",
                 reason,
-                "unseal with the snapshot's shares"
+                "unseal with the snapshot's keys after a restore, or with the new ones after a rekey"
                 if self.seals.wanted is None
                 else "what it was sealed with opens it",
             )
@@ -398,6 +406,7 @@ class HoldfastCore(Serving):
         loader, self._loader = self._loader, None
         if loader is not None:
             loader.end()
+        self.seal_health.stop()
         self.opener.shares.reset()
         if self.ha is not None:
             self.ha.set_eligible(False)

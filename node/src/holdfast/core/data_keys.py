@@ -13,18 +13,18 @@ import logging
 import time
 from collections.abc import Awaitable, Callable, Collection, Mapping
 
+from holdfast.auth.token_records import SALT_KEY
 from holdfast.barrier.barrier import Barrier
 from holdfast.barrier.following import UPGRADES, traces
 from holdfast.barrier.keyring import KEYRING_KEY, BarrierError, Keyring, RotationConfig
 from holdfast.core.formats import OTHER_KEYS, needs_format
-from holdfast.seals.types import SEAL_CONFIG_KEY
 from holdfast.storage.types import PreconditionFailed, RaftMembership, Storage, StorageError, Version
 
 _FIRST, _LARGEST = 1024, 4_194_304  # uses in a block: each is twice as large as the one before
 _LOOK = 10.0  # seconds between two looks at the age of the key, and at who has followed
 _UPGRADING = 1.0  # ... and at an upgrade that is not finished
 _GRACE = 120.0  # seconds for which all servers must have been here since a rotation, before its trace is removed
-_LONGEST = 86_400.0  # the same where nobody knows the servers
+_LONGEST = 86_400.0  # seconds after a rotation when it is removed in any case
 
 
 class DataKeys:
@@ -43,6 +43,7 @@ class DataKeys:
         self._went_back = False
         self._rotated_at = 0  # the log index
         self._behind = 0.0  # when a server was last known to be away or behind
+        self._changed = 0.0  # when this server began to lead, or last rotated
         barrier.low = self._wake.set
 
     def went_back(self) -> None:
@@ -55,13 +56,15 @@ class DataKeys:
 
     async def run(self) -> None:
         """As long as this server leads: count, and rotate when it is time. Raises StorageError."""
-        self._block, self._behind = _FIRST, time.monotonic()
+        self._block = _FIRST
+        self._behind = self._changed = time.monotonic()
         self._rotated_at = self._cluster.commit_index if self._cluster is not None else 0
         while True:
             self._wake.clear()
             waiting = self._cluster is not None and self._cluster.format < OTHER_KEYS
             if not waiting:
                 with contextlib.suppress(PreconditionFailed):  # another leader was quicker: this one will hear of it
+                    await self._catch_up()
                     if why := await self._due():
                         await self.rotate(why)
                     elif not self._barrier.counts:
@@ -70,6 +73,12 @@ class DataKeys:
             with contextlib.suppress(TimeoutError):
                 async with asyncio.timeout(_UPGRADING if waiting else _LOOK):
                     await self._wake.wait()
+
+    async def _catch_up(self) -> None:
+        """Take up a keyring whose transaction was cut off here and was committed later."""
+        async with self._one_at_a_time:
+            with contextlib.suppress(BarrierError):  # The state was replaced, and the loader deals with that.
+                await self._barrier.follow()
 
     async def _due(self) -> str:
         """Why the active key has to be replaced now, "" while it has not."""
@@ -90,20 +99,17 @@ class DataKeys:
     async def _restored(self, stored: int) -> bool:
         """Whether the keyring is from a snapshot, or from a copy of the storage that was put back.
 
-        A restore gives one version to all values. Those of a new cluster have one too, but fewer uses than a leader
-        stores.
+        A restore gives one version to all values. Otherwise only init writes the keyring and the salt together, and it
+        stores fewer uses than a leader.
         """
         if self._cluster is None or not self._storage.steady:
             return self._went_back
-        return stored >= _FIRST and self._barrier.opened == await self._barrier.version(SEAL_CONFIG_KEY)
+        return stored >= _FIRST and self._barrier.opened == await self._barrier.version(SALT_KEY)
 
     async def rotate(self, why: str = "asked for") -> None:
         """Encrypt with a new key from now on. Raises ApiError 400 before the end of an upgrade, and StorageError."""
         self.check("a new data key")
-        await self.change(Keyring.rotated)
-        self._went_back = False
-        fields = {"term": self._barrier.keyring.active_term, "reason": why}
-        self._logger.info("new values are encrypted with a new data key", extra={"fields": fields})
+        await self.change(Keyring.rotated, why=why)
 
     async def configure(self, rotation: RotationConfig) -> None:
         """Use other settings from now on. Raises as `rotate`."""
@@ -117,11 +123,14 @@ class DataKeys:
         more: Callable[[Keyring], Awaitable[Mapping[str, bytes]]] | None = None,
         expected: Mapping[str, Version] | None = None,
         gone: Collection[str] = (),
+        *,
+        why: str = "",
     ) -> None:
         """Store what `make` makes of the keyring, and the values that `more` has for it, and remove `gone`, as one
-        transaction; then use it.
+        transaction; then use it. `why` is the reason that the log gives for a new data key.
 
-        Raises StorageError; after OutcomeUnknown this server uses what is stored, as soon as it knows.
+        Raises StorageError, but nothing once the transaction is known to be committed. After OutcomeUnknown this server uses
+        what is stored, as soon as it knows.
         """
         barrier = self._barrier
         async with self._one_at_a_time:
@@ -140,26 +149,37 @@ class DataKeys:
                 with contextlib.suppress(StorageError, BarrierError):
                     await barrier.follow()
                 raise
-            await barrier.follow(counted=True)
+            await barrier.stored_by_us(after)
             if not same:
-                self._behind = time.monotonic()
+                self._went_back = False
+                self._behind = self._changed = time.monotonic()
                 self._rotated_at = self._cluster.applied_index if self._cluster is not None else 0
+                fields = {"term": after.active_term, "reason": why}
+                self._logger.info("new values are encrypted with a new data key", extra={"fields": fields})
 
     async def settle(self) -> None:
         """Return when a majority knows on disk that the last change is valid: after any crash sealed servers do too."""
+        with contextlib.suppress(StorageError):
+            await self._catch_up()
         if self._cluster is not None and self._storage.steady:
             with contextlib.suppress(StorageError):
                 await self._storage.transaction({}, {}, [f"{UPGRADES}0"])  # any entry that comes after it tells that
                 await self._cluster.flush()
 
     async def _forget_upgrades(self) -> None:
-        """Remove what leads from one data key to the next, when every server has taken it."""
+        """Remove what leads from one data key to the next, once every server has taken it or a day has passed."""
         now = time.monotonic()
         state = self._cluster.autopilot_state() if self._cluster is not None else None
         for server in state.servers if state is not None else ():
             if server.last_contact is None or server.last_contact > _LOOK or server.last_index < self._rotated_at:
                 self._behind = now
-        if now - self._behind < (_GRACE if state is not None else _LONGEST):
-            return
+        taken = state is not None and now - self._behind >= _GRACE
         async for page in self._storage.scan(UPGRADES):
-            await self._storage.transaction({}, {}, page)
+            if due := [name for name in page if taken or self._age(name) >= _LONGEST]:
+                await self._storage.transaction({}, {}, due)
+
+    def _age(self, name: str) -> float:
+        """Return the age of an upgrade record in seconds. The monotonic clock covers a wall clock that was set back."""
+        term = name.removeprefix(UPGRADES)
+        key = self._barrier.keyring.keys.get(int(term) + 1) if term.isdecimal() else None
+        return max(key.age() if key is not None else 0.0, time.monotonic() - self._changed)

@@ -13,7 +13,7 @@ import uuid
 from dataclasses import dataclass, field
 from typing import Any
 
-from holdfast.auth import token as tokens
+from holdfast.auth import token_records
 from holdfast.auth.entry import random_text, root_entry
 from holdfast.barrier import shamir
 from holdfast.barrier.barrier import Barrier
@@ -139,7 +139,7 @@ async def create(
         CLUSTER_INFO_KEY: json.dumps({"name": cluster_name, "id": cluster_id}).encode(),
         **mount_entry.initial(dev=dev),
         **policies.built_in(),
-        **tokens.initial(root_token, root_entry()),
+        **token_records.initial(root_token, root_entry()),
     }
     if recovery is None:
         inside[SEAL_KEY_KEY] = key

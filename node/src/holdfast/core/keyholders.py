@@ -55,7 +55,7 @@ class Keyholders:
 
     async def _proved(self, key: Key) -> bool:
         if not await self.unseal():
-            return await self._recovery_key() == key
+            return await self.recovery_key() == key
         stored = await self._storage.get(UNSEAL_KEYS_KEY)
         try:
             await open_root_key(seal_of_shares(key), stored.value if stored else b"")
@@ -63,7 +63,8 @@ class Keyholders:
             return False
         return True
 
-    async def _recovery_key(self) -> Key:
+    async def recovery_key(self) -> Key:
+        """Return the key of the recovery shares. Raises ApiError 400 for none, 500 for another seal, and SealAway."""
         stored = await self._storage.get(RECOVERY_KEY_KEY)
         if stored is None:
             raise ApiError(400, _NOBODY)

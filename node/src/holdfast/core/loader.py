@@ -11,6 +11,7 @@ import asyncio
 import time
 from collections.abc import Callable
 
+from holdfast.barrier.following import KeysReplaced
 from holdfast.barrier.keyring import BarrierError
 from holdfast.core.unsealed import Unsealed
 from holdfast.logical.answer import ApiError
@@ -23,7 +24,7 @@ _LOOK = 1.0  # seconds between two looks of a standby for other keys; ten times 
 class Loader:
     """Of one unsealed state. `failed(reason, replaced)` is called when it cannot be loaded; the node must be sealed then.
 
-    `replaced`: since the state was last loaded, a restore or an installed snapshot has taken its place.
+    `replaced`: since the state was last loaded, it or its keys were replaced. A new unseal may open it.
     """
 
     def __init__(self, opened: Unsealed, ha: HighAvailability | None, failed: Callable[[str, bool], None]) -> None:
@@ -104,10 +105,10 @@ class Loader:
         barrier = self._opened.barrier
         while not self._ended:
             await asyncio.sleep(_LOOK if barrier.steady else 10 * _LOOK)
-            if self._leads() or self.empty:
+            if self.empty or self._leads():
                 continue
             try:
-                await barrier.follow()
+                await self._opened.follow()
             except StorageError:
                 continue
             except BarrierError:
@@ -139,7 +140,9 @@ class Loader:
                 one_state = not self._wanted and revision == self._revision_now()
                 if one_state and not self._ended:  # else what was read may have been of two states
                     known = isinstance(error, BarrierError | ApiError)
-                    self._failed(str(error) if known else type(error).__name__, replaced)
+                    self._failed(
+                        str(error) if known else type(error).__name__, replaced or isinstance(error, KeysReplaced)
+                    )
                     return
                 continue
             if self._wanted or term != self._term_now() or not self._opened.adopt(contents, went_on=term == self._term):

@@ -12,7 +12,7 @@ from holdfast.auth.token import TokenStore
 from holdfast.auth.types import Authentication, AuthMethod, AuthRequest, Lifetime, LoggedIn, WrongCredentials
 from holdfast.core.locked_users import LockedUsers, identifier
 from holdfast.core.mounts import Mount, MountTable
-from holdfast.logical.answer import Answer, ApiError, StandbyError, denied
+from holdfast.logical.answer import Answer, ApiError, StandbyError, client_gone, denied
 from holdfast.logical.lease import Limits, time_to_live
 from holdfast.storage.types import Version
 
@@ -57,6 +57,8 @@ class Logins:
                 await self.locked.failed(mount.entry, alias)
             raise
         await self._check(mount, alias)
+        if request.gone():
+            raise client_gone()
         self.locked.succeeded(mount.entry, alias)
         if not isinstance(answer, LoggedIn):
             return answer
@@ -65,12 +67,18 @@ class Logins:
         below = mount.entry.data
 
         async def commit(expected: Mapping[str, Version], puts: Mapping[str, bytes], deletes: Collection[str]) -> None:
+            if request.gone():  # It may have waited for other uses of its secret id.
+                raise client_gone()
             conditions = {below + key: version for key, version in expected.items()}
             values = {below + key: value for key, value in puts.items()}
             await self._tokens.add(token, entry, conditions, values, [below + key for key in deletes])
 
         await (answer.spend(commit) if answer.spend is not None else commit({}, {}, ()))
-        return Answer(auth=auth_body(token, entry), warnings=[*(answer.warnings or ()), *warnings] or None)
+        return Answer(
+            auth=auth_body(token, entry),
+            warnings=[*(answer.warnings or ()), *warnings] or None,
+            display_name=entry.display_name,
+        )
 
     async def _check(self, mount: Mount, alias: str) -> None:
         if alias and await self.locked.locked(mount.entry, alias):

@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING, Any, Protocol, runtime_checkable
 
 from cryptography import x509
 
-from holdfast.auth.token import ID_PREFIX
+from holdfast.auth.token_records import ID_PREFIX
 from holdfast.barrier.keyring import BarrierError
 from holdfast.logical.answer import ApiError
 from holdfast.storage.types import AutopilotState, Event, RaftMembership, StorageError
@@ -88,7 +88,7 @@ class Metrics:
         opened = core.opened
         if opened is None:
             return Scrape(list(self._health("")), settings.metrics_prefix, {}, process=False)
-        own = [*self._health(opened.name), *self._leadership(), *self._storage(opened.name), *stored]
+        own = [*self._health(opened.name), *self._seal(), *self._leadership(), *self._storage(opened.name), *stored]
         labels = {"host": socket.gethostname()} if settings.enable_hostname_label else {}
         families = chain(own, *(source(opened.name) for source in self.sources))
         return Scrape(families, settings.metrics_prefix, labels, process=True)
@@ -99,6 +99,11 @@ class Metrics:
         yield gauge("vault.core.active", "1 when this server leads.", not health["standby"], cluster=cluster)
         yield gauge("holdfast.initialized", "1 when this server is initialised.", health["initialized"])
         yield gauge("holdfast.build_info", "The version of this server.", 1, version=health["version"])
+
+    def _seal(self) -> Iterator[Family]:
+        seconds = self._core.seal_health.failing_for
+        text = "Milliseconds for which the automatic seal has failed its tests; otherwise 0."
+        yield gauge("vault.seal.unreachable.time", text, 0 if seconds is None else math.ceil(1000 * seconds))
 
     def _leadership(self) -> Iterator[Family]:
         core = self._core

@@ -20,6 +20,7 @@ from holdfast.core.mount_entry import (
     UNMOUNTED_PREFIX,
     MountEntry,
     check_path,
+    read_tables,
     whole_table,
 )
 from holdfast.core.running import Running
@@ -97,10 +98,23 @@ class MountTable:
         self.auth = Table()
         self.changes = 0
         self.running = Running()
+        self._keys: dict[str, str | None] = {}  # where the entry with an accessor is stored; None: it is gone
 
     def adopt(self, mounts: Iterable[MountEntry], auth: Iterable[MountEntry]) -> None:
         """Take what `read_tables` has found."""
         self.mounts, self.auth = self._run_all(mounts), self._run_all(auth)
+        self._keys = {}
+
+    async def exists(self, accessor: str) -> bool:
+        """Return whether the mount with this accessor is stored. The table in memory may be out of date on a standby."""
+        keys = self._keys
+        if accessor not in keys:
+            entries = [mount.entry for mount in self.all()]
+            if not any(entry.accessor == accessor for entry in entries):
+                entries = [entry for table in await read_tables(self._barrier) for entry in table]
+            keys[accessor] = next((entry.key for entry in entries if entry.accessor == accessor), None)
+        key = keys[accessor]
+        return key is not None and await self._barrier.stored(key) is not None
 
     def _run_all(self, entries: Iterable[MountEntry]) -> Table:
         table = Table()

@@ -16,7 +16,7 @@ def narrowed(request: Request, mount: Mount, client: Client | None) -> MountRequ
     operation, path, owner = request.operation, request.path[mount.start :], client.entry.cubbyhole_id if client else ""
     assert operation is not None
     if mount.entry.table != "auth":
-        return MountRequest(operation, path, request.data, owner, request.inner, request.params)
+        return MountRequest(operation, path, request.data, owner, request.inner, request.params, exists=request.exists)
     sudo = request.acl is not None and request.acl.has_sudo(request.path)
     return AuthRequest(
         operation,
@@ -29,6 +29,8 @@ def narrowed(request: Request, mount: Mount, client: Client | None) -> MountRequ
         request.token,
         client,
         sudo,
+        request.gone,
+        exists=request.exists,
     )
 
 

@@ -6,9 +6,11 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from holdfast.barrier.keyring import BarrierError
+from holdfast.core import restored_keys
 from holdfast.core.errors import sealed, translate
 from holdfast.seals.registry import SHARED
 from holdfast.seals.types import AutoSeal, Seal, SealAway, SealError
+from holdfast.snapshot.sealer import Check
 
 if TYPE_CHECKING:
     from holdfast.core.core import HoldfastCore
@@ -46,6 +48,10 @@ class OwnSeals:
             self._opened[kind] = await self._configured[kind].open()
         return self._opened[kind]
 
+    async def check_files(self, kind: str) -> None:
+        """Raise SealAway if a restart could not open this seal, for example because its key file is gone."""
+        await (await self._configured[kind].open()).close()
+
     async def close(self) -> None:
         """The server is stopping."""
         for seal in self._opened.values():
@@ -69,6 +75,10 @@ class CurrentSeal:
             return bytes(await (await self._current()).unwrap(blob))
         except SealAway as error:
             raise translate(error) from None
+
+    async def watch_keys(self) -> Check:
+        """See `Sealer.watch_keys`."""
+        return await restored_keys.watch(self._core)
 
     async def _current(self) -> Seal:
         opened = self._core.opened

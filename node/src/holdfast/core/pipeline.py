@@ -43,6 +43,7 @@ from holdfast.storage.types import NotLeader, StorageError, Unavailable
 _ELECTION = 1.0  # seconds that a request with a token that is not known waits for a leader
 _REPLACED = 5.0  # seconds that it waits on a standby whose state is being replaced; the leader's has been by then
 _POLL = 0.05
+_NOT_AUDITED = "no audit device has recorded this response; it is sent anyway, since its keys are valid now"
 _LISTS = (Operation.LIST, Operation.SCAN)
 _READS = (Operation.READ, Operation.LIST, Operation.SCAN, Operation.HEADER, Operation.HELP)
 _STORED = (Operation.READ, *_LISTS)  # reads of what is stored
@@ -119,7 +120,7 @@ class Pipeline:
         status = status_of(None, request) if response is None else response.status or 200
         if self.audit.devices or request.audited:
             try:
-                await self.audit.response(request, Outcome(status, answer=response))
+                await self._record_response(request, response, status)
             except BaseException:
                 self.traffic.note(request, 500, began)
                 if response is not None and response.stream is not None:
@@ -127,6 +128,14 @@ class Pipeline:
                 raise
         self.traffic.note(request, status, began)
         return response
+
+    async def _record_response(self, request: Request, response: Answer | None, status: int) -> None:
+        try:
+            await self.audit.response(request, Outcome(status, answer=response))
+        except ApiError:
+            if response is None or not response.irreplaceable:
+                raise
+            response.warnings = [*(response.warnings or ()), _NOT_AUDITED]
 
     async def refused(self, request: Request, error: Exception, began: float | None = None) -> Exception:
         """What the client gets for `error`, which the audit point has seen then. StandbyError comes back unseen."""
@@ -136,13 +145,17 @@ class Pipeline:
             if request.audited:
                 await self._passed_on(request)
             return known
-        status, texts = (known.status, tuple(known.errors)) if isinstance(known, ApiError) else (500, ())
+        status, texts, cause = (
+            (known.status, known.errors, known.cause) if isinstance(known, ApiError) else (500, [], "")
+        )
         if self.audit.devices or request.audited:
             try:
-                await self.audit.response(request, Outcome(status, texts))
+                await self.audit.response(request, Outcome(status, tuple(texts), cause=cause))
             except ApiError as failed:
                 known, status = failed, failed.status
         self.traffic.note(request, status, began)
+        if status >= 500 and isinstance(known, ApiError) and request.route is not None and request.route.after_failure:
+            return ApiError(status, *known.errors, request.route.after_failure)
         return known
 
     async def _run(self, request: Request, decode: Decode) -> Answer | None:
@@ -256,12 +269,14 @@ class Pipeline:
 
     async def _wrapped(self, response: Answer, request: Request) -> Answer:
         try:
-            return await self.core.unsealed().wrapping.wrap(response, request)
+            wrapped = await self.core.unsealed().wrapping.wrap(response, request)
         except StorageError as error:
             if request.operation in _READS:
                 raise
             # Not as "nothing was changed": neither a client nor this server may take it to the next leader.
             raise ApiError(500, f"the request was carried out, but its answer could not be wrapped: {error}") from None
+        wrapped.irreplaceable = response.irreplaceable
+        return wrapped
 
     def _sees(self, acl: Acl, path: str) -> bool:
         """Whether the policies allow to read `path`, or to list it where it ends in "/"."""
@@ -381,8 +396,15 @@ class Pipeline:
             as_judged(acl, request.path, request.mount, inner) if inner and inner.caseless else (acl, request.path)
         )
         exists = await meets(request, client) if operation is Operation.UPDATE and rules.asks(operation, path) else None
+        request.exists, row = exists, inner or route
         allowed = rules.allows(
-            operation, path, request.data, exists, sudo=operation in (inner or route).sudo, wrap_ttl=request.wrap_ttl
+            operation,
+            path,
+            request.data,
+            exists,
+            sudo=operation in row.sudo,
+            wrap_ttl=request.wrap_ttl,
+            parameters=row.parameters,
         )
         return acl if allowed else None
 

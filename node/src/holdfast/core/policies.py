@@ -18,7 +18,7 @@ from holdfast.core.acl import Acl, Rule
 from holdfast.core.formats import SAFEGUARDS, needs_format
 from holdfast.core.paths import Paths
 from holdfast.core.policy_hcl import PolicySyntaxError, decode
-from holdfast.core.policy_rules import parse_policy
+from holdfast.core.policy_rules import parse_policy, read_policy
 from holdfast.eventloop.queues import Queues
 from holdfast.logical.answer import ApiError
 from holdfast.storage.room import makes_room
@@ -152,7 +152,7 @@ def _compile(version: Version, name: str, stored: bytes, paths: Paths) -> _Compi
             return _Compiled(version, None, "it has an expiration, which is not supported")
         if not policy.text:
             return _Compiled(version, None, "it has no text")
-        return _Compiled(version, parse_policy(policy.text, paths))
+        return _Compiled(version, read_policy(policy.text, paths)[0])
     except PolicySyntaxError as error:
         return _Compiled(version, None, str(error))
     except Exception as error:
@@ -199,16 +199,18 @@ class PolicyStore:
         item = await self._barrier.get(PREFIX + name)
         return None if item is None else Policy.from_bytes(name, item.value)
 
-    async def put(self, name: str, text: str, cas: int | None = None, cas_required: bool = False) -> None:
-        """Store a policy. Raises ApiError 400 on bad text, a reserved name and on a wrong `cas` (-1: must not exist), and
-        EntryTooLarge."""
+    async def put(self, name: str, text: str, cas: int | None = None, cas_required: bool = False) -> list[str]:
+        """Store a policy, and return warnings for its author.
+
+        Raises ApiError 400 on bad text, a reserved name and on a wrong `cas` (-1: must not exist), and EntryTooLarge.
+        """
         name = name.lower()
         if name in ("root", WRAPPING):
             raise ApiError(400, f'cannot update "{name}" policy')
         if not text:
             raise ApiError(400, "'policy' parameter not supplied or empty")
         try:
-            text, rules = await asyncio.to_thread(self._read, text)  # a long text takes the parser seconds
+            text, rules, warnings = await asyncio.to_thread(self._read, text)  # a long text takes seconds
         except PolicySyntaxError as error:
             raise ApiError(400, f"failed to parse policy: {error}") from None
         if any(rule.permission.least_wrap or rule.permission.most_wrap for rule in rules):
@@ -231,17 +233,17 @@ class PolicyStore:
                 except PreconditionFailed:
                     continue
                 self._rules[name] = _Compiled(version, rules)
-                return
+                return warnings
         raise ApiError(409, "the policy kept changing while it was being written; try again")
 
-    def _read(self, text: str) -> tuple[str, list[Rule]]:
-        """The plain text and its rules. Raises PolicySyntaxError, and EntryTooLarge before the parser begins."""
+    def _read(self, text: str) -> tuple[str, list[Rule], list[str]]:
+        """The plain text, its rules and warnings. Raises PolicySyntaxError, and EntryTooLarge before the parser begins."""
         text, limit = decode(text), self._barrier.value_limit
         if limit and len(text) > limit:
             raise EntryTooLarge(
                 f"the policy is too large: it has {len(text)} characters, a value may have {limit} bytes"
             )
-        return text, parse_policy(text, self._paths)
+        return text, *read_policy(text, self._paths)
 
     @makes_room
     async def delete(self, name: str) -> None:

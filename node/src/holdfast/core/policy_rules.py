@@ -9,8 +9,9 @@ from datetime import datetime
 from typing import Any
 
 from holdfast import durations
-from holdfast.core.acl import Parameters, Permission, Rule, merged_parameters
+from holdfast.core.acl import Permission, Rule, merged_parameters
 from holdfast.core.listing import check_filter
+from holdfast.core.parameter_rules import Rules
 from holdfast.core.paths import Paths
 from holdfast.core.policy_hcl import PolicySyntaxError, parse
 
@@ -32,7 +33,12 @@ _MISSING = {
 
 
 def parse_policy(text: str, paths: Paths) -> list[Rule]:
-    """The rules of a policy text. Raises PolicySyntaxError with a sentence for the author.
+    """The rules of a policy text that apply. Raises PolicySyntaxError with a sentence for the author."""
+    return read_policy(text, paths)[0]
+
+
+def read_policy(text: str, paths: Paths) -> tuple[list[Rule], list[str]]:
+    """Return the rules that apply, and a warning for each other one. Raises as `parse_policy`.
 
     Rules whose path holds an identity template never apply, as for OpenBao's tokens without an entity.
     """
@@ -40,8 +46,17 @@ def parse_policy(text: str, paths: Paths) -> list[Rule]:
     unknown = set(attributes) - {"name", "comment"}
     if unknown:
         raise PolicySyntaxError(f'invalid key "{min(unknown)}"; a policy holds path blocks only')
-    rules = (_rule(path, body, paths) for path, body in blocks)
-    return [rule for rule in rules if "{{" not in rule.path]
+    rules = [(path, _rule(path, body, paths)) for path, body in blocks]
+    warnings = [_template_warning(path, rule) for path, rule in rules if "{{" in rule.path]
+    return [rule for _, rule in rules if "{{" not in rule.path], warnings
+
+
+def _template_warning(path: str, rule: Rule) -> str:
+    effect = "denies" if "deny" in rule.permission.capabilities else "grants"
+    return (
+        f'the rule for path "{path}" {effect} nothing: its template needs identity, which this server does not have. '
+        "Write the path out, in a policy for each user"
+    )
 
 
 def _rule(path: str, body: dict[str, Any], paths: Paths) -> Rule:
@@ -149,9 +164,9 @@ def _expires(where: str, body: dict[str, Any]) -> float:
         raise PolicySyntaxError(f"{where}: invalid expiration time; it looks like 2030-01-31T12:00:00Z") from None
 
 
-def _parameters(where: str, body: dict[str, Any], name: str) -> Parameters:
+def _parameters(where: str, body: dict[str, Any], name: str) -> Rules:
     value = body.get(name) or {}
-    found: Parameters = {}
+    found: Rules = {}
     for part in value if isinstance(value, list) else [value]:  # JSON may have a list of blocks
         if not isinstance(part, dict) or any(not isinstance(values, list) for values in part.values()):
             raise PolicySyntaxError(f"{where}: {name} must map names to lists of values")

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """Other shares, and a new root key (OpenBao's API documentation: sys/rotate/root, sys/rotate/recovery, sys/rekey).
 
-One transaction stores all that changes: until it the old shares are valid, from it on only the new ones. The other
-servers take up the new root key as any keyring (barrier/following.py), so nobody enters a share for it.
+One transaction stores all that changes: until it the old shares are valid, from it on only the new ones. It
+includes a new data key. The other servers follow by themselves (barrier/following.py), so nobody enters a share for it.
 """
 
 from __future__ import annotations
@@ -11,17 +11,19 @@ import asyncio
 import contextlib
 import json
 import uuid
-from collections.abc import Awaitable, Callable, Mapping, Sequence
-from dataclasses import dataclass, field
+from collections.abc import Awaitable, Callable, Sequence
+from dataclasses import dataclass, field, replace
+from typing import Any
 
 from holdfast.barrier import shamir
 from holdfast.barrier.barrier import Barrier
-from holdfast.barrier.keyring import Keyring
+from holdfast.barrier.keyring import BarrierError, Keyring
 from holdfast.barrier.memory import Buffer, Key
+from holdfast.core import rekey_response
 from holdfast.core.data_keys import DataKeys
 from holdfast.core.keyholders import Keyholders
 from holdfast.core.unsealing import ShareCollector, check_length
-from holdfast.logical.answer import ApiError
+from holdfast.logical.answer import ApiError, client_gone
 from holdfast.seals import pgp
 from holdfast.seals.registry import seal_of_shares
 from holdfast.seals.types import (
@@ -36,12 +38,13 @@ from holdfast.seals.types import (
     SealError,
     seal_root_key,
 )
-from holdfast.storage.types import OutcomeUnknown, StorageError
+from holdfast.storage.types import OutcomeUnknown, Storage, StorageError
 
 _AGAIN = "begin again with the first share"
 _UNSUPPORTED = "recovery keys not supported"
 _PATIENCE = 10.0  # seconds in which a write whose outcome is unknown may still turn up
 _POLL = 0.1
+_KEPT = ("shares", "nonce", "fingerprints", "backup")  # the fields of Made that are stored for a repeated request
 
 
 @dataclass(frozen=True, slots=True)
@@ -77,7 +80,10 @@ class Wanted:
 
 @dataclass(slots=True)
 class Attempt:
-    """`unseal`: the seal has shares. `key`: the one that was split, while its shares wait to be shown (`verification`)."""
+    """`unseal`: the seal has shares. `key`: the one that was split, while its shares wait to be shown (`verification`).
+
+    `backup` is stored only when those shares become valid.
+    """
 
     wanted: Wanted
     unseal: bool
@@ -86,17 +92,35 @@ class Attempt:
     given: ShareCollector = field(default_factory=ShareCollector, repr=False)
     key: Key | None = field(default=None, repr=False)
     verification: str = ""
+    backup: bytes = b""
     shown: ShareCollector = field(default_factory=ShareCollector, repr=False)
 
 
 @dataclass(frozen=True, slots=True)
 class Made:
-    """The new shares, encrypted where that was asked for; none where only the root key is new. `certain`: they are valid,
-    or will be when they have been shown."""
+    """The result of an attempt: its new shares in hex, encrypted if that was asked for. There are none for a new root key.
 
-    shares: list[bytes] = field(repr=False)
-    attempt: Attempt
+    `verification`: the nonce with which they have to be shown. `certain`: they are valid, or will be once they were shown.
+    """
+
+    shares: list[str] = field(repr=False)
+    nonce: str
+    fingerprints: list[str]
+    backup: bool
+    verification: str = ""
     certain: bool = True
+
+    @classmethod
+    def of(cls, attempt: Attempt, shares: Sequence[bytes]) -> Made:
+        """Return the result of `attempt`."""
+        texts = [share.hex() for share in shares]
+        return cls(texts, attempt.nonce, attempt.fingerprints, attempt.wanted.backup, attempt.verification)
+
+
+async def made_before(storage: Storage, share: Key, nonce: str) -> Made | None:
+    """Return the result of the last rekey if this share and nonce completed it. Raises StorageError."""
+    stored: dict[str, Any] | None = await rekey_response.read(storage, share, nonce)
+    return None if stored is None else Made(*(stored[name] for name in _KEPT))
 
 
 class Rekey:
@@ -108,6 +132,7 @@ class Rekey:
 
     def __init__(
         self,
+        storage: Storage,
         keyholders: Keyholders,
         data_keys: DataKeys,
         barrier: Barrier,
@@ -115,6 +140,7 @@ class Rekey:
         *,
         recovery: bool = False,
     ) -> None:
+        self._storage = storage
         self._keyholders = keyholders
         self._data_keys = data_keys
         self._barrier = barrier
@@ -135,7 +161,7 @@ class Rekey:
                 return 0
             raise
 
-    async def begin(self, wanted: Wanted, *, known: bool = False) -> Made | None:
+    async def begin(self, wanted: Wanted, gone: Callable[[], bool], *, known: bool = False) -> Made | None:
         """Begin an attempt. `known`: a token permits it; the first recovery shares need no others then, and are returned.
 
         Raises ApiError 400.
@@ -160,7 +186,13 @@ class Rekey:
             if not (first and known):
                 await self._keyholders.threshold()  # somebody has to be able to go on with it
             attempt = self.attempt = Attempt(wanted, unseal, fingerprints)
-            return await self._make(attempt) if first else None
+            if not first:
+                return None
+            try:
+                return await self._make(attempt, None, gone)
+            except Exception:
+                self.forget()  # Nobody has a share with which it could go on.
+                raise
 
     async def cancel(self) -> None:
         """Forget the attempt. New shares that are just being stored are valid before that."""
@@ -175,14 +207,19 @@ class Rekey:
             attempt.shown.reset()
             attempt.key = None
 
-    async def add(self, share: Key, nonce: str) -> Made | None:
+    async def add(self, share: Key, nonce: str, gone: Callable[[], bool]) -> Made | None:
         """Take one of the present shares; with the last one that is needed the new ones are made.
 
+        A repeat of that last request returns the same shares. `gone` tells whether the client has closed its connection.
         Raises ApiError 400 for another attempt's nonce and a wrong share, and StorageError: nothing has changed then.
         """
         check_length(share)
         required = await self._keyholders.threshold()
         async with self._one_at_a_time:
+            if (made := await made_before(self._storage, share, nonce)) is not None:
+                if self.attempt is not None and self.attempt.nonce == nonce:  # Its request was cut off.
+                    self.forget()
+                return made
             attempt = self._under_way()
             if attempt.key is not None:
                 raise ApiError(
@@ -196,7 +233,7 @@ class Rekey:
             if key is None:
                 return None
             await self._keyholders.prove(key)
-            return await self._make(attempt)
+            return await self._make(attempt, share, gone)
 
     async def verify(self, share: Key, nonce: str) -> bool:
         """Take one of the new shares; True when the last one that is needed has made them valid. Raises as `add`."""
@@ -215,7 +252,7 @@ class Rekey:
             if key != attempt.key:
                 attempt.verification = str(uuid.uuid4())
                 raise ApiError(400, f"rotation verification failed; incorrect key shares supplied; {_AGAIN}")
-            await self._store(attempt, key, {})
+            await self._store(attempt, key)
             return True
 
     async def verify_again(self) -> None:
@@ -226,61 +263,72 @@ class Rekey:
                 self.attempt.verification = str(uuid.uuid4())
 
     async def new_root_key(self) -> None:
-        """Another root key under the same seal, and the same shares. Raises ApiError 400 and StorageError."""
+        """Another root key and data key under the same seal, and the same shares. Raises ApiError 400 and StorageError."""
         self._data_keys.check("a new root key")
         seal = await self._seal()
 
         async def values(keyring: Keyring) -> dict[str, bytes]:
             return {UNSEAL_KEYS_KEY: await seal_root_key(seal, keyring.root_key)}
 
-        await self._data_keys.change(_new_root, values, {SEAL_CONFIG_KEY: await self._barrier.version(SEAL_CONFIG_KEY)})
+        expected = {SEAL_CONFIG_KEY: await self._barrier.version(SEAL_CONFIG_KEY)}
+        await self._data_keys.change(Keyring.renewed, values, expected, why="the root key was replaced")
 
     async def backup(self) -> tuple[str, dict[str, list[str]]]:
-        """Nonce of the attempt and encrypted shares (hex) by fingerprint. Raises ApiError 400 for none."""
-        item = await self._barrier.get(self._backup)
-        if item is None:
+        """Return the nonce and the encrypted shares (hex) by fingerprint. Raises ApiError 400 for none.
+
+        While new shares wait for verification, it returns those: their key holders may have to look them up.
+        """
+        value = self.attempt.backup if self.attempt is not None and self.attempt.key is not None else b""
+        if not value and (item := await self._barrier.get(self._backup)) is not None:
+            value = item.value
+        if not value:
             raise ApiError(400, "no backed-up keys found")
-        found = json.loads(item.value)
+        found = json.loads(value)
         return found["Nonce"], found["Keys"]
 
     async def remove_backup(self) -> None:
-        """Delete them. Raises StorageError."""
-        await self._barrier.transaction({}, {}, [self._backup])
+        """Delete the backup that `backup` returns. Raises StorageError."""
+        if self.attempt is not None and self.attempt.key is not None and self.attempt.backup:
+            self.attempt.backup = b""
+        else:
+            await self._barrier.transaction({}, {}, [self._backup])
 
     def _under_way(self) -> Attempt:
         if self.attempt is None:
             raise ApiError(400, "no rotation in progress")
         return self.attempt
 
-    async def _make(self, attempt: Attempt) -> Made:
-        """New shares. Whoever has asked may make them."""
+    async def _make(self, attempt: Attempt, last: Key | None, gone: Callable[[], bool]) -> Made:
+        """Make the new shares. `last` is the share that has completed the attempt."""
         wanted = attempt.wanted
         if not (attempt.unseal or self._recovery):
-            await self._store(attempt, None, {})
-            return Made([], attempt)
+            await self._store(attempt, None)
+            return Made.of(attempt, [])
         key = Key.random(KEY_SIZE)
         shares = await asyncio.to_thread(shamir.split_key, key, wanted.shares, wanted.threshold)
-        backup: dict[str, bytes] = {}
         if wanted.pgp_keys:
             shares = await asyncio.to_thread(_encrypt, shares, wanted.pgp_keys)
             if wanted.backup:
                 kept: dict[str, list[str]] = {}
                 for fingerprint, share in zip(attempt.fingerprints, shares, strict=True):
                     kept.setdefault(fingerprint, []).append(share.hex())
-                backup[self._backup] = json.dumps({"Nonce": attempt.nonce, "Keys": kept}).encode()
+                attempt.backup = json.dumps({"Nonce": attempt.nonce, "Keys": kept}).encode()
         if wanted.verify:
-            if backup:  # who has to show them may have to look for them
-                await self._barrier.transaction({}, backup)
             attempt.key, attempt.verification = key, str(uuid.uuid4())
-            return Made(shares, attempt)
+            return Made.of(attempt, shares)
+        made = Made.of(attempt, shares)
+        fields = {name: getattr(made, name) for name in _KEPT}
+        response = rekey_response.encrypt(fields, last, attempt.nonce) if last is not None else b""
         try:
-            await self._store(attempt, key, backup)
+            await self._store(attempt, key, response, gone)
         except OutcomeUnknown:  # should they be valid, nobody else has them
-            return Made(shares, attempt, certain=False)
-        return Made(shares, attempt)
+            return replace(made, certain=False)
+        return made
 
-    async def _store(self, attempt: Attempt, key: Key | None, more: Mapping[str, bytes]) -> None:
-        """What was asked for becomes so: `key` is the one that was split, None where only the root key changes."""
+    async def _store(
+        self, attempt: Attempt, key: Key | None, response: bytes = b"", gone: Callable[[], bool] = lambda: False
+    ) -> None:
+        """Commit the attempt. `key` is the one that was split, None where only the root key changes."""
         if self.attempt is not attempt:
             raise ApiError(400, "the rotation was cancelled meanwhile")
         before = await self._barrier.version(SEAL_CONFIG_KEY)
@@ -288,7 +336,7 @@ class Rekey:
             raise ApiError(
                 400, "the cluster has another kind of seal since this rotation began: cancel it, and begin again"
             )
-        inside: dict[str, Buffer] = dict(more)
+        inside: dict[str, Buffer] = {self._backup: attempt.backup} if attempt.backup else {}
         if key is not None and not self._recovery:
             inside[SEAL_KEY_KEY] = key
         seal = seal_of_shares(key) if key is not None and not self._recovery else await self._seal()
@@ -302,14 +350,24 @@ class Rekey:
                 stored[UNSEAL_KEYS_KEY] = await seal_root_key(seal, keyring.root_key)
                 if key is not None:
                     stored[SEAL_CONFIG_KEY] = config
-            return stored | {name: self._barrier.encrypt(name, value) for name, value in inside.items()}
+            if gone():  # Nobody would get the new shares.
+                raise client_gone()
+            # With the new data key: under the old one, the new unseal key would be open to the old shares.
+            encrypted = {name: keyring.encrypt(name, value) for name, value in inside.items()}
+            return stored | encrypted | ({rekey_response.RESPONSE_KEY: response} if response else {})
 
+        # Recovery shares do not open the root key, so it stays.
+        make = Keyring.rotated if self._recovery else Keyring.renewed
+        outdated = [rekey_response.RESPONSE_KEY] if key is not None and not response else []
         try:
-            await self._data_keys.change(_same if self._recovery else _new_root, values, {SEAL_CONFIG_KEY: before})
+            await self._data_keys.change(make, values, {SEAL_CONFIG_KEY: before}, outdated, why="a rekey")
         except OutcomeUnknown:
             if not await self._arrives(*next(iter(stored.items()))):
                 raise
         await self._data_keys.settle()
+        if key is not None and not self._recovery:
+            with contextlib.suppress(StorageError, BarrierError):
+                await self._seal()  # The old unseal key leaves the memory.
         if self.attempt is attempt:
             self.forget()
 
@@ -324,14 +382,6 @@ class Rekey:
                             return True
                     await asyncio.sleep(_POLL)
         return False
-
-
-def _same(keyring: Keyring) -> Keyring:
-    return keyring
-
-
-def _new_root(keyring: Keyring) -> Keyring:
-    return keyring.rooted(Key.random(KEY_SIZE))
 
 
 def _collect(shares: ShareCollector, share: Key, required: int, what: str) -> Key | None:

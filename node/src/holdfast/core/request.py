@@ -3,12 +3,12 @@
 
 from __future__ import annotations
 
-from collections.abc import AsyncIterator, Mapping, Sequence
+from collections.abc import AsyncIterator, Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any
 from urllib.parse import parse_qsl, quote
 
-from holdfast.logical.answer import ApiError, Operation
+from holdfast.logical.answer import Answer, ApiError, Operation
 
 if TYPE_CHECKING:
     from holdfast.auth.entry import Client
@@ -58,7 +58,21 @@ class Request:
     acl: Acl | None = None
     audited: Sequence[AuditDevice] = ()  # the devices that were told of it before its handler
     creates: bool = False  # an update meets nothing; known only where it is audited
+    exists: bool | None = None  # whether the target existed, if the policies allowed the write because of that
+    login: Answer | None = None  # the response to a successful login, before it is wrapped
+    abandoned: bool = False  # the client has closed its connection
+    on_abandon: Callable[[], None] | None = None
     _query: dict[str, list[str]] | None = field(default=None, repr=False)
+
+    def abandon(self) -> None:
+        """Note that the client has closed its connection. Only logins and rekeys stop for that."""
+        self.abandoned = True
+        if self.on_abandon is not None:
+            self.on_abandon()
+
+    def gone(self) -> bool:
+        """Return whether the client has closed its connection."""
+        return self.abandoned
 
     def caller(self) -> Client:
         """The authenticated caller. Raises ApiError 403 where there is none."""

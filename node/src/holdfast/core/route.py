@@ -70,6 +70,7 @@ class Route(Row[Handler]):
     `follows`: whether a server that does not lead may answer a read, after asking the leader how far it is.
     `unless`: the setting that takes the path off a listener, which answers `closed` then; `token_unless`: the one with which
     it asks for no token (Where.HERE only). `mounted`: the path lies in a mount, whose own routes say the rest.
+    `after_failure`: the next step, which is added to the errors of every 5xx response.
     """
 
     where: Where = Where.LEADER
@@ -87,6 +88,7 @@ class Route(Row[Handler]):
     closed: tuple[int, str] = (405, "unsupported operation")
     token_unless: str = ""
     mounted: bool = False
+    after_failure: str = ""
 
     def token_for(self, core: HoldfastCore, request: Request) -> Token:
         """What this request has to show. A standby may not know the path yet and leaves the question to the leader."""

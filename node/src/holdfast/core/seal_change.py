@@ -2,8 +2,8 @@
 """The leader's part in another seal, or another key of the same one: what the seal protects is sealed anew.
 
 One transaction does it, so every server finds the old form or the new one, wherever a change is interrupted. It waits until every
-server has said that it can open the new form: none is shut out that is restarted with its old configuration. The root key is
-another one afterwards: with what sealed it until now, and an old snapshot, nobody opens the data of today.
+server has said that it can open the new form: none is shut out that is restarted with its old configuration. The root key and
+the data key are replaced too, since an old snapshot gives both to whoever has the old seal.
 """
 
 from __future__ import annotations
@@ -11,6 +11,7 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections.abc import Mapping
+from typing import NamedTuple
 
 from holdfast.barrier.barrier import Barrier
 from holdfast.barrier.keyring import Keyring
@@ -20,7 +21,6 @@ from holdfast.core.formats import OTHER_KEYS
 from holdfast.core.own_seal import OwnSeals
 from holdfast.seals.registry import SHARED, seal_of_shares
 from holdfast.seals.types import (
-    KEY_SIZE,
     RECOVERY_CONFIG_KEY,
     RECOVERY_KEY_KEY,
     SEAL_CONFIG_KEY,
@@ -39,6 +39,14 @@ _READ = (SEAL_CONFIG_KEY, UNSEAL_KEYS_KEY, RECOVERY_CONFIG_KEY, RECOVERY_KEY_KEY
 
 class _NotYet(Exception):
     """What has to happen first."""
+
+
+class _NewSeal(NamedTuple):
+    """A seal and the values to store with it. `unseal_key` is None under auto-unseal."""
+
+    seal: Seal
+    values: dict[str, bytes]
+    unseal_key: Key | None
 
 
 class SealChange:
@@ -88,17 +96,26 @@ class SealChange:
         elif not (self._agreed and self._seals.changes_from(config.type)):
             return
         self._wait_for_the_others()
-        seal, puts = await (self._to_shares(stored) if kind == SHARED else self._to_auto(stored, config))
+        seal, puts, unseal_key = await (self._to_shares(stored) if kind == SHARED else self._to_auto(stored, config))
 
         async def values(keyring: Keyring) -> dict[str, bytes]:
-            return {**puts, UNSEAL_KEYS_KEY: await seal_root_key(seal, keyring.root_key)}
+            inside = {SEAL_KEY_KEY: keyring.encrypt(SEAL_KEY_KEY, unseal_key)} if unseal_key is not None else {}
+            return {**puts, **inside, UNSEAL_KEYS_KEY: await seal_root_key(seal, keyring.root_key)}
 
-        gone = [key for key in (RECOVERY_CONFIG_KEY, RECOVERY_KEY_KEY, SEAL_KEY_KEY) if key not in puts]
+        unused = (RECOVERY_CONFIG_KEY, RECOVERY_KEY_KEY) if kind == SHARED else (SEAL_KEY_KEY, RECOVERY_KEY_KEY)
         before = {key: stored[key].version if key in stored else ABSENT for key in _READ}
-        await self._data_keys.change(_new_root, values, before, gone)
+        why = "the seal has a new key" if config.type == kind else "the seal was migrated"
+        await self._data_keys.change(
+            Keyring.renewed, values, before, [key for key in unused if key not in puts], why=why
+        )
         await self._data_keys.settle()
         what = f"its new key {self._mark()}" if config.type == kind else f"the seal {kind}, instead of {config.type}"
         self._logger.info("the root key is protected by %s", what)
+        if kind == SHARED:
+            self._logger.warning(
+                "the recovery keys are the unseal keys now, and the old seal can read them from an old snapshot: "
+                "run a rekey to shut the old seal out"
+            )
 
     async def _current(self, stored: Mapping[str, Item]) -> bool:
         seal = await self._seals.usable(self._seals.kind)
@@ -123,37 +140,31 @@ class SealChange:
                 "restart it, or remove it from the cluster"
             )
 
-    async def _to_auto(self, stored: Mapping[str, Item], config: SealConfig) -> tuple[Seal, dict[str, bytes]]:
+    async def _to_auto(self, stored: Mapping[str, Item], config: SealConfig) -> _NewSeal:
         """The keepers of the unseal shares keep recovery shares then, and those of recovery shares keep them."""
         seal = await self._seals.usable(self._seals.kind)
         if config.type == SHARED:
             holders, key = config, await self._barrier.secret(SEAL_KEY_KEY)
         else:
             holders, key = _holders(stored), await self._recovery_key(stored, await self._seals.usable(config.type))
-        return seal, {
+        values = {
             SEAL_CONFIG_KEY: SealConfig(1, 1, seal.kind).to_bytes(),
             RECOVERY_CONFIG_KEY: SealConfig(holders.shares, holders.threshold).to_bytes(),
             **({RECOVERY_KEY_KEY: await seal.wrap(key)} if key is not None else {}),
         }
+        return _NewSeal(seal, values, None)
 
-    async def _to_shares(self, stored: Mapping[str, Item]) -> tuple[Seal, dict[str, bytes]]:
+    async def _to_shares(self, stored: Mapping[str, Item]) -> _NewSeal:
         """The recovery shares unseal then."""
         old = SealConfig.from_bytes(stored[SEAL_CONFIG_KEY].value)
         key = await self._recovery_key(stored, await self._seals.usable(old.type))
         if key is None:
             raise _NotYet("there are no recovery shares, which would become the unseal shares: make some first")
-        return seal_of_shares(key), {
-            SEAL_CONFIG_KEY: _holders(stored).to_bytes(),
-            SEAL_KEY_KEY: self._barrier.encrypt(SEAL_KEY_KEY, key),
-        }
+        return _NewSeal(seal_of_shares(key), {SEAL_CONFIG_KEY: _holders(stored).to_bytes()}, key)
 
     async def _recovery_key(self, stored: Mapping[str, Item], seal: Seal) -> Key | None:
         item = stored.get(RECOVERY_KEY_KEY)
         return Key(await seal.unwrap(item.value)) if item is not None else None
-
-
-def _new_root(keyring: Keyring) -> Keyring:
-    return keyring.rooted(Key.random(KEY_SIZE))
 
 
 def _holders(stored: Mapping[str, Item]) -> SealConfig:

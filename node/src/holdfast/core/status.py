@@ -61,9 +61,14 @@ class Status:
         }
 
     def _warnings(self) -> dict[str, Any]:
-        """Why a server that should unseal itself has not."""
-        trouble = self._core.opener.trouble
-        return {"warnings": [f"the server stays sealed and tries again: {trouble}"]} if trouble else {}
+        """Return why a sealed server does not unseal itself, or that an unsealed one could not. Anybody may read it."""
+        core = self._core
+        if core.sealed():
+            trouble = core.opener.trouble
+            return {"warnings": [f"the server stays sealed and tries again: {trouble}"]} if trouble else {}
+        if core.seal_health.failing_for is None:
+            return {}
+        return {"warnings": ["the seal does not work: do not restart this server until it does; its log says why"]}
 
     def health(self) -> dict[str, Any]:
         """The body of sys/health."""

@@ -12,15 +12,17 @@ from dataclasses import dataclass, field, replace
 from functools import partial
 
 from holdfast.auth.lockout import Lockouts
-from holdfast.auth.token import SALT_KEY, TokenStore
+from holdfast.auth.token import TokenStore
 from holdfast.auth.token_paths import TokenPaths
+from holdfast.auth.token_records import SALT_KEY
 from holdfast.barrier.barrier import Barrier, BarrierSealed
-from holdfast.barrier.following import follow
+from holdfast.barrier.following import KeysReplaced, follow
 from holdfast.barrier.keyring import Keyring
 from holdfast.barrier.memory import Key
 from holdfast.cluster.ca import RAFT_TLS_KEY, CertificateError, ClusterCa
 from holdfast.cluster.challenger import Challenger
 from holdfast.cluster.rotation import Rotation
+from holdfast.core import rekey_response
 from holdfast.core.audit_devices import Devices
 from holdfast.core.audit_table import AuditTable
 from holdfast.core.autopilot_config import AUTOPILOT_KEY, autopilot_config
@@ -41,7 +43,15 @@ from holdfast.core.wrapping import Wrapping
 from holdfast.logical.lease import Limits
 from holdfast.mount.view import View
 from holdfast.seals.registry import SHARED, seal_of_shares
-from holdfast.seals.types import SEAL_CONFIG_KEY, SEAL_KEY_KEY, Seal, SealConfig
+from holdfast.seals.types import (
+    SEAL_CONFIG_KEY,
+    SEAL_KEY_KEY,
+    UNSEAL_KEYS_KEY,
+    Seal,
+    SealConfig,
+    SealError,
+    open_root_key,
+)
 from holdfast.storage.types import (
     ABSENT,
     AutopilotConfig,
@@ -105,6 +115,7 @@ class Unsealed:
         self._storage = storage
         self._cluster = cluster
         self._used: Seal | None = used
+        self._followed = ABSENT  # the version of the keyring when `_used` was last brought up to date
         self._seals = seals
         self._keyring: Keyring | None = keyring  # while the barrier is closed: it leads to the one that is stored
         self._logger = logger
@@ -122,6 +133,7 @@ class Unsealed:
             self.barrier,
             lambda entry: self.mounts.cubbyhole_keys(entry.cubbyhole_id),
             lambda entry: self.mounts.late_cubbyhole_keys(entry.cubbyhole_id),
+            self.mounts.exists,
         )
         self.logins = Logins(self.mounts, self.tokens, LockedUsers(self.barrier, lockouts or Lockouts()))
         self.wrapping = Wrapping(self.barrier, self.tokens, self.mounts)
@@ -129,8 +141,8 @@ class Unsealed:
         self.data_keys = DataKeys(storage, self.barrier, cluster, logger)
         self.keyholders = Keyholders(storage, self.seal)
         self.root_generation = RootGeneration(self.keyholders, self.tokens)
-        self.rekey = Rekey(self.keyholders, self.data_keys, self.barrier, self.seal)
-        self.recovery_rekey = Rekey(self.keyholders, self.data_keys, self.barrier, self.seal, recovery=True)
+        self.rekey = Rekey(storage, self.keyholders, self.data_keys, self.barrier, self.seal)
+        self.recovery_rekey = Rekey(storage, self.keyholders, self.data_keys, self.barrier, self.seal, recovery=True)
         self._seal_change = SealChange(storage, self.barrier, self.data_keys, seals, cluster, logger, agreed=migrate)
         self.challenger: Challenger | None = None
         self.rotation: Rotation | None = None
@@ -140,7 +152,7 @@ class Unsealed:
 
     async def _retire(self, entry: MountEntry) -> None:
         """What a mount has left elsewhere: tokens of logins and of wrapped answers, and lockouts."""
-        await self.tokens.revoke_issued_by(entry.prefix, entry.accessor)
+        await self.tokens.revocations.revoke_issued_by(entry.prefix, entry.accessor)
         await self.logins.locked.retire(entry)
 
     def _token_paths(self, view: View, limits: Limits) -> TokenPaths:
@@ -151,6 +163,7 @@ class Unsealed:
         while True:
             await self.mounts.tend()
             await self.logins.tend()
+            await rekey_response.remove_expired(self._storage)
             await asyncio.sleep(_TEND)
 
     async def _unmount(self) -> None:
@@ -171,7 +184,35 @@ class Unsealed:
         if config is not None and config.type != SHARED:
             return await self._seals.usable(config.type)
         key = await self.barrier.secret(SEAL_KEY_KEY)
-        return used if key is None else seal_of_shares(key)
+        seal = used if key is None else seal_of_shares(key)
+        if self._used is used:
+            self._used = seal
+        return seal
+
+    async def follow(self) -> None:
+        """Take up keys that were replaced. Raises BarrierError and StorageError."""
+        await self.barrier.follow()
+        if self._followed != self.barrier.opened:
+            version = self.barrier.opened
+            with contextlib.suppress(SealError):
+                await self.seal()  # Remembers the current unseal key for `_stored_keyring`.
+            self._followed = version
+
+    async def _stored_keyring(self) -> tuple[Keyring, Version]:
+        """Open the stored keyring with the keys in memory, or else with the seal. Raises KeysReplaced and StorageError."""
+        known = self._keyring or self.barrier.keyring
+        try:
+            return await follow(self._storage, known)
+        except KeysReplaced as error:
+            try:
+                config, item = await self.seal_config(), await self._storage.get(UNSEAL_KEYS_KEY)
+                seal = self._used if config is None or config.type == SHARED else await self._seals.usable(config.type)
+                if seal is None or item is None:
+                    raise
+                root_key = await open_root_key(seal, item.value)
+            except SealError:
+                raise error from None
+        return await follow(self._storage, known.rooted(root_key))
 
     async def read(self) -> Contents:
         """What is stored now, with the keyring that is stored now. Changes nothing here but the audit devices.
@@ -179,7 +220,7 @@ class Unsealed:
         Raises BarrierError when the keys that are known do not lead to it, ApiError 500 for an unknown form, StorageError.
         """
         changes, before = self.mounts.changes, self.barrier.opened
-        keyring, keyring_version = await follow(self._storage, self._keyring or self.barrier.keyring)
+        keyring, keyring_version = await self._stored_keyring()
         barrier = Barrier(self._storage)
         barrier.open(keyring, keyring_version)
         salt = await barrier.secret(SALT_KEY)
@@ -255,7 +296,7 @@ class Unsealed:
             if self._api_addr:
                 self._spawn(partial(announce, self.barrier, self._cluster.node_id, self._api_addr))
         self._spawn(self._seal_change.run)
-        self._spawn(self.tokens.sweep)
+        self._spawn(self.tokens.revocations.sweep)
         self._spawn(self._check_policies)
         self._spawn(self.mounts.finish)
         self._spawn(self._tend)

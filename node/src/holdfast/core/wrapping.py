@@ -43,9 +43,8 @@ class Wrapping:
             raise too_large
         text = numbers.encode(answer.envelope(request.request_id)).decode()
         response = numbers.encode({_RESPONSE: text, **({_STATUS: answer.status} if answer.status else {})})
-        token, entry, values, info = self._new(response, request.wrap_ttl, request.path, request.path)
-        if request.mount is not None:
-            entry.internal_meta = {"mount_accessor": request.mount.entry.accessor}
+        origin = answer.origin or (request.path, request.mount.entry.accessor if request.mount is not None else "")
+        token, entry, values, info = self._new(response, request.wrap_ttl, origin, request.path)
         try:
             await self._tokens.add(token, entry, {}, values, ())
         except EntryTooLarge:
@@ -75,13 +74,19 @@ class Wrapping:
             client.salted, lambda expected, gone: self._barrier.transaction(expected, {}, gone)
         ):
             raise _invalid()
-        return Answer(**numbers.decode_stored(stored[_RESPONSE].encode()), status=stored.get(_STATUS))
+        return Answer(
+            **numbers.decode_stored(stored[_RESPONSE].encode()),
+            status=stored.get(_STATUS),
+            origin=_origin(client.entry),
+        )
 
-    async def rewrap(self, token: str, path: str) -> Answer:
+    async def rewrap(self, token: str) -> Answer:
         """A new token for the same answer, for as long again, in the place of this one. Raises ApiError 400."""
         client = await self.holder(token)
         response, old = await self._read(client, _RESPONSE), numbers.decode_stored(await self._read(client, _INFO))
-        new, entry, values, info = self._new(response, old["creation_ttl"] / SECOND, path, old["creation_path"])
+        new, entry, values, info = self._new(
+            response, old["creation_ttl"] / SECOND, _origin(client.entry), old["creation_path"]
+        )
         if not await self._tokens.take(
             client.salted, lambda expected, gone: self._tokens.add(new, entry, expected, values, gone)
         ):
@@ -95,21 +100,29 @@ class Wrapping:
         return item.value
 
     def _new(
-        self, response: bytes, ttl: float, path: str, origin: str
+        self, response: bytes, ttl: float, origin: tuple[str, str], creation_path: str
     ) -> tuple[str, TokenEntry, dict[str, bytes], dict[str, Any]]:
-        """A token, its entry, what its cubbyhole holds, and its `wrap_info`. `path`: of this request; `origin`: of that whose answer
-        it is."""
+        """A token, its entry, what its cubbyhole holds, and its `wrap_info`.
+
+        `origin`: the path and the mount accessor that the response came from. The token ends with that mount.
+        """
+        path, accessor = origin
         token, now = "s." + random_text(), time.time()
         entry = TokenEntry(
             random_text(), "", [WRAPPING], path, "", now, ttl, explicit_max_ttl=ttl, num_uses=1, expires=now + ttl
         )
-        about = {"creation_path": origin, "creation_time": fields.format_time(now)}
+        entry.internal_meta = {"mount_accessor": accessor} if accessor else None
+        about = {"creation_path": creation_path, "creation_time": fields.format_time(now)}
         place = self._mounts.cubbyhole(entry.cubbyhole_id)
         values = {
             place + _RESPONSE: response,
             place + _INFO: numbers.encode({**about, "creation_ttl": round(ttl * SECOND)}),
         }
         return token, entry, values, {"token": token, "accessor": entry.accessor, "ttl": int(ttl), **about}
+
+
+def _origin(entry: TokenEntry) -> tuple[str, str]:
+    return entry.path, (entry.internal_meta or {}).get("mount_accessor", "")
 
 
 def _invalid() -> ApiError:

@@ -6,15 +6,23 @@ from __future__ import annotations
 from typing import Any
 
 from holdfast.engines import stored
+from holdfast.eventloop.queues import Queues
 from holdfast.logical.answer import Answer, ApiError
 from holdfast.logical.fields import parse_duration
+from holdfast.logical.lease import Limits
 from holdfast.mount.kind import MountKind
 from holdfast.mount.pages import list_page, scan_page
 from holdfast.mount.routes import DELETE, LIST, READ, SCAN, UPDATE, MountRequest, MountRoute, Routes
+from holdfast.mount.view import View, repeated
+from holdfast.storage.types import ABSENT
 
 
 class Kv1(MountKind):
-    """A `kv` mount without versions. Keys are stored under their own path. Nothing is read before a write: the last one counts."""
+    """A `kv` mount without versions. Keys are stored under their own path. The last write counts."""
+
+    def __init__(self, view: View, limits: Limits | None = None) -> None:
+        super().__init__(view, limits)
+        self._writers = Queues()  # by path; only of those who may not both create and update
 
     async def _exists(self, request: MountRequest) -> bool:
         return await self._view.get(request.path) is not None
@@ -32,7 +40,18 @@ class Kv1(MountKind):
             raise ApiError(400, "missing path")
         if not request.data:
             raise ApiError(400, "missing data fields")
-        await self._view.transaction({}, {request.path: stored.encode(request.data)})
+        values = {request.path: stored.encode(request.data)}
+        if request.exists is None:
+            await self._view.transaction({}, values)
+            return
+
+        async def write() -> None:
+            version = await self._view.version(request.path)
+            request.check_exists(version != ABSENT)
+            await self._view.transaction({request.path: version}, values)
+
+        async with self._writers.turn(request.path):
+            await repeated("the secret", write)
 
     async def _delete(self, request: MountRequest) -> None:
         if request.path:

@@ -233,6 +233,7 @@ class Kv2(MountKind):
         cas = _cas(data)
 
         async def change(metadata: Metadata | None) -> Outcome:
+            request.check_exists(metadata is not None)
             return await self._store(path, secret, metadata or Metadata.new(datetime.now(UTC)), cas)
 
         return await self._change(path, change)
@@ -314,13 +315,14 @@ class Kv2(MountKind):
         await self._change(path, change)
 
     async def _write_metadata(self, request: MountRequest) -> Answer | None:
-        return await self._set_metadata(request.params["path"], request.data, patch=False)
+        return await self._set_metadata(request, patch=False)
 
     async def _patch_metadata(self, request: MountRequest) -> Answer | None:
-        return await self._set_metadata(request.params["path"], request.data, patch=True)
+        return await self._set_metadata(request, patch=True)
 
-    async def _set_metadata(self, path: str, data: dict[str, Any], *, patch: bool) -> Answer | None:
+    async def _set_metadata(self, request: MountRequest, *, patch: bool) -> Answer | None:
         """`patch`: there has to be metadata, and `custom_metadata` is laid over what is there (RFC 7396)."""
+        path, data = request.params["path"], request.data
         if not any(name in data for name in SETTINGS):
             return None
         custom = fields.mapping(data, "custom_metadata")
@@ -330,6 +332,7 @@ class Kv2(MountKind):
 
         async def change(metadata: Metadata | None) -> Outcome | None:
             missing.clear()
+            request.check_exists(metadata is not None)
             if metadata is None and patch:
                 missing.append(Answer(status=404, bare=True))
                 return None

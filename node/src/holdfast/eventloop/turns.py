@@ -4,10 +4,15 @@
 from __future__ import annotations
 
 import asyncio
+import contextlib
+import heapq
 import time
+from itertools import islice
 from types import TracebackType
+from typing import Any
 
 _TURN = 0.004  # seconds that all long work together takes between two looks at everything else
+_RUN = 1000  # items that are sorted or freed in one piece
 
 
 class Turns:
@@ -32,3 +37,29 @@ class Turns:
         if time.perf_counter() >= self._until:
             await asyncio.sleep(0)
             self._until = time.perf_counter() + _TURN / Turns._working
+
+
+async def sorted_in_turns(names: list[str]) -> list[str]:
+    """Sort any number of names without holding the event loop."""
+    if len(names) <= _RUN:
+        return sorted(names)
+    runs, found = [], []
+    with Turns() as rest:
+        for start in range(0, len(names), _RUN):
+            await rest()
+            runs.append(sorted(names[start : start + _RUN]))
+        merged = heapq.merge(*runs)
+        while piece := list(islice(merged, _RUN)):
+            await rest()
+            found += piece
+    return found
+
+
+def free_in_turns(items: list[Any] | set[Any] | dict[Any, Any]) -> None:
+    """Empty a container that nobody uses any more in the background. To free it at once would hold the event loop."""
+    if len(items) > _RUN:
+        pop = items.popitem if isinstance(items, dict) else items.pop
+        for _ in range(_RUN):
+            pop()
+        with contextlib.suppress(RuntimeError):  # Without an event loop nobody waits.
+            asyncio.get_running_loop().call_soon(free_in_turns, items)

@@ -42,6 +42,7 @@ class Application:
         self._streams = tuple(PREFIX + path for path in self._pipeline.router.streams)
         self._limit = TimeLimit(context.max_request_duration)
         self._unexpected = unexpected(context.logger)
+        self._from_standbys: dict[str, Request] = {}  # under way, by id
         self._large = asyncio.Lock()  # a document of a stranger takes 30 times its size while it is read
 
     def streams(self, path: str) -> bool:
@@ -90,15 +91,22 @@ class Application:
     async def forwarded(self, head: bytes, body: Body) -> tuple[bytes, Body]:
         """Handler for `HighAvailability.on_forward`: answers a request that a standby has sent on. Raises NotLeader."""
         reply: Reply | Stream
+        if gone := forwarding.gone_request(head):
+            if gone in self._from_standbys:
+                self._from_standbys[gone].abandon()
+            return forwarding.pack_answer(Reply(204))
         try:
             request = forwarding.request_of(head)
         except ApiError as error:
             reply = errors(error.status, *error.errors)
         else:
+            self._from_standbys[request.request_id] = request
             try:
                 reply = await self._carried(request, body)
             except StandbyError:
                 raise NotLeader("not leader") from None
+            finally:
+                self._from_standbys.pop(request.request_id, None)
         return forwarding.pack_answer(reply)
 
     async def _head(self, request: Request) -> Route:

@@ -51,7 +51,9 @@ def encode(response: Answer | None, operation: Operation | None, request_id: str
     if response.bare:
         if response.raw is not None:
             return Reply(response.status or 200, response.raw[1], response.raw[0])
-        return Reply(response.status or 200) if response.data is None else bare(response.data, response.status or 200)
+        if response.data is None:
+            return Reply(response.status or 200, headers=response.headers)
+        return bare(response.data, response.status or 200)
     if response.data is None and response.auth is None and not response.warnings and response.status == 204:
         return Reply(204)
     body = response.envelope(request_id)

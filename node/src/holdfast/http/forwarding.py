@@ -2,7 +2,8 @@
 """What a standby does with a request that only the leader can serve: forward it, or send the client there.
 
 In msgpack the head of a forwarded request is `[method, target, [[name, value]…], remote address]`, that of its answer is
-`[status, [[name, value]…]]`; their bodies follow as they are.
+`[status, [[name, value]…]]`; their bodies follow as they are. The head `["gone", request id]` tells the leader that the client
+of a write has closed its connection. Earlier versions refuse it as malformed.
 """
 
 from __future__ import annotations
@@ -10,6 +11,7 @@ from __future__ import annotations
 import asyncio
 import contextlib
 from collections.abc import AsyncIterator, Awaitable, Callable
+from functools import partial
 from typing import Any, TypeVar
 from urllib.parse import unquote
 
@@ -21,7 +23,16 @@ from holdfast.http.context import Context
 from holdfast.http.failures import NO_ACTIVE_NODE
 from holdfast.http.message import Reply, Stream
 from holdfast.logical.answer import ApiError, StandbyError
-from holdfast.storage.types import Body, HighAvailability, NotCarried, NotLeader, OutcomeUnknown, Whole
+from holdfast.storage.types import (
+    Body,
+    HighAvailability,
+    NotCarried,
+    NotLeader,
+    OutcomeUnknown,
+    StorageError,
+    Whole,
+    close,
+)
 
 _NO_REDIRECT_TARGET = "no active Vault instance found"
 _LONGEST = 3600.0  # seconds that a forwarded request may take where max_request_duration sets no limit
@@ -38,6 +49,10 @@ _CARRIED = (
 _LIMITS = b"x-holdfast-limits"  # of the listener that took the request: body size, JSON memory, JSON strings
 _READS = ("GET", "HEAD", "LIST", "SCAN")  # may be asked again when the answer was lost
 _MAX_HEADERS = 100
+_GONE = "gone"
+_ABANDONED = b"x-holdfast-gone"  # the client had left before the request was sent on
+_NOTICE = 5.0  # seconds for the delivery of such a notice
+_notices: set[asyncio.Task[None]] = set()  # under way; the event loop keeps only weak references
 _PIECE = 262_144  # bytes of a long answer that are sent at once
 _MOVED = "leadership moved while the request was received; nothing was changed: send it again"
 
@@ -68,6 +83,8 @@ async def send_to_leader(context: Context, request: Request, local: Local) -> Re
     """
 
     async def ask(cluster: HighAvailability, time_left: float) -> Reply:
+        if request.method not in _READS:
+            request.on_abandon = partial(_report_gone, cluster, request.request_id)
         head, body = await cluster.forward(_pack(context, request), Whole(request.body), time_left)
         status, headers = _unpack_answer(head)
         whole = bytearray()  # not joined at the end: to copy megabytes at once would hold up everybody else
@@ -81,6 +98,26 @@ async def send_to_leader(context: Context, request: Request, local: Local) -> Re
         return reply
 
     return await _have_done(context, request, lambda: local(request), ask, lambda: False)
+
+
+def _report_gone(cluster: HighAvailability, request_id: str) -> None:
+    """Tell the leader, in the background, that nobody waits for this request."""
+
+    async def report() -> None:
+        with contextlib.suppress(StorageError):
+            # With a body it takes the same connection as a small request, and so arrives after it.
+            _, body = await cluster.forward(msgpack.packb([_GONE, request_id]), Whole(b"-"), _NOTICE)
+            await close(body)
+
+    task = asyncio.get_running_loop().create_task(report())
+    _notices.add(task)
+    task.add_done_callback(_notices.discard)
+
+
+def gone_request(head: bytes) -> str:
+    """Return the request id in a notice of `_report_gone`, or "" for any other head."""
+    fields = _unpacked(head, 2) if head[:1] == b"\x92" else None  # an array of two
+    return fields[1] if fields is not None and fields[0] == _GONE and isinstance(fields[1], str) else ""
 
 
 async def stream_to_leader(
@@ -167,6 +204,7 @@ def request_of(head: bytes) -> Request:
         remote_addr=remote,
         request_id=carried.get(b"x-request-id", b"").decode("latin-1"),
         forwarded=True,
+        abandoned=_ABANDONED in carried,
     )
 
 
@@ -209,6 +247,8 @@ async def _cut(body: bytearray) -> Body:
 def _pack(context: Context, request: Request) -> bytes:
     headers = [(name, request.headers[name]) for name in _CARRIED if name in request.headers]
     headers.append((b"x-request-id", request.request_id.encode("latin-1")))
+    if request.abandoned:
+        headers.append((_ABANDONED, b"1"))
     if context.pipeline.audit.headers:
         headers += context.pipeline.audit.carried(request)
     json = context.json_limits

@@ -77,6 +77,7 @@ class ApiProtocol(HttpToolsProtocol):
         self._body_timer: asyncio.TimerHandle | None = None
         self._write_timer: asyncio.TimerHandle | None = None
         self._exchange: Exchange | None = None  # the one whose body is being gathered
+        self._running: Exchange | None = None  # the one that the application was asked last
         self._behind: Any = None  # what came before it, to be answered first
         self._made = 0.0
         self._active = 0.0  # loop time of the last piece that came, or answer that left
@@ -132,6 +133,9 @@ class ApiProtocol(HttpToolsProtocol):
         for exchange in (self._exchange, *(waiting for waiting, _ in self.pipeline)):
             if isinstance(exchange, Exchange):
                 exchange.abandon()
+        running, self._running = self._running, None
+        if running is not None and not running.response_complete:
+            running.request.abandon()
         self.pipeline.clear()
         self._kept = b""
         if isinstance(self.cycle, Exchange):
@@ -366,6 +370,7 @@ class ApiProtocol(HttpToolsProtocol):
         if not isinstance(cycle, Exchange):
             super()._start_asgi_task(cycle, app)
             return
+        self._running = cycle
         task = self.loop.create_task(cycle.run())
         task.add_done_callback(self.tasks.discard)
         self.tasks.add(task)

@@ -40,10 +40,13 @@ class ByteStream(Protocol):
 class Answer:
     """A logical answer; HTTP wraps it in the envelope. `status` None: 200.
 
-    `top_level`: repeat `data` beside it. `bare`: `data` alone, without the envelope. `stream`: the body, piece by piece, with
-    `headers`; it is closed in any case. `wrap_info`: the token that stands for the real answer. `raw`: content type and
-    body of a bare answer that is encoded already. `accessor`: of a secret in `data`, which is told when that is wrapped.
-    `request_id`: where it is not that of this request.
+    `top_level`: repeat `data` beside it. `bare`: `data` alone, without the envelope. `stream`: the body, piece by piece;
+    it is closed in any case. `headers`: of a stream, or of a bare answer without data.
+    `wrap_info`: the token that stands for the real answer. `raw`: content type and body of a bare answer that is encoded already.
+    `accessor`: of a secret in `data`, which is told when that is wrapped. `request_id`: where it is not that of this request.
+    `irreplaceable`: it holds keys that are valid already, so it is sent even if its audit entry fails.
+    `display_name`: of the token in `auth`, for the audit log.
+    `origin`: path and mount accessor of an unwrapped response, which a new wrapping token inherits.
     """
 
     data: dict[str, Any] | None = field(default=None, repr=False)
@@ -61,6 +64,9 @@ class Answer:
     accessor: str = ""
     request_id: str = ""
     raw: tuple[bytes, bytes] | None = field(default=None, repr=False)
+    irreplaceable: bool = False
+    display_name: str = ""
+    origin: tuple[str, str] | None = None
 
     def envelope(self, request_id: str) -> dict[str, Any]:
         """As clients get it."""
@@ -77,16 +83,25 @@ class Answer:
 
 
 class ApiError(Exception):
-    """An answer that is not a success: HTTP status and the texts of `errors`. Texts are fit for users, without secrets."""
+    """An answer that is not a success: HTTP status and the texts of `errors`. Texts are fit for users, without secrets.
+
+    `cause` is a fixed text for the audit log. It must repeat nothing of the request, since it is not hashed.
+    """
 
     def __init__(
-        self, status: int, *errors: str, data: dict[str, Any] | None = None, warnings: list[str] | None = None
+        self,
+        status: int,
+        *errors: str,
+        data: dict[str, Any] | None = None,
+        warnings: list[str] | None = None,
+        cause: str = "",
     ):
         super().__init__("; ".join(errors) or str(status))
         self.status = status
         self.errors = list(errors)
         self.data = data
         self.warnings = warnings
+        self.cause = cause
 
 
 def wrapped(text: str) -> str:
@@ -97,6 +112,11 @@ def wrapped(text: str) -> str:
 def denied(*, by_policy: bool = False) -> ApiError:
     """403; OpenBao wraps the text when it is the policies that deny."""
     return ApiError(403, wrapped("permission denied") if by_policy else "permission denied")
+
+
+def client_gone() -> ApiError:
+    """Return the error for a request that is dropped because nobody waits for it. 499 is nginx's status for that."""
+    return ApiError(499, "the client has closed its connection; nothing was changed")
 
 
 def unsupported_path() -> ApiError:

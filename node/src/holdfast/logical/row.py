@@ -3,7 +3,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import KW_ONLY, dataclass
 from typing import Generic, TypeVar
 
@@ -23,12 +23,15 @@ class Parameter:
     """A field of a request's body. `kind` is Go's name of the type: string, bool, int, uint, []string, map, duration.
 
     `longest`: how many characters it may have, 0 for what its kind may (TEXT or TOGETHER).
+    Policies need the other two. `normalize`: what the handler does to each text. `same_as`: the name that this is an alias of.
     """
 
     name: str
     kind: str = "string"
     help: str = ""
     longest: int = 0
+    normalize: Callable[[str], str] = str
+    same_as: str = ""
 
 
 @dataclass(frozen=True, slots=True)

@@ -3,7 +3,7 @@
 
 from __future__ import annotations
 
-from bisect import bisect_left, bisect_right
+from bisect import bisect_left
 from collections.abc import Mapping
 from typing import Any
 
@@ -22,14 +22,8 @@ _AFTER_SLASH = "0"  # the next character: what begins with it comes behind a fol
 
 async def list_page(view: View, prefix: str, data: Mapping[str, Any]) -> Answer:
     """The answer of a LIST, cut by the parameters `after` and `limit`. Raises ApiError 404 without keys."""
-    after, limit = _cut(data)
-    return _keys(await view.list(prefix, after, limit))
-
-
-def page_of(keys: list[str], data: Mapping[str, Any]) -> Answer:
-    """As `list_page`, of sorted keys that are not those of the storage."""
-    after, limit = _cut(data)
-    return _keys(keys[bisect_right(keys, after) :][: limit or None])
+    after, limit = page_bounds(data)
+    return listing(await view.list(prefix, after, limit))
 
 
 async def scan_page(view: View, prefix: str, data: Mapping[str, Any]) -> Answer:
@@ -37,7 +31,7 @@ async def scan_page(view: View, prefix: str, data: Mapping[str, Any]) -> Answer:
 
     `after` and `limit`, which OpenBao takes for a LIST only, cut it in the order of the keys.
     """
-    after, limit = _cut(data)
+    after, limit = page_bounds(data)
     keys: list[str] = []
     async for page in view.scan(prefix, prefix + after if after else ""):
         keys += (key[len(prefix) :] for key in page)
@@ -82,13 +76,14 @@ def _shared_folder(first: str, last: str, known: int) -> int:
     return first.rfind("/", 0, known) + 1
 
 
-def _cut(data: Mapping[str, Any]) -> tuple[str, int]:
-    """`after` and `limit`, 0 for none. Raises ApiError 400."""
+def page_bounds(data: Mapping[str, Any]) -> tuple[str, int]:
+    """Return `after` and `limit`, 0 for none. Raises ApiError 400."""
     limit = 0 if data.get("limit") == "max" else fields.integer(data, "limit") if data else 0
     return str(data.get("after") or ""), max(0, limit)
 
 
-def _keys(keys: list[str]) -> Answer:
+def listing(keys: list[str]) -> Answer:
+    """Return the response to a LIST. Raises ApiError 404 without keys."""
     if not keys:
         raise ApiError(404)
     return Answer({"keys": keys})

@@ -8,7 +8,7 @@ from collections.abc import Awaitable, Callable, Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
-from holdfast.logical.answer import Answer, Operation
+from holdfast.logical.answer import Answer, Operation, denied
 from holdfast.logical.row import Row
 
 READ, UPDATE, PATCH = Operation.READ, Operation.UPDATE, Operation.PATCH
@@ -22,6 +22,7 @@ class MountRequest:
     """A request, narrowed to its mount: `path` is relative to it; `route` is its row, and `params` what the path fills in there.
 
     `owner` identifies the token for engines that keep data per token; it is never the token itself.
+    `exists`: whether the target existed when the policies allowed the write, if that mattered to them.
     """
 
     operation: Operation
@@ -30,6 +31,15 @@ class MountRequest:
     owner: str
     route: MountRoute | None
     params: Mapping[str, str]
+    exists: bool | None = field(default=None, kw_only=True)
+
+    def check_exists(self, exists: bool) -> None:
+        """Raise ApiError 403 if another request has turned a permitted create into an update, or the reverse.
+
+        A row with `exists` calls this with what its transaction depends on.
+        """
+        if self.exists is not None and self.exists != exists:
+            raise denied(by_policy=True)
 
 
 # Both are methods of the kind, and the request is of the class that its table makes.

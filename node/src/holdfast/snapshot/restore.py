@@ -17,7 +17,7 @@ from typing import Any, BinaryIO
 from holdfast.consensus.shortage import lacks_room
 from holdfast.seals.types import OtherKey
 from holdfast.snapshot.archive import ArchiveReader, SnapshotError, Verified, parse_sums
-from holdfast.snapshot.sealer import Sealer
+from holdfast.snapshot.sealer import Check, Sealer
 from holdfast.state.pace import Pace
 from holdfast.state.records import EntryDecoder, RecordError
 from holdfast.storage.types import NoSpace, Snapshots, StorageError
@@ -54,6 +54,7 @@ class Status:
     finished: float = 0.0
     index: int = 0
     last_error: str = ""
+    warnings: tuple[str, ...] = ()  # about keys that the restore has changed
 
     def body(self) -> dict[str, Any]:
         """For the API."""
@@ -114,25 +115,29 @@ class Restorer:
             self.status.stage = "verifying"
             if not force:
                 await self._check_seal(verified)
+            check = await self.sealer.watch_keys()
         except BaseException as error:
             await self._end(path, error)
             raise
         # From here on it is not cut short because a client, or the standby that it has asked, went away.
-        self._replacing = asyncio.get_running_loop().create_task(self._replace(path, verified))
+        self._replacing = asyncio.get_running_loop().create_task(self._replace(path, verified, check))
         return await asyncio.shield(self._replacing)
 
-    async def _replace(self, path: Path, verified: Verified) -> int:
+    async def _replace(self, path: Path, verified: Verified, check: Check) -> int:
         def progress(stage: str, done: int, total: int) -> None:
             self.status.stage, self.status.done, self.status.total = stage, done, total
 
         try:
             index = await self.snapshots.restore(path, verified.state_sha256, verified.state_size, progress)
+            warnings = self.status.warnings = tuple(await check())
         except BaseException as error:
             await self._end(path, error)
             raise
         self.status.index = index
         await self._end(path)
         self._logger.info("snapshot restored", extra={"fields": {"index": index, "bytes": verified.state_size}})
+        for warning in warnings:
+            self._logger.warning("%s", warning)
         return index
 
     async def _receive(self, chunks: AsyncIterator[bytes], path: Path, later: tuple[str, ...]) -> Verified:

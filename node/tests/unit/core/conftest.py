@@ -112,7 +112,8 @@ class Node:
 
     async def stored(self, prefix: str = "") -> dict[str, bytes]:
         """What lies below `prefix` in the storage, as it lies there."""
-        return {key: (await self.storage.get(key)).value async for page in self.storage.scan(prefix) for key in page}
+        items = {key: await self.storage.get(key) async for page in self.storage.scan(prefix) for key in page}
+        return {key: item.value for key, item in items.items() if item is not None}
 
     async def followed(self) -> None:
         """Wait until the core has loaded what is stored, or is sealed."""

@@ -302,7 +302,8 @@ async def test_nobody_hears_that_a_method_is_gone_while_its_tokens_work(
 
     tokens = await asyncio.gather(*(token_of(node) for _ in range(60)))
     with monkeypatch.context() as patch:
-        patch.setattr(node.core.unsealed().tokens, "revoke", away)
+        patch.setattr(node.core.unsealed().tokens.revocations, "revoke_issued_by", away)
         assert (await node.call("DELETE", "sys/auth/approle"))[0] == 503
     await node.done("DELETE", "sys/auth/approle")
+    assert len(await node.stored("sys/token/id/")) == 1
     assert {(await node.call("GET", "auth/token/lookup-self", None, token))[0] for token in tokens} == {403}

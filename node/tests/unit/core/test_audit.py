@@ -295,7 +295,71 @@ async def test_a_standby_takes_up_a_device_unasked(leader: Any, standby: Any, lo
 async def test_what_may_be_a_password_is_hashed(node: Any, log: Path, body: Any) -> None:
     await node.done("POST", "sys/auth/userpass", {"type": "userpass"})
     await enable(node, log)
-    for path in ("users", "login"):
+    for path in ("login", "users"):
         await node.call("POST", f"auth/userpass/{path}/ann", {**body, "token_ttl": 77})
     assert "73918264" not in log.read_text()
     assert entries(log)[-1]["request"]["data"]["token_ttl"] == 77
+
+
+@pytest.mark.parametrize(
+    "value", [73918264, 73918264.5, [73918264], {"a": [1, 73918264]}, "2020-01-02T03:04:05.73918264Z"]
+)
+async def test_a_credential_of_any_type_is_hashed_on_any_path(node: Any, log: Path, value: Any) -> None:
+    for kind in ("approle", "userpass"):
+        await node.done("POST", f"sys/auth/{kind}", {"type": kind})
+    await enable(node, log)
+    for path, name in (
+        ("auth/userpass/login/ann", "password"),
+        ("auth/userpass/login/ann", "Password"),
+        ("auth/userpass/users/ann@example.org", "password"),
+        ("auth/usrpass/users/ann", "password"),
+        ("aut/userpass/users/ann", "password"),
+        ("auth/approle/login", "secret_id"),
+        ("auth/token/lookup", "token"),
+        ("sys/wrapping/lookup", "token"),
+        ("sys/rotate/root/update", "key"),
+    ):
+        for more in ({}, dict.fromkeys(map(str, range(1001)), 0)):
+            await node.call("POST", path, {name: value, **more})
+            assert "73918264" not in log.read_text(), path
+            assert name in entries(log)[-1]["request"]["data"]
+
+
+@pytest.mark.parametrize("wrap", [0, 60])
+async def test_the_entry_of_a_login_names_the_user(node: Any, log: Path, wrap: float) -> None:
+    await node.done("POST", "sys/auth/userpass", {"type": "userpass"})
+    await node.done("POST", "auth/userpass/users/ann", {"password": "x", "token_policies": "app", "token_ttl": 60})
+    await enable(node, log)
+    answer = await node.done("POST", "auth/userpass/login/ann", {"password": "x"}, "", wrap=wrap)
+    auth = entries(log)[-1]["auth"]
+    issued = (await node.done("POST", "sys/wrapping/unwrap", None, answer["wrap_info"]["token"]) if wrap else answer)[
+        "auth"
+    ]
+    assert auth == {
+        "client_token": await hash_of(node, issued["client_token"]),
+        "accessor": await hash_of(node, issued["accessor"]),
+        "display_name": "userpass-ann",
+        "policies": ["app", "default"],
+        "token_policies": ["app", "default"],
+        "metadata": {"username": "ann"},
+        "token_type": "service",
+        "token_ttl": 60,
+    }
+
+
+async def test_the_entry_of_a_failed_login_has_its_cause(node: Any, log: Path) -> None:
+    for kind in ("approle", "userpass"):
+        await node.done("POST", f"sys/auth/{kind}", {"type": kind})
+    await node.done("POST", "auth/userpass/users/ann", {"password": "x", "token_bound_cidrs": "10.0.0.0/8"})
+    await node.done("POST", "auth/approle/role/web", {"role_id": "web"})
+    await enable(node, log)
+    for path, body, error in (
+        ("userpass/login/ann", {"password": "y"}, "invalid credentials"),
+        ("userpass/login/bob", {"password": "y"}, "invalid credentials"),
+        ("userpass/login/ann", {}, "missing password"),
+        ("userpass/login/ann", {"password": "x"}, "permission denied"),
+        ("approle/login", {"role_id": "web", "secret_id": "y"}, "invalid credentials"),
+        ("approle/login", {"role_id": "other", "secret_id": "y"}, "invalid credentials"),
+    ):
+        await node.call("POST", f"auth/{path}", body, "")
+        assert entries(log)[-1]["error"] == error

@@ -138,7 +138,7 @@ async def test_an_expired_token_is_refused_although_it_is_cached(leader: Any, mo
     token = answer["auth"]["client_token"]
     assert (await leader.call("GET", "kv1/a", token=token))[0] == 200
     now = policies.datetime.now().timestamp()
-    monkeypatch.setattr("holdfast.auth.token.time.time", lambda: now + 3601)
+    monkeypatch.setattr("holdfast.auth.entry.time.time", lambda: now + 3601)
     assert (await leader.call("GET", "kv1/a", token=token))[0] == 403
 
 
@@ -152,13 +152,13 @@ async def test_another_salt_makes_every_token_unknown(leader: Any) -> None:
 
 async def test_policies_are_parsed_beside_the_loop(leader: Any, monkeypatch: Any) -> None:
     threads: list[threading.Thread] = []
-    real = policies.parse_policy
+    real = policies.read_policy
 
     def parse(text: str, paths: Any) -> Any:
         threads.append(threading.current_thread())
         return real(text, paths)
 
-    monkeypatch.setattr(policies, "parse_policy", parse)
+    monkeypatch.setattr(policies, "read_policy", parse)
     await token_with_policy(leader)  # writes the policy, then uses it
     assert len(threads) == 1
     assert threads[0] is not threading.main_thread()

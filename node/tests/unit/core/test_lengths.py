@@ -12,8 +12,8 @@ from typing import Any
 import pytest
 
 from holdfast.api.table import router
-from holdfast.core.acl import _fits, _pieces
 from holdfast.core.lengths import check, exceeds
+from holdfast.core.parameter_rules import _fits, _pieces
 from holdfast.core.route import Route
 from holdfast.logical.answer import ApiError
 from holdfast.logical.numbers import Number

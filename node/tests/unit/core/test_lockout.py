@@ -146,9 +146,9 @@ async def test_a_password_that_is_changed_while_it_is_checked_does_not_count(
 ) -> None:
     matches = passwords.matches
 
-    async def slowly(password: str, stored: bytes) -> bool:
+    async def slowly(password: str, stored: bytes, gone: Any) -> bool:
         await node.done("POST", "auth/userpass/users/ann/password", {"password": WRONG})
-        return await matches(password, stored)
+        return await matches(password, stored, gone)
 
     monkeypatch.setattr(passwords, "matches", slowly)
     assert await logins(node, RIGHT) == [400]

@@ -10,7 +10,7 @@ from typing import Any
 import pytest
 
 from holdfast.auth import expiries
-from holdfast.auth import token as tokens
+from holdfast.auth import token_records as tokens
 from holdfast.auth.expiries import Expiries, WallClock
 from tests.stores import keys_of
 
@@ -28,7 +28,7 @@ async def test_a_clock_that_is_ahead_for_a_moment_deletes_no_token(dev: Any, mon
     assert (await dev.call("GET", "auth/token/lookup-self", token=token))[0] == 200
     monkeypatch.setattr(time, "time", lambda: real() + 9 * 3600)
     monkeypatch.setattr(expiries, "DOUBT", 0.0)  # it stays so: it was right
-    dev.core._opened.tokens._due.set()
+    dev.core._opened.tokens.revocations._due.set()
     async with asyncio.timeout(5):
         while len(await keys_of(barrier, tokens.ID_PREFIX)) > 2:
             await asyncio.sleep(0.01)
@@ -51,7 +51,7 @@ def test_a_clock_that_is_set_slowly_or_back_is_believed(monkeypatch: pytest.Monk
 
 async def test_what_is_known_of_expiries_does_not_grow(dev: Any) -> None:
     """A token that was renewed every minute had one entry for each time, and a revoked one kept its own to the end."""
-    known = dev.core._opened.tokens._expiries
+    known = dev.core._opened.tokens.revocations._expiries
     _, answer = await dev.call("POST", "auth/token/create", {"ttl": "1h"})
     for _ in range(50):
         assert (await dev.call("POST", "auth/token/renew-self", token=answer["auth"]["client_token"]))[0] == 200

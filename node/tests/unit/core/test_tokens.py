@@ -10,7 +10,7 @@ from typing import Any
 
 import pytest
 
-from holdfast.auth import token as tokens
+from holdfast.auth import token_records as tokens
 from holdfast.core.request import Request
 from holdfast.logical.answer import ApiError, Operation
 from holdfast.storage.inmem import InmemStorage
@@ -481,7 +481,7 @@ async def test_expiry_on_use_and_by_the_sweep(dev: Any, monkeypatch: pytest.Monk
     monkeypatch.setattr("holdfast.auth.expiries.JUMP", 4000.0)
     assert not await alive(dev, token)
     assert await store.by_accessor(auth["accessor"]) is None
-    store._due.set()  # what a push of a new expiry does; the hour itself has been skipped
+    store.revocations._due.set()  # what a push of a new expiry does; the hour itself has been skipped
     async with asyncio.timeout(5):
         while len(await keys_of(dev.core._opened.barrier, tokens.ID_PREFIX)) > 1:
             await asyncio.sleep(0.01)

@@ -61,7 +61,7 @@ async def test_nothing_is_left(leader: Any, clocks: Any, way: str) -> None:
     if way == "end":
         clocks.passed += 60
         assert (await leader.call("POST", UNWRAP, None, token))[0] == 400
-        leader.core.unsealed().tokens._due.set()
+        leader.core.unsealed().tokens.revocations._due.set()
         async with asyncio.timeout(10):
             while set(await leader.stored("sys/token/id/")) - before:
                 await asyncio.sleep(0.01)
@@ -153,4 +153,16 @@ async def test_it_ends_with_the_mount_that_it_is_of(leader: Any) -> None:
 
 async def test_a_stranger_stores_nothing(leader: Any) -> None:
     assert (await leader.call("GET", "sys/internal/ui/mounts", None, "", wrap=60))[0] == 400
+    assert len(await leader.stored("sys/token/id/")) == 1
+
+
+@pytest.mark.parametrize("way", [REWRAP, UNWRAP])
+async def test_a_response_that_is_wrapped_again_ends_with_its_mount(leader: Any, way: str) -> None:
+    await leader.done("POST", "sys/mounts/kv", {"type": "kv"})
+    await leader.done("POST", "kv/a", SECRET)
+    token = (await leader.done("GET", "kv/a", wrap=60))["wrap_info"]["token"]
+    for _ in range(2):
+        token = (await leader.done("POST", way, {"token": token}, wrap=60 * (way == UNWRAP)))["wrap_info"]["token"]
+    await leader.done("DELETE", "sys/mounts/kv")
+    assert (await leader.call("POST", UNWRAP, None, token))[0] == 400
     assert len(await leader.stored("sys/token/id/")) == 1

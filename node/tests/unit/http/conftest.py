@@ -91,6 +91,9 @@ class FakeCore:
     def translate(self, error: Exception) -> Exception:
         return translate(error)
 
+    def sealed(self) -> bool:
+        return False
+
     async def state_warnings(self) -> list[str]:
         return self.warnings
 

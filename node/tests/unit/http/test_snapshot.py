@@ -23,6 +23,7 @@ from holdfast.logical.answer import ApiError, StandbyError
 from holdfast.seals.types import OtherKey
 from holdfast.snapshot.archive import SEALED, SUMS, ArchiveReader
 from holdfast.snapshot.restore import FOREIGN, MISMATCH, Restorer
+from holdfast.snapshot.sealer import Check
 from holdfast.state.records import decode_entries
 from holdfast.storage.types import Body, Leader, NotLeader, OutcomeUnknown, Server, StorageError
 
@@ -99,6 +100,12 @@ class FakeSealer:
         if not blob.startswith(self.key):
             raise ValueError("authentication failed")
         return blob[1:]
+
+    async def watch_keys(self) -> Check:
+        async def unchanged() -> list[str]:
+            return []
+
+        return unchanged
 
 
 @dataclass

@@ -7,7 +7,9 @@ import asyncio
 import gzip
 from collections.abc import AsyncIterator, Callable
 from pathlib import Path
+from types import SimpleNamespace
 from typing import Any
+from unittest.mock import AsyncMock
 
 import pytest
 
@@ -61,7 +63,7 @@ async def snapshots() -> Gated:
 
 @pytest.fixture
 def restorer(snapshots: Any, tmp_path: Path) -> Restorer:
-    sealer: Any = None  # nothing is asked of it: the tests restore with force
+    sealer: Any = SimpleNamespace(watch_keys=AsyncMock(return_value=AsyncMock(return_value=[])))
     return Restorer(snapshots, sealer, tmp_path / "spool", frozenset())
 
 

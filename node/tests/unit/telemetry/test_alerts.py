@@ -19,6 +19,7 @@ WELL = {
     'up{instance="b"}': "1x120",
     "vault_core_unsealed{}": "1x120",
     'vault_core_unsealed{instance="b"}': "1x120",
+    "vault_seal_unreachable_time{}": "0x120",
     "vault_core_active{}": "1x120",
     'vault_core_active{instance="b"}': "0x120",
     "vault_autopilot_failure_tolerance{}": "1x120",
@@ -54,6 +55,8 @@ CASES: dict[str, tuple[dict[str, str], set[str]]] = {
     "a server alone": ({"vault_raft_peers{}": "1x120", "vault_autopilot_failure_tolerance{}": "0x120"}, set()),
     "a standby is down": ({'up{instance="b"}': "1x80 0x40"}, {"ServerDown"}),
     "a standby is sealed": ({'vault_core_unsealed{instance="b"}': "1x80 0x40"}, {"Sealed"}),
+    "the seal fails for a moment": ({"vault_seal_unreachable_time{}": "0x87 1 60000 120000 0x30"}, set()),
+    "the seal is dead": ({"vault_seal_unreachable_time{}": "0x80 1+60000x40"}, {"SealFails"}),
     "nobody leads": ({"vault_core_active{}": "1x80 0x40"}, {"NoLeader"}),
     "all are down": (
         {name: "" for name in WELL} | {"up{}": "0x120", 'up{instance="b"}': "0x120"},

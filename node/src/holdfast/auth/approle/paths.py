@@ -16,12 +16,20 @@ from holdfast.auth.approle.store import ROLES, Role, SecretId, Store
 from holdfast.auth.entry import TokenEntry
 from holdfast.auth.expiries import WallClock
 from holdfast.auth.records import Record, seconds, texts
-from holdfast.auth.types import AuthMethod, AuthRequest, Commit, Lifetime, LoggedIn, WrongCredentials
+from holdfast.auth.types import (
+    AuthMethod,
+    AuthRequest,
+    Commit,
+    Lifetime,
+    LoggedIn,
+    WrongCredentials,
+    invalid_credentials,
+)
 from holdfast.logical import fields
 from holdfast.logical.answer import Answer, ApiError, Operation, unsupported_path
 from holdfast.logical.lease import Limits
 from holdfast.logical.row import Parameter
-from holdfast.mount.pages import PAGE, list_page, page_of
+from holdfast.mount.pages import PAGE, list_page, listing, page_bounds
 from holdfast.mount.routes import DELETE, LIST, READ, UPDATE, Exists, Handler, MountRoute, Routes
 from holdfast.mount.view import View, repeated
 
@@ -33,9 +41,9 @@ _TIDIED = (
 _DEPRECATED = (
     'The "bound_cidr_list" field is deprecated and will be removed. Please use "secret_id_bound_cidrs" instead.'
 )
-_ROLE_ID = Parameter("role_id", help="The id of the role.")
-_SECRET_ID = Parameter("secret_id", help="The secret id.")
-_ACCESSOR = Parameter("secret_id_accessor", help="The accessor of the secret id.")
+_ROLE_ID = Parameter("role_id", help="The id of the role.", normalize=str.strip)
+_SECRET_ID = Parameter("secret_id", help="The secret id.", normalize=str.strip)
+_ACCESSOR = Parameter("secret_id_accessor", help="The accessor of the secret id.", normalize=str.strip)
 
 
 def _of_role(
@@ -82,7 +90,7 @@ class AppRole(AuthMethod):
     async def _login(self, request: AuthRequest) -> Answer:
         role = await self._store.role_with(_required(request, "role_id"))
         if role is None:
-            raise ApiError(400, _INVALID)
+            raise invalid_credentials(_INVALID)
         secret = None
         if role.record["bind_secret_id"]:
             secret = await self._store.secret_id(role, _required(request, "secret_id"))
@@ -99,7 +107,7 @@ class AppRole(AuthMethod):
 
         async def spend(commit: Commit) -> None:
             if not await self._store.use(secret, commit):
-                raise ApiError(400, _INVALID)
+                raise invalid_credentials(_INVALID)
 
         return LoggedIn(who=who, spend=spend)
 
@@ -133,6 +141,7 @@ class AppRole(AuthMethod):
         warnings: list[str] = []
 
         def change(role: Record | None) -> Record:
+            request.check_exists(role is not None)
             role, warnings[:] = roles.changed(role or roles.new(request.data), request.data, self.limits)
             return role
 
@@ -220,7 +229,7 @@ class AppRole(AuthMethod):
         )
 
     async def _accessors(self, request: AuthRequest) -> Answer:
-        return page_of(await self._store.accessors(await self._role(request, 400)), request.data)
+        return listing(await self._store.accessors(await self._role(request, 400), *page_bounds(request.data)))
 
     async def _named(self, request: AuthRequest) -> SecretId | None:
         secret_id = _required(request, "secret_id")
@@ -299,7 +308,7 @@ class AppRole(AuthMethod):
 def _required(request: AuthRequest, name: str) -> str:
     text = roles.usable(fields.string(request.data, name), name)
     if not text:
-        raise ApiError(400, f"missing {name}")
+        raise ApiError(400, f"missing {name}", cause=f"missing {name}")
     return text
 
 

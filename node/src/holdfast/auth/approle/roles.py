@@ -20,10 +20,15 @@ SECRET_IDS, LOCAL_SECRET_IDS = "secret_id/", "secret_id_local/"
 LONGEST = 4096  # bytes of a role's name, its id and a secret id
 SETTINGS = Settings(policies="policies", period="period")
 PARAMETERS = (
-    Parameter("role_id", help="What a login names the role by; a UUID by default."),
+    Parameter("role_id", help="What a login names the role by; a UUID by default.", normalize=str.strip),
     Parameter("bind_secret_id", "bool", "Whether a login needs a secret id; so it is by default."),
     Parameter("secret_id_bound_cidrs", "[]string", "Networks from which alone a login is possible."),
-    Parameter("bound_cidr_list", "[]string", "The same as secret_id_bound_cidrs, by its older name."),
+    Parameter(
+        "bound_cidr_list",
+        "[]string",
+        "The same as secret_id_bound_cidrs, by its older name.",
+        same_as="secret_id_bound_cidrs",
+    ),
     Parameter("secret_id_num_uses", "int", "How many logins a secret id allows; 0: without limit."),
     Parameter("secret_id_ttl", "duration", "Time to live of a secret id; 0: without limit."),
     Parameter("local_secret_ids", "bool", "Of a new role; stored, without effect."),

@@ -84,7 +84,9 @@ def check_address(role: Record, secret: Record, address: str) -> None:
     ):
         if bound and not networks.holds(bound, address):
             raise ApiError(
-                400, f'source address "{networks.plain(address)}" unauthorized by CIDR restrictions on the {what}'
+                400,
+                f'source address "{networks.plain(address)}" unauthorized by CIDR restrictions on the {what}',
+                cause=f"source address unauthorized by CIDR restrictions on the {what}",
             )
 
 

@@ -14,6 +14,7 @@ from collections.abc import AsyncIterator, Callable
 from dataclasses import dataclass, field
 
 from holdfast.auth.approle import roles, secret_ids
+from holdfast.auth.approle.accessors import AccessorIndex
 from holdfast.auth.records import Record, encode, load
 from holdfast.auth.types import Commit
 from holdfast.eventloop.queues import Queues
@@ -22,7 +23,7 @@ from holdfast.logical import fields
 from holdfast.logical.answer import ApiError
 from holdfast.mount.view import View, repeated
 from holdfast.storage.room import makes_room
-from holdfast.storage.types import ABSENT, PreconditionFailed, Version
+from holdfast.storage.types import ABSENT, OutcomeUnknown, PreconditionFailed, StorageError, Version
 
 ROLES = "role/"
 _SALT = "salt"
@@ -62,6 +63,7 @@ class Store:
     def __init__(self, view: View) -> None:
         self._view = view
         self._queues = Queues()  # of those who change a role or use a secret id, by key
+        self._indexes: dict[str, AccessorIndex] = {}  # by the folder of a role
 
     async def _salt(self) -> bytes:
         """Empty before the first role."""
@@ -100,7 +102,9 @@ class Store:
                     raise ApiError(400, "role_id already in use")
                 expected[index], puts[index] = ABSENT, encode({"name": name})
                 deletes = [_role_id_key(salt, before["role_id"])] if before else []
-            await self._view.transaction(expected, puts, deletes)
+            version = await self._view.transaction(expected, puts, deletes)
+            if before is None:  # Its folder is new, since its hash key is.
+                self._indexes.setdefault(Role(name, role, version).folder, AccessorIndex(complete=True))
 
         async with self._queues.turn(ROLES + name):
             await repeated("the role", write)
@@ -119,6 +123,7 @@ class Store:
         async with self._queues.turn(ROLES + name):
             role = await repeated("the role", remove)
         if role is not None:
+            self._indexes.pop(role.folder, None)
             await self._remove_where(role.folder, lambda _: True, state)
 
     # -- secret ids
@@ -136,15 +141,31 @@ class Store:
         record, version = await load(self._view, key)
         return None if record is None or secret_ids.expired(record, time.time()) else SecretId(key, record, version)
 
-    async def accessors(self, role: Role) -> list[str]:
-        """Those of the valid secret ids of a role, sorted."""
-        now = time.time()
-        found = [
-            item.record["secret_id_accessor"]
-            async for item in self._all(role.folder)
-            if not secret_ids.expired(item.record, now)
-        ]
-        return sorted(found)
+    async def accessors(self, role: Role, after: str = "", limit: int = 0) -> list[str]:
+        """Return the sorted accessors of a role's valid secret ids: those after `after`, and at most `limit` unless that is 0."""
+        folder, found = role.folder, list[str]()
+        index = await self._loaded_index(folder)
+        with Turns() as rest:
+            while (not limit or len(found) < limit) and (entry := index.after(after)) is not None:
+                await rest()
+                after, hashed = entry
+                secret = await self._valid(folder + hashed)
+                if secret is not None and secret.record["secret_id_accessor"] == after:
+                    found.append(after)
+        return found
+
+    async def _loaded_index(self, folder: str) -> AccessorIndex:
+        index = self._indexes.setdefault(folder, AccessorIndex())
+        async with index.loading:
+            if not index.complete:
+                async for item in self._all(folder):
+                    index.add(item.record["secret_id_accessor"], item.key[len(folder) :])
+                index.complete = True
+        return index
+
+    def _forget(self, key: str, record: Record) -> None:
+        if (index := self._indexes.get(key[: key.rindex("/") + 1])) is not None:
+            index.remove(record["secret_id_accessor"])
 
     async def _all(self, folder: str) -> AsyncIterator[SecretId]:
         with Turns() as rest:
@@ -162,14 +183,21 @@ class Store:
         before, version = await load(self._view, key)
         if before is not None and not secret_ids.expired(before, time.time()):
             raise ApiError(400, "failed to store secret_id: SecretID is already registered")
-        await self._view.transaction(
-            {key: version, ROLES + role.name: role.version},
-            {
-                key: encode(record),
-                _accessor_key(salt, key, record["secret_id_accessor"]): encode({"secret_id_hmac": hashed}),
-            },
-            [_accessor_key(salt, key, before["secret_id_accessor"])] if before else [],
-        )
+        puts = {
+            key: encode(record),
+            _accessor_key(salt, key, record["secret_id_accessor"]): encode({"secret_id_hmac": hashed}),
+        }
+        replaced = [_accessor_key(salt, key, before["secret_id_accessor"])] if before else []
+        # Before the transaction, which may be cut off here and committed later.
+        self._indexes.setdefault(role.folder, AccessorIndex()).add(record["secret_id_accessor"], hashed)
+        try:
+            await self._view.transaction({key: version, ROLES + role.name: role.version}, puts, replaced)
+        except StorageError as error:
+            if not isinstance(error, OutcomeUnknown):
+                self._forget(key, record)
+            raise
+        if before is not None:
+            self._forget(key, before)
 
     async def use(self, secret: SecretId, commit: Commit) -> bool:
         """Count a login by `commit`; the last one removes the secret id. False when there was none left."""
@@ -187,6 +215,7 @@ class Store:
                 await commit({now.key: now.version}, {now.key: encode(record)}, ())
             else:
                 await commit({now.key: now.version}, {}, await self._keys([now]))
+                self._forget(now.key, now.record)
             return True
 
         async with self._queues.turn(secret.key):
@@ -207,6 +236,8 @@ class Store:
         """Raises PreconditionFailed when one of them has changed, or the salt has another version than `state`."""
         expected = {item.key: item.version for item in secrets} | ({} if state is None else {_SALT: state})
         await self._view.transaction(expected, {}, await self._keys(secrets))
+        for item in secrets:
+            self._forget(item.key, item.record)
 
     async def _keys(self, secrets: list[SecretId]) -> list[str]:
         salt = await self._salt()
@@ -256,6 +287,8 @@ class Store:
                 await rest()
                 ended = (lambda item: secret_ids.expired(item.record, now)) if folder in used else (lambda _: True)
                 removed += await self._remove_where(folder, ended, state)
+                if folder in used:
+                    await self._loaded_index(folder)  # So the first listing under a new leader need not read them all.
         return removed
 
 

@@ -1,0 +1,42 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The accessors of a role's secret ids in sorted order. The storage has them in the order of their hashes."""
+
+from __future__ import annotations
+
+import asyncio
+import weakref
+from bisect import bisect_left, insort
+
+from holdfast.eventloop.turns import free_in_turns
+
+
+class AccessorIndex:
+    """Kept in the leader's memory. It may hold too much, so each entry is checked against the storage before it is listed.
+
+    `complete`: it holds every secret id of the role. `loading` is held by whoever reads them from the storage.
+    """
+
+    def __init__(self, *, complete: bool = False) -> None:
+        self.complete = complete
+        self.loading = asyncio.Lock()
+        self._entries: list[tuple[str, str]] = []  # accessor, and the hash of its secret id
+        weakref.finalize(self, free_in_turns, self._entries)
+
+    def add(self, accessor: str, hashed: str) -> None:
+        """Add a secret id, unless it is known."""
+        if self._position(accessor) is None:
+            insort(self._entries, (accessor, hashed))
+
+    def remove(self, accessor: str) -> None:
+        """Remove a secret id, if it is known."""
+        if (position := self._position(accessor)) is not None:
+            del self._entries[position]
+
+    def after(self, accessor: str) -> tuple[str, str] | None:
+        """Return the next greater accessor and its hash, or None at the end."""
+        position = bisect_left(self._entries, (accessor + "\0",))
+        return self._entries[position] if position < len(self._entries) else None
+
+    def _position(self, accessor: str) -> int | None:
+        position = bisect_left(self._entries, (accessor,))
+        return position if position < len(self._entries) and self._entries[position][0] == accessor else None
