@@ -71,6 +71,7 @@ def problems_of(nodes: list[Node], view: ClusterView | None, leader: str, member
     answering = [node for node in nodes if node.reachable]
     found += [f"{node.url} is not initialised" for node in answering if not node.initialized]
     found += [f"{node.url} is sealed" for node in answering if node.initialized and node.sealed]
+    found += [f"{node.url}: {node.seal_warning}" for node in answering if node.seal_warning and not node.sealed]
     found += [f"{node.url} has been removed from its cluster" for node in answering if node.removed]
     if not leader:
         found += ["the cluster has no leader that any address knows", *re.findall("Without a majority.*", membership_error)]

@@ -228,6 +228,13 @@ waiting:
   type: list
   elements: str
   sample: []
+failing_seal:
+  description: The hosts that are unsealed, and report that their automatic seal does not work.
+  returned: success
+  type: list
+  elements: str
+  sample: [n2]
+  version_added: 0.3.0
 unsealing:
   description: The hosts that are sealed or stopped.
   returned: success
@@ -405,6 +412,7 @@ def preflight(module: AnsibleModule) -> dict[str, object]:
         "stuck": [
             host.host for host in work.restarting if host.url in nodes and nodes[host.url].sealed and opens_by_restart(nodes[host.url])
         ],
+        "failing_seal": [host.host for host in hosts if (node := nodes.get(host.url)) and node.seal_warning and not node.sealed],
         "unsealing": [host.host for host in work.sealed],
         "joining": [host.host for host in work.joining],
         "called": {} if params["installs"] else {host.host: host.node_id for host in hosts},

@@ -161,8 +161,8 @@ SETTINGS = {
         "shrink: allow steps that leave no majority of healthy voters. restore: also a snapshot of another cluster, or one that does not "
         "know the token. snapshot: also in the place of another cluster's. rotate_certificates: also what was made less than a day ago. "
         "build: also older certificates from elsewhere than the hosts have, and a changed seal that cannot be checked against the cluster. "
-        "rekey: also while somebody else replaces the shares.",
-        "shrink, restore, snapshot, rotate_certificates, build, rekey",
+        "rekey: also while somebody else replaces the shares. rolling_restart: also servers whose seal does not work.",
+        "shrink, restore, snapshot, rotate_certificates, build, rekey, rolling_restart",
         "false",
     ),
     # Snapshots

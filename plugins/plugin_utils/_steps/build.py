@@ -75,6 +75,11 @@ def rolling_restart(plan: Plan, ask: Ask, _earlier: Found) -> Found:
     if away:
         units = ", ".join(dict.fromkeys(map(plan.service_of, away)))
         raise RaftError(f"{', '.join(away)}: sealed or stopped. Nothing was restarted; start {units} there, and unseal it, first.")
+    if found["failing_seal"] and not plan.given.flag("holdfast_force"):
+        raise RaftError(
+            f"{', '.join(found['failing_seal'])}: the seal does not work, so a restart would leave the server sealed. Nothing was "
+            "restarted; its log says why. If the restart brings the repair, such as a new token, set holdfast_force=true."
+        )
     if installs:
         _seal_key_due(plan, found)
     if found["joining"]:

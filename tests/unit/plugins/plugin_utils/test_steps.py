@@ -24,6 +24,7 @@ JUDGED: Found = {
     "restarting": [],
     "waiting": [],
     "fresh": [],
+    "failing_seal": [],
     "unsealing": [],
     "joining": [],
     "called": {},
@@ -88,6 +89,8 @@ OTHERS: dict[str, dict[str, t.Any]] = {"n1": UNIT, "n2": UNIT}
         ({"unsealing": ["n2"]}, {}, ""),
         ({"unsealing": ["n2"]}, {"holdfast_service": "bao", "hosts": OTHERS}, "start bao there, and unseal it, first"),
         ({"unsealing": ["n2"]}, {"holdfast_service": "bao", "hosts": OTHERS, "holdfast_leave_sealed": "yes"}, ""),
+        ({"failing_seal": ["n2"]}, {}, "n2: the seal does not work, so a restart would leave the server sealed"),
+        ({"failing_seal": ["n2"]}, {"holdfast_force": "yes"}, ""),
         ({}, {"holdfast_service": "bao", "hosts": {"n1": UNIT, "n2": {}}}, "n2: the service bao cannot be looked at"),
     ],
 )
