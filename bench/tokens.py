@@ -52,7 +52,10 @@ def timed(name: str, work: Callable[[], object], logins: float = 0.0) -> float:
     began = time.monotonic()
     work()
     seconds = time.monotonic() - began
-    print(f"{name:<34} {seconds:8.3f} s" + (f"  {logins / seconds:5.1f} times as fast as logins" if logins else ""), flush=True)
+    print(
+        f"{name:<34} {seconds:8.3f} s" + (f"  {logins / seconds:5.1f} times as fast as logins" if logins else ""),
+        flush=True,
+    )
     for line in held():
         print("  " + line[:400])
     return seconds
@@ -74,7 +77,9 @@ def measure(cluster: LocalCluster, count: int) -> None:
     must("POST", "sys/auth/approle", {"type": "approle"})
     must("POST", "auth/approle/role/app", {"role_id": "app", "token_ttl": "1h"})
     must("POST", "auth/approle/role/app/custom-secret-id", {"secret_id": "app"})
-    logins = timed("logins", lambda: post_many(server, count, "auth/approle/login", {"role_id": "app", "secret_id": "app"}))
+    logins = timed(
+        "logins", lambda: post_many(server, count, "auth/approle/login", {"role_id": "app", "secret_id": "app"})
+    )
     timed("list all accessors", lambda: must("LIST", "auth/token/accessors"))
     timed("list ten accessors", lambda: must("LIST", "auth/token/accessors?limit=10"))
     timed("seal and unseal", lambda: (must("POST", "sys/seal"), cluster.unseal(server), cluster.leader()))
@@ -86,17 +91,21 @@ def measure(cluster: LocalCluster, count: int) -> None:
     server.program = [sys.executable, "-c", TOMORROW]
     server.start()
     cluster.unseal(server)
-    timed("expiry, from the unseal on", lambda: wait_for(only_the_root_token_is_left, "all have expired", PATIENCE), logins)
+    timed(
+        "expiry, from the unseal on",
+        lambda: wait_for(only_the_root_token_is_left, "all have expired", PATIENCE),
+        logins,
+    )
 
     parent = json.loads(must("POST", "auth/token/create", {"ttl": "1h"}))["auth"]["client_token"]
     timed("create children", lambda: post_many(server, count, "auth/token/create", {"ttl": "1h"}, parent))
     timed("revoke their parent", lambda: must("POST", "auth/token/revoke", {"token": parent}), logins)
     wait_for(only_the_root_token_is_left, "all are revoked")
 
-    secret_ids = "auth/approle/role/app/secret-id"
-    timed("create secret IDs", lambda: post_many(server, count, secret_ids, {}, cluster.token))
-    timed("list all secret IDs", lambda: must("LIST", secret_ids))
-    timed("list ten secret IDs", lambda: must("LIST", secret_ids + "?limit=10"))
+    path = "auth/approle/role/app/secret-id"
+    timed("create secret IDs", lambda: post_many(server, count, path, {}, cluster.token))
+    timed("list all secret IDs", lambda: must("LIST", path))
+    timed("list ten secret IDs", lambda: must("LIST", path + "?limit=10"))
     timed("delete their role", lambda: must("DELETE", "auth/approle/role/app"))
 
 

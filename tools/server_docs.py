@@ -224,7 +224,10 @@ TRANSIT = Block(
     (),
     {
         "address": ("needed", "URL of the OpenBao or Vault that has the key, or of an agent or proxy, also as `unix:///PATH`"),
-        "token": ("none, for a proxy that adds one", "its token: `file://PATH`, `env://NAME`, or itself. A file may get another one at any time"),
+        "token": (
+            "none, for a proxy that adds one",
+            "its token: `file://PATH`, `env://NAME`, or itself. A file may get another one at any time",
+        ),
         "mount_path": ("needed", "mount of its transit engine"),
         "key_name": ("needed", "name of the key"),
         "namespace": ("", "namespace of the mount"),

@@ -5,7 +5,7 @@ from __future__ import annotations
 
 import asyncio
 import math
-from collections.abc import AsyncIterator, Callable, Collection, Mapping
+from collections.abc import AsyncIterator, Callable, Collection, Mapping, Sequence
 from random import Random
 from typing import Protocol
 
@@ -131,6 +131,9 @@ class SlowTable:
     async def keys(self, prefix: str, after: str, limit: int) -> list[str]:
         await self._pass()
         return sorted(key for key in self._rows if key.startswith(prefix) and key > after)[:limit]
+
+    async def occupied(self, prefixes: Sequence[str]) -> set[str]:
+        return {prefix for prefix in prefixes if await self.keys(prefix, "", 1)}
 
     async def children(self, prefix: str, after: str, limit: int) -> list[str]:
         await self._pass()

@@ -9,6 +9,7 @@ from holdfast.core.acl import Acl
 from holdfast.core.core import HoldfastCore
 from holdfast.core.narrowing import as_judged
 from holdfast.core.policies import Policy
+from holdfast.core.policy_hcl import decode
 from holdfast.core.request import Request
 from holdfast.core.route import Route
 from holdfast.eventloop.turns import Turns
@@ -116,7 +117,7 @@ async def _judged(core: HoldfastCore, acl: Acl, data: dict[str, Any]) -> Answer:
 
 
 _POLICY = (
-    Parameter("policy", help="The rules, in HCL or JSON, plain or in base64.", longest=STORED),
+    Parameter("policy", help="The rules, in HCL or JSON, plain or in base64.", longest=STORED, normalize=decode),
     Parameter("cas", "int", "Store only if this is the current version; -1: only if there is none."),
     Parameter("cas_required", "bool", "Whether every later write must name cas."),
 )
@@ -142,7 +143,13 @@ ROUTES = (
         "Read, write or delete a policy (older form).",
         parameters=(
             *_POLICY,
-            Parameter("rules", help="The same as policy, by its older name.", longest=STORED, same_as="policy"),
+            Parameter(
+                "rules",
+                help="The same as policy, by its older name.",
+                longest=STORED,
+                normalize=decode,
+                same_as="policy",
+            ),
         ),
         caseless=_NAME,
     ),

@@ -24,7 +24,7 @@ _DOUBT = (
 )
 _REPEAT = (
     "if this was the last share, the new shares may be valid: keep the old ones, and repeat this request within a day to get "
-    "the new ones (on a sealed server at sys/rotate/last-response)"
+    "the new ones (at sys/rotate/last-response if every server is sealed)"
 )
 
 # The older form is bare, and every field is always there.
@@ -122,8 +122,9 @@ class _Shares:
         return self._made(made) if made is not None else await self._state(core)
 
     async def give_again(self, core: HoldfastCore, request: Request) -> Answer:
-        if not core.sealed():  # It can check a token and audit the request, so it has to.
-            raise ApiError(400, "this server is unsealed: repeat the request with the last share at its own path")
+        # An unsealed server can check a token and audit the request, so it has to.
+        if not core.sealed() or (core.ha is not None and core.ha.leader() is not None):
+            raise ApiError(400, "a server of this cluster is unsealed: repeat the request with the last share there")
         nonce, share = self._share(request), parse_share(request.data)
         check_length(share)
         made = await made_before(core.storage, share, nonce)

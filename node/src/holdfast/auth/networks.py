@@ -29,6 +29,12 @@ def _network(text: str) -> IPv4Network | IPv6Network | None:
         return None
 
 
+def canonical(text: str) -> str:
+    """Return the one spelling of a network, for comparison with a policy. Any other text is returned as it is."""
+    network = _network(text) if len(text) <= 100 else None
+    return text if network is None else str(network)
+
+
 def given(data: Mapping[str, Any], name: str, *, masked: bool) -> list[str]:
     """The networks in a field of a request, `checked`. An empty one means none; a blank one is a mistake, which would open all."""
     texts = fields.strings(data, name) or []

@@ -11,12 +11,12 @@ import asyncio
 import contextlib
 import time
 from collections import deque
-from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Mapping
-from typing import NamedTuple
+from collections.abc import AsyncIterator, Callable, Iterable, Mapping
+from typing import NamedTuple, Protocol
 
 from holdfast.auth.entry import TokenEntry
 from holdfast.auth.expiries import Expiries, WallClock
-from holdfast.auth.token_records import ACCESSOR_PREFIX, ID_PREFIX, RELEASING, REVOKED, TokenRecords, link
+from holdfast.auth.token_records import ACCESSOR_PREFIX, ID_PREFIX, RELEASING, REVOKED, TokenRecords, link, parsed
 from holdfast.eventloop.turns import Turns, free_in_turns
 from holdfast.storage.batches import MAX_KEYS, batches
 from holdfast.storage.room import makes_room
@@ -26,8 +26,18 @@ _BATCH = 200  # tokens in one transaction
 _LOOK = 3600.0  # seconds after which the sweep looks at the clock, though nothing is due
 _AGAIN = 60.0  # ... and when it does not believe the clock
 
-Keys = Callable[[TokenEntry], Awaitable[list[str]]]
-Mounted = Callable[[str], Awaitable[bool]]
+
+class Mounts(Protocol):
+    """The part of the mount table that tokens depend on."""
+
+    async def exists(self, accessor: str) -> bool:
+        """Return whether the mount with this accessor is stored."""
+
+    def cubbyhole(self, owner: str) -> str:
+        """Return the prefix of the keys in a token's cubbyhole."""
+
+    async def wrote_lately(self, owner: str) -> bool:
+        """Wait for the writes to a cubbyhole that are under way. Return whether there were any lately."""
 
 
 class _Token(NamedTuple):
@@ -37,17 +47,12 @@ class _Token(NamedTuple):
 
 
 class Revocations:
-    """`cubbyhole_keys` lists further keys that go with a token, and `late_keys` those that were written during its removal.
+    """Removes tokens with their cubbyholes and descendants. Reads are batched too, since each may be a query."""
 
-    `mounted` tells whether the mount with an accessor exists.
-    """
-
-    def __init__(self, records: TokenRecords, cubbyhole_keys: Keys, late_keys: Keys, mounted: Mounted) -> None:
-        self._mounted = mounted
+    def __init__(self, records: TokenRecords, mounts: Mounts) -> None:
         self._records = records
         self._barrier = records.barrier
-        self._cubbyhole_keys = cubbyhole_keys
-        self._late_keys = late_keys
+        self._mounts = mounts
         self._expiries = Expiries()
         self._wall_clock = WallClock()
         self._due = asyncio.Event()
@@ -66,10 +71,13 @@ class Revocations:
         self._records.uncache(salted)
         self._expiries.drop(salted)
 
-    async def keys_of(self, salted: str, entry: TokenEntry) -> list[str]:
+    async def keys_of(self, salted: str, entry: TokenEntry, *, cubbyhole: bool = True) -> list[str]:
         """Return every key of a token, except the link from its parent. Its entry comes last."""
         accessor = ACCESSOR_PREFIX + self._records.salted(entry.accessor)
-        return [accessor, *await self._cubbyhole_keys(entry), ID_PREFIX + salted]
+        return [accessor, *(await self._cubbyhole_keys(entry) if cubbyhole else ()), ID_PREFIX + salted]
+
+    async def _cubbyhole_keys(self, entry: TokenEntry) -> list[str]:
+        return [key async for page in self._barrier.scan(self._mounts.cubbyhole(entry.cubbyhole_id)) for key in page]
 
     async def revoke(self, salted: str, *, orphan_children: bool = False) -> None:
         """Remove a token and its descendants, or make its children orphans.
@@ -99,11 +107,11 @@ class Revocations:
             if issued(token.entry):
                 batch.append(token)
             if len(batch) >= _BATCH:
-                if await self._mounted(accessor):  # A restore has brought it back.
+                if await self._mounts.exists(accessor):  # A restore has brought it back.
                     return
                 await self._remove_where(batch, issued)
                 batch = []
-        if not await self._mounted(accessor):
+        if not await self._mounts.exists(accessor):
             await self._remove_where(batch, issued)
 
     async def sweep(self) -> None:
@@ -145,21 +153,24 @@ class Revocations:
                 await asyncio.wait_for(self._due.wait(), wait)
 
     async def _all(self) -> AsyncIterator[_Token]:
-        with Turns() as rest:
-            async for page in self._barrier.scan(ID_PREFIX):
-                for key in page:
-                    await rest()
-                    if (loaded := await self._records.load(salted := key[len(ID_PREFIX) :])) is not None:
-                        yield _Token(salted, *loaded)
+        async for page in self._barrier.scan(ID_PREFIX):
+            for start in range(0, len(page), _BATCH):
+                for token in await self._load(key[len(ID_PREFIX) :] for key in page[start : start + _BATCH]):
+                    yield token
+                await asyncio.sleep(0)
 
     async def _load(self, ids: Iterable[str]) -> list[_Token]:
         found = []
         with Turns() as rest:
-            for salted in ids:
+            async for key, item in self._barrier.get_many([ID_PREFIX + salted for salted in ids]):
                 await rest()
-                if (loaded := await self._records.load(salted)) is not None:
-                    found.append(_Token(salted, *loaded))
+                if (loaded := parsed(item)) is not None:
+                    found.append(_Token(key[len(ID_PREFIX) :], *loaded))
         return found
+
+    async def _with_children(self, ids: list[str]) -> list[str]:
+        occupied = await self._barrier.occupied([link(salted) for salted in ids])
+        return [salted for salted in ids if link(salted) in occupied]
 
     async def _mark(self, salted: str, mark: int) -> _Token | None:
         """Put a mark on a token, and return it. One with a use count needs none, since it has no children."""
@@ -188,16 +199,15 @@ class Revocations:
 
     async def _remove_unchanged(self, tokens: list[_Token]) -> None:
         """Remove tokens on condition that they are as they were read. Raises PreconditionFailed."""
-        parents, leaves = list[_Token](), list[_Token]()
-        with Turns() as rest:
-            for token in tokens:
-                await rest()
-                (parents if await self._barrier.list(link(token.salted), limit=1) else leaves).append(token)
+        with_children = set(await self._with_children([token.salted for token in tokens]))
+        parents = [token for token in tokens if token.salted in with_children]
+        leaves = [token for token in tokens if token.salted not in with_children]
         if parents:
             await self._mark_all([token for token in parents if not token.entry.num_uses])
             await self._remove(parents)
         await self._delete_tokens(leaves, {ID_PREFIX + token.salted: token.version for token in leaves})
-        await self._remove_descendants(token.salted for token in leaves)  # A child may have been on its way.
+        # A child may have been on its way.
+        await self._remove_descendants(await self._with_children([token.salted for token in leaves]))
 
     async def _mark_all(self, tokens: list[_Token]) -> None:
         for token in tokens:
@@ -227,7 +237,7 @@ class Revocations:
             await self._delete_tokens(tokens, {}, with_links=False)
             unreadable = set(children) - {token.salted for token in tokens}
             await self._delete([ID_PREFIX + salted for salted in unreadable])
-            waiting.extend(children)
+            waiting.extend(await self._with_children(children))
             children.clear()
 
         with Turns() as rest:
@@ -276,16 +286,19 @@ class Revocations:
         self, tokens: list[_Token], expected: Mapping[str, Version], *, with_links: bool = True
     ) -> None:
         keys: list[str] = []
+        cubbyholes = [self._mounts.cubbyhole(token.entry.cubbyhole_id) for token in tokens]
+        in_use = await self._barrier.occupied(cubbyholes)
         with Turns() as rest:
-            for salted, entry, _ in tokens:
+            for (salted, entry, _), cubbyhole in zip(tokens, cubbyholes, strict=True):
                 await rest()
-                *others, own = await self.keys_of(salted, entry)
+                *others, own = await self.keys_of(salted, entry, cubbyhole=cubbyhole in in_use)
                 keys += (*others, link(entry.parent, salted), own) if entry.parent and with_links else (*others, own)
         await self._delete(keys, expected)
         for token in tokens:
             self.removed(token.salted)
         for token in tokens:
-            await self._delete(await self._late_keys(token.entry))
+            if await self._mounts.wrote_lately(token.entry.cubbyhole_id):
+                await self._delete(await self._cubbyhole_keys(token.entry))
 
     @makes_room
     async def _delete(self, keys: list[str], expected: Mapping[str, Version] | None = None) -> None:

@@ -18,14 +18,19 @@ from holdfast.logical.answer import ApiError
 from holdfast.logical.row import Parameter
 
 PARAMETERS = (
-    Parameter("token_bound_cidrs", "[]string", "Networks from which alone the tokens can be used."),
+    Parameter(
+        "token_bound_cidrs",
+        "[]string",
+        "Networks from which alone the tokens can be used.",
+        normalize=networks.canonical,
+    ),
     Parameter("token_explicit_max_ttl", "duration", "Longest life of a token, also of one with a period."),
     Parameter("token_max_ttl", "duration", "Longest life of a token without a period; 0: the mount's."),
     Parameter("token_no_default_policy", "bool", "Leave the policy default out."),
     Parameter("token_num_uses", "int", "How often a token may be used; 0: without limit."),
     Parameter("token_period", "duration", "Each renewal gives this much time again."),
     Parameter("token_policies", "[]string", "Policies of the tokens.", normalize=str.lower),
-    Parameter("token_type", help="service or default."),
+    Parameter("token_type", help="service or default.", normalize=lambda text: text or "default"),
     Parameter("token_ttl", "duration", "Time to live of a token; 0: the mount's."),
     Parameter("token_strictly_bind_ip", "bool", "A token can be used only from the address of its login."),
 )

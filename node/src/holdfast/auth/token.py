@@ -12,7 +12,7 @@ from collections.abc import Awaitable, Callable, Collection, Mapping
 
 from holdfast.auth.entry import Client, TokenEntry
 from holdfast.auth.networks import holds
-from holdfast.auth.revocation import Keys, Mounted, Revocations
+from holdfast.auth.revocation import Mounts, Revocations
 from holdfast.auth.token_records import ACCESSOR_PREFIX, CACHE_SIZE, ID_PREFIX, RELEASING, SPENT, TokenRecords
 from holdfast.barrier.barrier import Barrier
 from holdfast.barrier.memory import Key
@@ -27,14 +27,14 @@ _ANCESTORS = 200  # that are looked at in one step of the event loop
 
 
 class TokenStore:
-    """Tokens in the barrier. See `Revocations` for the arguments."""
+    """Tokens in the barrier."""
 
-    def __init__(self, barrier: Barrier, cubbyhole_keys: Keys, late_keys: Keys, mounted: Mounted) -> None:
+    def __init__(self, barrier: Barrier, mounts: Mounts) -> None:
         self._barrier = barrier
-        self._mounted = mounted
+        self._mounts = mounts
         self._records = TokenRecords(barrier)
         self.salted = self._records.salted
-        self.revocations = Revocations(self._records, cubbyhole_keys, late_keys, mounted)
+        self.revocations = Revocations(self._records, mounts)
         self.revoke = self.revocations.revoke
         # Salted ids of valid tokens, found by a hash under a key of this process (HMAC costs five times as much).
         self._known: OrderedDict[bytes, str] = OrderedDict()
@@ -71,7 +71,7 @@ class TokenStore:
             if not depth % _ANCESTORS:
                 await asyncio.sleep(0)
         accessor = entry.internal_meta.get("mount_accessor") if entry.internal_meta else None
-        return accessor is None or await self._mounted(accessor)
+        return accessor is None or await self._mounts.exists(accessor)
 
     async def stands(self, client: Client) -> bool:
         """Whether what `use` has found is still so. Cheaper than to look it up again, and for tokens without a use count."""

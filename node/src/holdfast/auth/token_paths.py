@@ -27,7 +27,13 @@ _ACCESSOR = Parameter("accessor", help="The accessor of the token.")
 _INCREMENT = Parameter("increment", "duration", "How long the token is to live from now on.")
 _CREATE = (
     Parameter("id", help="The token itself; needs sudo."),
-    Parameter("policies", "[]string", "Policies of the token; those of its parent by default.", normalize=str.lower),
+    Parameter(
+        "policies",
+        "[]string",
+        "Policies of the token; those of its parent by default.",
+        normalize=str.lower,
+        commas=False,
+    ),
     Parameter("ttl", "duration", "Time to live."),
     Parameter("lease", "duration", "The same as ttl, by its older name.", same_as="ttl"),
     Parameter("explicit_max_ttl", "duration", "Longest time to live, whatever is renewed."),

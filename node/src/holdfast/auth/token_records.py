@@ -17,7 +17,7 @@ from holdfast.barrier.memory import Buffer, Key
 from holdfast.eventloop.turns import free_in_turns
 from holdfast.logical.answer import ApiError
 from holdfast.storage.room import makes_room
-from holdfast.storage.types import Version
+from holdfast.storage.types import Item, Version
 
 ID_PREFIX = "sys/token/id/"
 ACCESSOR_PREFIX = "sys/token/accessor/"
@@ -41,6 +41,14 @@ def initial(token: str, entry: TokenEntry) -> dict[str, Buffer]:
 def link(parent: str, child: str = "") -> str:
     """Return the key by which a child is found, or the prefix of all such keys of `parent`."""
     return f"{PARENT_PREFIX}{parent}/{child}"
+
+
+def parsed(item: Item) -> tuple[TokenEntry, Version] | None:
+    """Return a stored entry and its version, or None for another format."""
+    try:
+        return TokenEntry.from_bytes(item.value), item.version
+    except ValueError:
+        return None
 
 
 def _salt(salt: Key, text: str) -> str:
@@ -86,12 +94,7 @@ class TokenRecords:
     async def load(self, salted: str) -> tuple[TokenEntry, Version] | None:
         """Return an entry that the caller may change, and its version."""
         item = await self.barrier.get(ID_PREFIX + salted)
-        if item is None:
-            return None
-        try:
-            return TokenEntry.from_bytes(item.value), item.version
-        except ValueError:
-            return None
+        return None if item is None else parsed(item)
 
     async def cached(self, salted: str) -> TokenEntry | None:
         """Return the current entry, which is shared and must not be changed."""

@@ -3,11 +3,12 @@
 
 from __future__ import annotations
 
-from collections.abc import AsyncIterator, Callable, Collection, Mapping
+from collections.abc import AsyncIterator, Callable, Collection, Mapping, Sequence
 
 from holdfast.barrier.following import follow
 from holdfast.barrier.keyring import KEYRING_KEY, BarrierError, Keyring, UnknownTerm, decrypt_secret, encrypt_value
 from holdfast.barrier.memory import Buffer, Key
+from holdfast.storage import bulk
 from holdfast.storage.types import ABSENT, Item, Storage, StorageError, Version, as_item
 
 
@@ -128,6 +129,19 @@ class Barrier:
             return as_item((self.decrypt(key, item.value), item.version))
         except UnknownTerm:
             return await self.newer(key, item)
+
+    async def get_many(self, keys: Sequence[str]) -> AsyncIterator[tuple[str, Item]]:
+        """Yield plaintext and version of those of a few hundred keys that exist. Raises as `get`."""
+        for key, item in (await bulk.get_many(self._storage, keys)).items():
+            try:
+                plain = as_item((self.decrypt(key, item.value), item.version))
+            except UnknownTerm:
+                plain = await self.newer(key, item)
+            yield key, plain
+
+    async def occupied(self, prefixes: Sequence[str]) -> set[str]:
+        """See `bulk.occupied`."""
+        return await bulk.occupied(self._storage, prefixes)
 
     async def version(self, key: str) -> Version:
         """The version of `key`, ABSENT when there is none; nothing is decrypted."""

@@ -188,7 +188,7 @@ class Client:
         return self._pieces(response), int(length) if length else None
 
     def upload(self, path: str, file: BinaryIO) -> Any:
-        """POST the content of a file, and return the response, {} for an empty one. Raises ClientError."""
+        """POST the content of a file, and return the response. Raises ClientError."""
         size = file.seek(0, os.SEEK_END)
         # The answer comes when the restore is visible: nobody can say beforehand how long that takes.
         response = self._request("POST", path, file, headers={"Content-Length": str(size)}, patience=None)
@@ -196,8 +196,8 @@ class Client:
             raise self._failure("POST", path, response.status, response.data)
         try:
             return _with_data(numbers.decode(response.data)) or {}
-        except ValueError:
-            return {}
+        except ValueError:  # A 204 has its warnings in headers.
+            return {"warnings": re.findall(r'299 - "([^"]*)"', response.headers.get("warning", ""))}
 
     def _call(
         self, method: str, path: str, body: bytes | None = None, parameters: Mapping[str, Any] | None = None

@@ -122,7 +122,10 @@ class _Shares:
                 "The old keys are valid until enough of these have been shown, with -verify and this nonce.",
             ]
         else:
-            lines.append("These keys are valid now, and the old ones are not. They are never shown again.")
+            lines += [
+                "These keys are valid now, and the old ones are not.",
+                "For a day, the last old key and this nonce show them again. -backup-delete ends that.",
+            ]
         show_keys("\n".join(lines))
 
 

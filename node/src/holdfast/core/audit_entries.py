@@ -25,6 +25,7 @@ _HERE = b"\0"  # where data belong; JSON has no such byte
 _NAMESPACE = {"id": "root"}
 # The text of such a refusal may repeat what was sent: `error` names its kind, and the text is data, which are hashed.
 _KINDS = {400: "invalid request", 403: "permission denied", 404: "unsupported path", 405: "unsupported operation"}
+_ISSUED = ("id", "role_id", "secret_id")  # credentials in responses, which a user may have chosen to look like a time
 _NO_CREDENTIALS = ("bool", "duration", "int")  # kinds of parameters
 
 
@@ -79,7 +80,8 @@ class Entries:
         if outcome.errors or outcome.status >= 500:
             login = request.inner is not None and request.inner.login
             entry["error"] = _error(outcome) if login else wrapped(_error(outcome))
-        return await self._line(entry, sent, _Data(data, _clear(mount, "response")))
+        credential = _ISSUED.__contains__ if request.path.startswith(AUTH_PATH) else None
+        return await self._line(entry, sent, _Data(data, _clear(mount, "response"), credential))
 
     async def _line(self, entry: dict[str, Any], *data: _Data) -> list[bytes]:
         """`entry` with the `data` that are not empty in their places."""
@@ -136,11 +138,14 @@ class Entries:
                 self._salt.hash(name) if value == "" and name not in kinds else name: value
                 for name, value in data.items()
             }
-        # A mistyped path may have been meant for an auth method.
+        # A mistyped path may have been meant for an auth method, and a mistyped name for a credential.
         routed = request.inner is not None or (request.route is not None and not request.route.mounted)
-        if routed and not request.path.startswith(AUTH_PATH):
-            return _Data(data, _clear(mount, "request"), lambda name: kinds.get(name) == "string")
-        return _Data(data, _clear(mount, "request"), lambda name: kinds.get(name) not in _NO_CREDENTIALS)
+        clear = _clear(mount, "request")
+        if not routed or request.path.startswith(AUTH_PATH):
+            return _Data(data, clear, lambda name: kinds.get(name) not in _NO_CREDENTIALS)
+        if row is not None and row.any_fields:  # the data of a secret
+            return _Data(data, clear)
+        return _Data(data, clear, lambda name: kinds.get(name, "string") == "string")
 
     def _headers(self, request: Request) -> dict[str, list[str]]:
         texts = {name: value.decode(errors="replace") for name, value in self._point.sent(request).items()}

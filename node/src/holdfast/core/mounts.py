@@ -24,7 +24,6 @@ from holdfast.core.mount_entry import (
     whole_table,
 )
 from holdfast.core.running import Running
-from holdfast.engines.cubbyhole import Cubbyhole
 from holdfast.engines.registry import ENGINES
 from holdfast.logical.answer import ApiError
 from holdfast.logical.lease import Limits
@@ -193,22 +192,16 @@ class MountTable:
                     self.running.end(mount.entry.uuid)
 
     def cubbyhole(self, owner: str) -> str:
-        """What the keys of a token's cubbyhole begin with."""
-        return f"{self.mounts['cubbyhole/'].entry.data}{owner}/"
-
-    async def cubbyhole_keys(self, owner: str) -> list[str]:
-        """Full keys of everything in a token's cubbyhole."""
+        """Return the prefix of the keys in a token's cubbyhole. Nothing is stored there if the state lacks that mount."""
         mount = self.mounts.get("cubbyhole/")
-        if mount is None or not isinstance(mount.engine, Cubbyhole):
-            return []
-        return [f"{DATA_PREFIX}{mount.entry.uuid}/{key}" for key in await mount.engine.keys_of(owner)]
+        return f"{mount.entry.data if mount is not None else DATA_PREFIX + 'cubbyhole/'}{owner}/"
 
-    async def late_cubbyhole_keys(self, owner: str) -> list[str]:
-        """The same once more when its token is gone: what a request has stored while that was removed."""
+    async def wrote_lately(self, owner: str) -> bool:
+        """Wait for the writes to a cubbyhole that are under way. Return whether there were any lately."""
         if not self.running.wrote(owner):
-            return []
+            return False
         await self.running.over(owner)
-        return await self.cubbyhole_keys(owner)
+        return True
 
     async def enable(self, entry: MountEntry) -> None:
         """Add a mount. Raises ApiError 400 when the path is not possible or taken."""
@@ -219,7 +212,9 @@ class MountTable:
             for path in table:
                 if path.startswith(entry.path) or entry.path.startswith(path):
                     raise ApiError(400, f"path is already in use at {path}")
-            version = await self._barrier.transaction({entry.key: ABSENT}, _stored(entry))
+            version = await self._barrier.transaction(
+                {entry.key: ABSENT, **await self._mark_format(entry)}, {entry.key: entry.to_bytes()}
+            )
             if await self._stands(entry.key, version):
                 self._table_of(entry)[entry.path] = self._run(entry)
 
@@ -234,7 +229,8 @@ class MountTable:
             if mount is None or item is None:
                 raise ApiError(409, f"the mount {before.path} was changed by another request; try again")
             entry = change(mount.entry)
-            version = await self._barrier.transaction({entry.key: item.version}, _stored(entry))
+            expected = {entry.key: item.version, **await self._mark_format(entry)}
+            version = await self._barrier.transaction(expected, {entry.key: entry.to_bytes()})
             if await self._stands(entry.key, version) and (mount := self._table_of(entry).get(entry.path)) is not None:
                 mount.entry = entry
                 self._lease(mount)
@@ -249,6 +245,7 @@ class MountTable:
             mount = (self.auth if auth else self.mounts).get(path)
             if mount is not None:
                 entry = mount.entry
+                await self._disable_duplicates(entry)
                 mark = UNMOUNTED_PREFIX + entry.uuid
                 version = await self._barrier.transaction({}, {mark: entry.to_bytes()}, (entry.key,))
                 if await self._stands(mark, version):
@@ -262,6 +259,26 @@ class MountTable:
         except (asyncio.CancelledError, StorageError):  # it took too long, or the disk is full
             self._interrupted()
             raise
+
+    async def _disable_duplicates(self, entry: MountEntry) -> None:
+        """Remove other stored entries for the same path, which would take its place. 0.2.0 made them on databases."""
+        if entry.table != "auth" or self._barrier.steady:
+            return
+        for other in (await read_tables(self._barrier))[1]:
+            if other.path == entry.path and other.uuid != entry.uuid:
+                await self._barrier.transaction({}, {UNMOUNTED_PREFIX + other.uuid: other.to_bytes()}, (other.key,))
+
+    async def _mark_format(self, entry: MountEntry) -> dict[str, Version]:
+        """Mark the state as one with auth methods, and return the precondition for storing `entry`.
+
+        The mark needs its own transaction: of one with two keys, a database does not return the entry's version.
+        """
+        if entry.table != "auth":
+            return {}
+        version = await self._barrier.version(MARK)
+        if version == ABSENT:
+            version = await self._barrier.transaction({}, {MARK: b"%d" % SAFEGUARDS})
+        return {MARK: version}
 
     async def _stands(self, key: str, version: Version) -> bool:
         """Whether what was just stored at `key` counts for the table in memory; else a restore has replaced the state.
@@ -315,7 +332,3 @@ class MountTable:
                     await self._barrier.transaction({mark: version}, {}, (mark,))
                     continue
             await self._purge(mount_uuid)
-
-
-def _stored(entry: MountEntry) -> dict[str, bytes]:
-    return {entry.key: entry.to_bytes(), **({MARK: b"%d" % SAFEGUARDS} if entry.table == "auth" else {})}

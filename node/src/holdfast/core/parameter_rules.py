@@ -40,12 +40,16 @@ def permits(allowed: Rules, denied: Rules, data: Mapping[str, Any], parameters: 
     for name, value in data.items():
         name = name.lower()
         parameter = declared.get(name)
-        values = _rule_for(denied, name, declared)
+        if parameter is not None and parameter.same_as and data.get(parameter.same_as) and value in (None, "", [], 0):
+            others: Mapping[str, Parameter] = {}  # An empty alias beside its main name has no effect.
+        else:
+            others = declared
+        values = _rule_for(denied, name, others)
         if values is not None and _matches(value, values, parameter, denies=True):
             return False
         if allowed and name not in allowed and "*" not in allowed:
             return False
-        values = _rule_for(allowed, name, declared)
+        values = _rule_for(allowed, name, others)
         if values is not None and not _matches(value, values, parameter, denies=False):
             return False
     return True
@@ -64,13 +68,19 @@ def _matches(value: Any, values: list[Any], parameter: Parameter | None, *, deni
     """Return whether a rule names the value. One item of a list is enough to deny it, and all have to be allowed."""
     if not values:
         return True
-    if parameter is not None and parameter.kind in ("[]string", "[]int"):
-        return _matches_items(_items(value, parameter), [_items(one, parameter) for one in values], denies)
     _check_size([value], len(values))
-    if any(_is(value, one, denies) for one in values):
+    as_sent = any(_is(value, one, denies) for one in values)
+    if parameter is not None and parameter.kind in ("[]string", "[]int"):
+        named = [_items(one, parameter, denies) for one in values]
+        return (denies and as_sent) or _matches_items(_items(value, parameter, denies), named, denies)
+    if as_sent:
         return True
     if parameter is not None:
         read = _read(value, parameter)
+        if isinstance(read, dict) and read:
+            pairs = [f"{name}={text}" for name, text in read.items()]
+            if _matches_items(pairs, [[one] for one in values if isinstance(one, str)], denies):
+                return True
         text = _read(value, Parameter(parameter.name, normalize=parameter.normalize))
         return any(
             (read is not _UNREADABLE and read == _read(one, parameter))
@@ -87,30 +97,38 @@ def _matches_items(items: list[Any], named: list[list[Any]], denies: bool) -> bo
     _check_size(items, sum(not _is_literal(one) for combination in named for one in combination))
     texts = {item for item in items if isinstance(item, str)}
 
+    def fits(item: Any, one: Any, combination: list[Any]) -> bool:
+        return _is(item, one, denies or (one == "*" and len(combination) > 1))
+
     def present(combination: list[Any]) -> bool:
-        return all(
-            one in texts if _is_literal(one) else any(_is(item, one, denies) for item in items) for one in combination
+        return len(items) >= len(combination) and all(
+            one in texts if _is_literal(one) else any(fits(item, one, combination) for item in items)
+            for one in combination
         )
 
-    def covers(combination: list[Any]) -> bool:
-        literals, others = set(filter(_is_literal, combination)), [one for one in combination if not _is_literal(one)]
+    def covers(choices: list[Any], combination: list[Any]) -> bool:
+        literals, others = set(filter(_is_literal, choices)), [one for one in choices if not _is_literal(one)]
         return all(
-            (isinstance(item, str) and item in literals) or any(_is(item, one, denies) for one in others)
+            (isinstance(item, str) and item in literals) or any(fits(item, one, combination) for one in others)
             for item in items
         )
 
     if denies:
         return any(map(present, named))
     singles = [combination[0] for combination in named if len(combination) == 1]
-    return covers(singles) or any(len(one) > 1 and present(one) and covers(one) for one in named)
+    return covers(singles, []) or any(len(one) > 1 and present(one) and covers(one, one) for one in named)
 
 
 def _is_literal(named: Any) -> bool:
     return isinstance(named, str) and "*" not in named
 
 
-def _items(value: Any, parameter: Parameter) -> list[Any]:
-    """Return the items of a list or of a comma-separated text. An empty list is the one item ""."""
+def _items(value: Any, parameter: Parameter, denies: bool) -> list[Any]:
+    """Return the items of a list or of a comma-separated text. An empty list is the one item "".
+
+    A denial splits at every comma. A permission splits only where the handler does.
+    """
+    splits = denies or (parameter.commas and not isinstance(value, list))
     given = value if isinstance(value, list) else [] if value is None else [value]
     fields.check_length(given, parameter.name)
     found: list[Any] = []
@@ -118,7 +136,8 @@ def _items(value: Any, parameter: Parameter) -> list[Any]:
         if isinstance(item, dict | list):
             found.append(item)
         else:
-            found += map(parameter.normalize, fields.parts(str(item), parameter.name))
+            parts = fields.parts(str(item), parameter.name) if splits else filter(None, [str(item).strip()])
+            found += map(parameter.normalize, parts)
             fields.check_length(found, parameter.name)
     if parameter.kind == "[]int":
         numbers = [_read(item, Parameter(parameter.name, "int")) for item in found]

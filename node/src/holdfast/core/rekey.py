@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import hashlib
 import json
 import uuid
 from collections.abc import Awaitable, Callable, Sequence
@@ -44,7 +45,7 @@ _AGAIN = "begin again with the first share"
 _UNSUPPORTED = "recovery keys not supported"
 _PATIENCE = 10.0  # seconds in which a write whose outcome is unknown may still turn up
 _POLL = 0.1
-_KEPT = ("shares", "nonce", "fingerprints", "backup")  # the fields of Made that are stored for a repeated request
+_KEPT = ("shares", "nonce", "fingerprints", "backup", "digest")  # the fields of Made that are stored
 
 
 @dataclass(frozen=True, slots=True)
@@ -101,20 +102,24 @@ class Made:
     """The result of an attempt: its new shares in hex, encrypted if that was asked for. There are none for a new root key.
 
     `verification`: the nonce with which they have to be shown. `certain`: they are valid, or will be once they were shown.
+    `digest`: SHA-256 of the key that they make.
     """
 
     shares: list[str] = field(repr=False)
     nonce: str
     fingerprints: list[str]
     backup: bool
+    digest: str
     verification: str = ""
     certain: bool = True
 
     @classmethod
-    def of(cls, attempt: Attempt, shares: Sequence[bytes]) -> Made:
+    def of(cls, attempt: Attempt, shares: Sequence[bytes], key: Key | None = None) -> Made:
         """Return the result of `attempt`."""
         texts = [share.hex() for share in shares]
-        return cls(texts, attempt.nonce, attempt.fingerprints, attempt.wanted.backup, attempt.verification)
+        return cls(
+            texts, attempt.nonce, attempt.fingerprints, attempt.wanted.backup, _digest(key), attempt.verification
+        )
 
 
 async def made_before(storage: Storage, share: Key, nonce: str) -> Made | None:
@@ -216,7 +221,8 @@ class Rekey:
         check_length(share)
         required = await self._keyholders.threshold()
         async with self._one_at_a_time:
-            if (made := await made_before(self._storage, share, nonce)) is not None:
+            made = await made_before(self._storage, share, nonce)
+            if made is not None and made.digest == _digest(await self._present_key()):  # 0.2.0 leaves a stale one
                 if self.attempt is not None and self.attempt.nonce == nonce:  # Its request was cut off.
                     self.forget()
                 return made
@@ -287,11 +293,16 @@ class Rekey:
         return found["Nonce"], found["Keys"]
 
     async def remove_backup(self) -> None:
-        """Delete the backup that `backup` returns. Raises StorageError."""
+        """Delete the backup that `backup` returns, and the stored response of the last rekey. Raises StorageError."""
         if self.attempt is not None and self.attempt.key is not None and self.attempt.backup:
             self.attempt.backup = b""
         else:
-            await self._barrier.transaction({}, {}, [self._backup])
+            await self._barrier.transaction({}, {}, [self._backup, rekey_response.RESPONSE_KEY])
+
+    async def _present_key(self) -> Key | None:
+        if await self._keyholders.unseal():
+            return await self._barrier.secret(SEAL_KEY_KEY)
+        return await self._keyholders.recovery_key()
 
     def _under_way(self) -> Attempt:
         if self.attempt is None:
@@ -316,7 +327,7 @@ class Rekey:
         if wanted.verify:
             attempt.key, attempt.verification = key, str(uuid.uuid4())
             return Made.of(attempt, shares)
-        made = Made.of(attempt, shares)
+        made = Made.of(attempt, shares, key)
         fields = {name: getattr(made, name) for name in _KEPT}
         response = rekey_response.encrypt(fields, last, attempt.nonce) if last is not None else b""
         try:
@@ -382,6 +393,10 @@ class Rekey:
                             return True
                     await asyncio.sleep(_POLL)
         return False
+
+
+def _digest(key: Key | None) -> str:
+    return "" if key is None else hashlib.sha256(key).hexdigest()
 
 
 def _collect(shares: ShareCollector, share: Key, required: int, what: str) -> Key | None:

@@ -33,10 +33,9 @@ class SealHealth:
         return None if self._since is None else time.monotonic() - self._since
 
     def start(self) -> None:
-        """Begin to test, if this server has a seal block."""
+        """Begin to test, also without a seal block: another server may migrate the cluster to one."""
         self.stop()
-        if self._seals.wanted is not None or self._seals.old is not None:
-            self._task = asyncio.get_running_loop().create_task(self._run())
+        self._task = asyncio.get_running_loop().create_task(self._run())
 
     def stop(self) -> None:
         """End the tests and forget their result."""

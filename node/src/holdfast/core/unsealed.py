@@ -78,6 +78,7 @@ class Contents:
     before: Version  # of the keyring that was open when the reading began
     changes: int  # of the mount table then
     salt: Key | None = field(repr=False)
+    unseal_key: Key | None = field(repr=False)  # None under auto-unseal, and from `adopt` on
     mounts: list[MountEntry]
     auth: list[MountEntry]
     name: str
@@ -129,12 +130,7 @@ class Unsealed:
         self.mounts = MountTable(
             self.barrier, self._retire, limits or Limits(), lambda: self._spawn(self._unmount), self._token_paths
         )
-        self.tokens = TokenStore(
-            self.barrier,
-            lambda entry: self.mounts.cubbyhole_keys(entry.cubbyhole_id),
-            lambda entry: self.mounts.late_cubbyhole_keys(entry.cubbyhole_id),
-            self.mounts.exists,
-        )
+        self.tokens = TokenStore(self.barrier, self.mounts)
         self.logins = Logins(self.mounts, self.tokens, LockedUsers(self.barrier, lockouts or Lockouts()))
         self.wrapping = Wrapping(self.barrier, self.tokens, self.mounts)
         self.audit = AuditTable(self.barrier, self.mounts, devices, cluster, lambda: ha is None or ha.is_leader())
@@ -224,6 +220,7 @@ class Unsealed:
         barrier = Barrier(self._storage)
         barrier.open(keyring, keyring_version)
         salt = await barrier.secret(SALT_KEY)
+        unseal_key = await barrier.secret(SEAL_KEY_KEY)
         mounts, auth = await read_tables(barrier)
         info = await barrier.get(CLUSTER_INFO_KEY)
         about = json.loads(info.value) if info else {}
@@ -236,6 +233,7 @@ class Unsealed:
             before,
             changes,
             salt,
+            unseal_key,
             mounts,
             auth,
             str(about.get("name", "")),
@@ -258,7 +256,9 @@ class Unsealed:
         now, keyring = self.barrier.opened, contents.keyring
         if (contents.changes, contents.before) != (self.mounts.changes, now) or keyring is None:
             return False
-        self._contents, self._keyring = replace(contents, keyring=None), None
+        self._contents, self._keyring = replace(contents, keyring=None, unseal_key=None), None
+        if contents.unseal_key is not None:
+            self._used = seal_of_shares(contents.unseal_key)
         if not went_on or contents.keyring_version != now:  # else the barrier knows the uses better than the storage
             self.barrier.open(keyring, contents.keyring_version)
         self.policies.forget()

@@ -44,6 +44,8 @@ class Wrapping:
         text = numbers.encode(answer.envelope(request.request_id)).decode()
         response = numbers.encode({_RESPONSE: text, **({_STATUS: answer.status} if answer.status else {})})
         origin = answer.origin or (request.path, request.mount.entry.accessor if request.mount is not None else "")
+        if request.client is not None and request.client.entry.policies == [WRAPPING]:  # at cubbyhole/response
+            origin = _origin(request.client.entry)
         token, entry, values, info = self._new(response, request.wrap_ttl, origin, request.path)
         try:
             await self._tokens.add(token, entry, {}, values, ())

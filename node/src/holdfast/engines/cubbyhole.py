@@ -19,10 +19,6 @@ class Cubbyhole(MountKind):
     kind = "cubbyhole"
     mountable = False
 
-    async def keys_of(self, owner: str) -> list[str]:
-        """Everything a token has stored, as keys of this engine's view; for its removal with the token."""
-        return [key async for page in self._view.scan(owner + "/") for key in page]
-
     async def _exists(self, request: MountRequest) -> bool:
         return await self._view.get(f"{request.owner}/{request.path}") is not None
 

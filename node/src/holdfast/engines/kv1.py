@@ -22,7 +22,7 @@ class Kv1(MountKind):
 
     def __init__(self, view: View, limits: Limits | None = None) -> None:
         super().__init__(view, limits)
-        self._writers = Queues()  # by path; only of those who may not both create and update
+        self._writers = Queues()  # by path; a token with both create and update only joins a queue that exists
 
     async def _exists(self, request: MountRequest) -> bool:
         return await self._view.get(request.path) is not None
@@ -41,7 +41,7 @@ class Kv1(MountKind):
         if not request.data:
             raise ApiError(400, "missing data fields")
         values = {request.path: stored.encode(request.data)}
-        if request.exists is None:
+        if request.exists is None and request.path not in self._writers:
             await self._view.transaction({}, values)
             return
 

@@ -17,6 +17,9 @@ class Queues:
         """How many names are in use."""
         return len(self._locks)
 
+    def __contains__(self, name: str) -> bool:
+        return name in self._locks
+
     def turn(self, name: str) -> Turn:
         """One's place in the queue."""
         return Turn(self._locks, name)

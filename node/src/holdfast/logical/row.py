@@ -23,7 +23,8 @@ class Parameter:
     """A field of a request's body. `kind` is Go's name of the type: string, bool, int, uint, []string, map, duration.
 
     `longest`: how many characters it may have, 0 for what its kind may (TEXT or TOGETHER).
-    Policies need the other two. `normalize`: what the handler does to each text. `same_as`: the name that this is an alias of.
+    Policies need the others. `normalize`: what the handler does to each text. `same_as`: the name that this is an alias of.
+    `commas`: the handler splits a text into a list.
     """
 
     name: str
@@ -32,6 +33,7 @@ class Parameter:
     longest: int = 0
     normalize: Callable[[str], str] = str
     same_as: str = ""
+    commas: bool = True
 
 
 @dataclass(frozen=True, slots=True)

@@ -13,6 +13,7 @@ import hashlib
 import hmac
 import logging
 import math
+import os
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -80,6 +81,7 @@ class TransitSettings:
     key_id_prefix: str
     renews: bool
     tls: TlsMaterial
+    tls_files: tuple[Path, ...]
     kind: str = KIND
     weakness: str = ""
 
@@ -98,6 +100,9 @@ class TransitSettings:
 
     async def open(self) -> Seal:
         """See `AutoSeal.open`."""
+        for path in self.tls_files:
+            if not os.access(path, os.R_OK):
+                raise SealAway(f"{path} can no longer be read, and the next start needs it")
         try:
             if self.address.startswith(_UNIX):
                 client = await RemoteClient.open("http://localhost", self.tls, self.address.removeprefix(_UNIX))
@@ -274,6 +279,7 @@ def parse(block: Block, environ: Mapping[str, str], warnings: list[str]) -> Tran
         key_id_prefix=found.get("key_id_prefix", ""),
         renews=bool(token.text) and not found.get("disable_renewal", False),
         tls=TlsMaterial(ca, cert, key, found.get("tls_server_name", ""), more_cas, prefix="tls_"),
+        tls_files=tuple(Path(found[name].removeprefix("file://")) for name in _PEM if found.get(name)),
     )
 
 

@@ -12,7 +12,7 @@ import hashlib
 import logging
 import time
 from collections import OrderedDict
-from collections.abc import AsyncIterator, Callable, Collection, Iterable, Mapping
+from collections.abc import AsyncIterator, Callable, Collection, Iterable, Mapping, Sequence
 from typing import Any, Protocol
 
 from holdfast.storage.room import making_room
@@ -84,6 +84,9 @@ class Table(Protocol):
 
     async def children(self, prefix: str, after: str, limit: int) -> list[str]:
         """See `Storage.list`."""
+
+    async def occupied(self, prefixes: Sequence[str]) -> set[str]:
+        """See `bulk.occupied`."""
 
     async def write(self, puts: Mapping[str, bytes], deletes: Collection[str], epoch: int) -> None:
         """All of it, or nothing; durable when it returns. Raises NoSpace and OutcomeUnknown too.
@@ -276,6 +279,14 @@ class Database:
                 item: Item | None = found
                 return item
         return (await self._read((key,))).get(key)
+
+    async def get_many(self, keys: Sequence[str]) -> dict[str, Item]:
+        """See `bulk.get_many`."""
+        return await self._read(keys) if keys else {}
+
+    async def occupied(self, prefixes: Sequence[str]) -> set[str]:
+        """See `bulk.occupied`."""
+        return await self._table.occupied(prefixes) if prefixes else set()
 
     async def _read(self, keys: Collection[str]) -> dict[str, Item]:
         kept, found = self._kept(), None

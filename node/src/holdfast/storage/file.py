@@ -11,7 +11,7 @@ import asyncio
 import os
 import sqlite3
 import time
-from collections.abc import Callable, Collection, Mapping
+from collections.abc import Callable, Collection, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 from pathlib import Path
@@ -105,6 +105,10 @@ class FileTable:
     async def keys(self, prefix: str, after: str, limit: int) -> list[str]:
         """See `Table.keys`."""
         return await self._ask(lambda connection: _keys(connection, prefix, after, limit))
+
+    async def occupied(self, prefixes: Sequence[str]) -> set[str]:
+        """See `Table.occupied`."""
+        return await self._ask(lambda connection: {prefix for prefix in prefixes if _keys(connection, prefix, "", 1)})
 
     async def children(self, prefix: str, after: str, limit: int) -> list[str]:
         """See `Table.children`."""

@@ -6,7 +6,7 @@ from __future__ import annotations
 import asyncio
 import logging
 import time
-from collections.abc import AsyncIterator, Callable, Collection, Mapping
+from collections.abc import AsyncIterator, Callable, Collection, Mapping, Sequence
 from typing import TYPE_CHECKING, Protocol
 
 from holdfast.storage.database import Database, Table
@@ -163,6 +163,14 @@ class Shared:
     async def get(self, key: str) -> Item | None:
         """See `Storage.get`."""
         return await self._data.get(key)
+
+    async def get_many(self, keys: Sequence[str]) -> dict[str, Item]:
+        """See `bulk.get_many`."""
+        return await self._data.get_many(keys)
+
+    async def occupied(self, prefixes: Sequence[str]) -> set[str]:
+        """See `bulk.occupied`."""
+        return await self._data.occupied(prefixes)
 
     def scan(self, prefix: str, after: str = "") -> AsyncIterator[list[str]]:
         """See `Storage.scan`."""

@@ -12,7 +12,7 @@ import asyncio
 import contextlib
 import os
 import time
-from collections.abc import Awaitable, Callable, Collection, Mapping
+from collections.abc import Awaitable, Callable, Collection, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import TypeVar
@@ -220,6 +220,11 @@ class SharedFileTable:
     async def keys(self, prefix: str, after: str, limit: int) -> list[str]:
         """See `Table.keys`."""
         return (await self._current()).keys(prefix, after, limit)
+
+    async def occupied(self, prefixes: Sequence[str]) -> set[str]:
+        """See `Table.occupied`."""
+        state = await self._current()
+        return {prefix for prefix in prefixes if state.keys(prefix, "", 1)}
 
     async def children(self, prefix: str, after: str, limit: int) -> list[str]:
         """See `Table.children`."""

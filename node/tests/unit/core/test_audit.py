@@ -307,6 +307,7 @@ async def test_what_may_be_a_password_is_hashed(node: Any, log: Path, body: Any)
 async def test_a_credential_of_any_type_is_hashed_on_any_path(node: Any, log: Path, value: Any) -> None:
     for kind in ("approle", "userpass"):
         await node.done("POST", f"sys/auth/{kind}", {"type": kind})
+    await node.done("POST", "auth/approle/role/web")
     await enable(node, log)
     for path, name in (
         ("auth/userpass/login/ann", "password"),
@@ -317,6 +318,8 @@ async def test_a_credential_of_any_type_is_hashed_on_any_path(node: Any, log: Pa
         ("auth/approle/login", "secret_id"),
         ("auth/token/lookup", "token"),
         ("sys/wrapping/lookup", "token"),
+        ("sys/wrapping/lookup", "Token"),
+        ("auth/approle/role/web/custom-secret-id", "secret_id"),
         ("sys/rotate/root/update", "key"),
     ):
         for more in ({}, dict.fromkeys(map(str, range(1001)), 0)):

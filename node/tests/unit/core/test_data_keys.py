@@ -204,7 +204,6 @@ async def test_what_leads_to_a_key_stays_until_every_server_has_taken_it(
 ) -> None:
     data_keys = leader.core._opened.data_keys
     await leader.call("POST", "sys/rotate")
-    monkeypatch.setattr(module, "_GRACE", 0.0)
     leader.cluster.world.dead.add("raft2")
     monkeypatch.setattr(module, "_LOOK", 1.0)  # the imaginary servers were heard 1.5 s ago
     await asyncio.sleep(0.001)

@@ -4,10 +4,12 @@
 from __future__ import annotations
 
 import asyncio
+import base64
 from typing import Any
 
 import pytest
 
+from holdfast.api.table import router
 from holdfast.auth.approle.roles import PARAMETERS
 from holdfast.core.parameter_rules import permits
 from holdfast.logical.answer import ApiError
@@ -15,7 +17,12 @@ from holdfast.logical.row import Parameter
 from holdfast.storage.inmem import InmemStorage
 from tests.stores import Slow
 
-DECLARED = (*PARAMETERS, Parameter("versions", "[]int"), Parameter("meta", "map"))
+DECLARED = (
+    *PARAMETERS,
+    *router().find("sys/policies/acl/a")[0].parameters,
+    Parameter("versions", "[]int"),
+    Parameter("meta", "map"),
+)
 
 # Parameter, the values of a rule, what is sent, whether the rule allows it, whether it denies it.
 CASES: list[tuple[str, list[Any], Any, bool, bool]] = [
@@ -41,6 +48,18 @@ CASES: list[tuple[str, list[Any], Any, bool, bool]] = [
     ("token_policies", ["app,web-*"], "app,web-1,admin", False, True),
     ("token_policies", ["app"], [["app"]], False, False),
     ("token_bound_cidrs", ["0.0.0.0/0"], "10.0.0.0/8, 0.0.0.0/0", False, True),
+    ("token_bound_cidrs", ["0.0.0.0/0"], "0.0.0.0/00", True, True),
+    ("secret_id_bound_cidrs", ["0.0.0.0/0"], ["1.2.3.4/0"], True, True),
+    ("secret_id_bound_cidrs", ["10.1.*"], "10.1.0.0/1", False, True),
+    ("token_policies", ["*,*"], "app", False, False),
+    ("token_policies", ["*,*"], ["app", "web"], True, True),
+    ("token_policies", ["default,*"], "default,app", True, True),
+    ("token_policies", ["admin,*"], "admin", False, False),
+    ("token_policies", ["app", "web"], ["app,web"], False, True),
+    ("token_type", ["default"], "", True, True),
+    ("meta", ["role=*"], {"role": "admin", "a": "b"}, False, True),
+    ("meta", ["*admin*"], ["role=admin"], True, True),
+    ("policy", ["*sudo*"], base64.b64encode(b'capabilities = ["sudo"]').decode(), True, True),
     ("bind_secret_id", [False], "F", True, True),
     ("bind_secret_id", ["false"], 0, True, True),
     ("bind_secret_id", [False], None, True, True),
@@ -86,6 +105,8 @@ def test_values(name: str, values: list[Any], sent: Any, allows: bool, denies: b
         ({"token_policies": ["app"], "*": []}, {}, {"policies": "admin"}, False),
         ({"token_policies": ["app"], "*": []}, {}, {"policies": "app"}, True),
         ({"token_policies": ["app"]}, {}, {"policies": "app"}, False),
+        ({"token_policies": ["app"], "*": []}, {}, {"token_policies": "app", "policies": []}, True),
+        ({"token_policies": ["app"], "*": []}, {}, {"policies": []}, False),
     ],
 )
 def test_a_rule_holds_for_the_other_name(allowed: Any, denied: Any, sent: Any, permitted: bool) -> None:
@@ -188,3 +209,23 @@ async def test_a_rule_with_a_template_gets_a_warning(leader: Any, path: str) -> 
         ],
     )
     assert (await leader.done("GET", "sys/policies/acl/own"))["data"]["policy"] == text
+
+
+async def test_token_create_does_not_split_a_text(leader: Any) -> None:
+    rule = 'capabilities = ["update", "sudo"]\n allowed_parameters = { "policies" = ["app", "web"] }'
+    token = await leader.token_with(f'path "auth/token/create" {{ {rule} }}')
+    assert (await leader.call("POST", "auth/token/create", {"policies": "app,web"}, token))[0] == 403
+    await leader.done("POST", "auth/token/create", {"policies": ["app", "web"]}, token)
+
+
+async def test_an_update_is_not_starved_by_other_writers(node: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+    token = await node.token_with('path "kv1/*" { capabilities = ["update"] }')
+    await node.done("POST", "kv1/a", {"v": 0})
+    slow_commits(node, monkeypatch)
+
+    async def write(pause: float, token: str | None) -> None:
+        await asyncio.sleep(pause)
+        for _ in range(10):
+            await node.done("POST", "kv1/a", {"v": 1}, token)
+
+    await asyncio.gather(write(0, None), write(0.01, None), write(0.015, token))

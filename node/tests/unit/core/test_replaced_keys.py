@@ -184,7 +184,9 @@ async def test_a_lost_response_is_sent_again_by_the_next_leader(
     for other in ({"key": leader.keys[0]}, {"nonce": "another"}):
         assert await refused(standby, f"{ROOT}/update", **(body | other)) == "no rotation in progress"
     assert (await standby.call("POST", f"{ROOT}/update", body, token=""))[0] == 403
-    assert "this server is unsealed" in await refused(standby, LAST, **body)
+    await leader.core.seal()
+    for server in (leader, standby):
+        assert "a server of this cluster is unsealed" in await refused(server, LAST, **body)
     await ask(standby, "POST", f"{ROOT}/init", secret_shares=1, secret_threshold=1)
     made = await ask(standby, "POST", f"{ROOT}/update", **body)
     assert (await ask(standby, "GET", f"{ROOT}/init"))["progress"] == 0
@@ -197,11 +199,12 @@ async def test_a_server_that_died_before_its_response_sends_it_while_sealed(lead
     made = await ask(leader, "POST", f"{ROOT}/update", **body)
     assert not any(made["keys"][0].encode() in value for value in (await leader.stored()).values())
     assert not await unseals(leader, restart, leader.keys[:2])
+    leader.cluster.world.elect(None)
     assert "knows of no rekey" in await refused(leader, LAST, key=leader.keys[0], nonce=body["nonce"])
     assert (await ask(leader, "POST", LAST, **body))["keys"] == made["keys"]
 
 
-@pytest.mark.parametrize("end", ["a day", "the next rekey"])
+@pytest.mark.parametrize("end", ["a day", "the next rekey", "delete"])
 async def test_the_response_is_not_kept_for_ever(leader: Any, clocks: Any, end: str) -> None:
     body = await last_share(leader)
     leader.keys = (await ask(leader, "POST", f"{ROOT}/update", **body))["keys"]
@@ -209,6 +212,8 @@ async def test_the_response_is_not_kept_for_ever(leader: Any, clocks: Any, end: 
     assert await leader.stored(rekey_response.RESPONSE_KEY)
     if end == "a day":
         clocks.passed = 86_401
+    elif end == "delete":
+        await leader.done("DELETE", f"{ROOT}/backup")
     else:
         made = await rekeyed(leader, require_verification=True)
         await give(leader, f"{ROOT}/verify", made["keys"][:2], made["verification_nonce"])
@@ -269,7 +274,7 @@ async def test_the_backup_has_the_valid_shares(leader: Any, end: str) -> None:
     [
         ("nothing", ""),
         ("root key", ""),
-        ("seal key", ""),
+        ("seal key", "an earlier key of the seal protects the snapshot"),
         ("unseal keys", "the restore has changed the unseal keys"),
         ("recovery keys", "the restore has changed the recovery keys"),
         ("first recovery keys", "the restore has changed the recovery keys"),
@@ -299,3 +304,26 @@ async def test_a_restore_tells_whether_other_keys_are_valid(
     await node.storage.transaction({}, saved, set(await keys_of(node.storage)) - set(saved))
     assert [warning[: len(text)] for warning in await compare()] == ([text] if text else [])
     await node.core.shutdown()
+
+
+async def test_a_response_that_an_earlier_version_left_behind_is_not_sent(leader: Any) -> None:
+    body = await last_share(leader)
+    leader.keys = (await ask(leader, "POST", f"{ROOT}/update", **body))["keys"]
+    stale = await leader.stored(rekey_response.RESPONSE_KEY)
+    await rekeyed(leader)
+    await leader.storage.transaction({}, stale)
+    assert await refused(leader, f"{ROOT}/update", **body) == "no rotation in progress"
+
+
+async def test_a_restore_leaves_leader_and_standby_in_the_same_state(leader: Any, standby: Any) -> None:
+    """A leader that alone stays unsealed would hide that the others need the keys of the snapshot."""
+    states = [await values_of(leader.storage)]
+    await rekeyed(leader)
+    states.append(await values_of(leader.storage))
+    for state in states:
+        state.pop("core/upgrade/1", None)
+        await leader.storage.transaction({}, state, set(await keys_of(leader.storage)) - set(state))
+        for server in (standby, leader):
+            await server.replaced()
+        await asyncio.sleep(0.05)
+    assert (leader.core.sealed(), standby.core.sealed()) == (True, True)

@@ -10,7 +10,7 @@ from typing import Any
 import pytest
 
 from holdfast.core import seal_health
-from holdfast.seals.types import SealAway
+from holdfast.seals.types import SEAL_CONFIG_KEY, SealAway, SealConfig
 
 from .http_stub import eventually
 from .pocket import Pocket, PocketSettings
@@ -61,3 +61,10 @@ async def test_an_unsealed_server_never_says_that_it_stays_sealed(node: Any) -> 
     node.core.opener.trouble = "left over from the last attempt"
     assert not node.core.sealed()
     assert "warnings" not in node.core.status.seal()
+
+
+async def test_a_server_without_the_block_of_a_new_seal_says_so(leader: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(seal_health, "_HEALTHY", 0.01)
+    leader.core.seal_health.start()
+    await leader.storage.transaction({}, {SEAL_CONFIG_KEY: SealConfig(1, 1, "pocket").to_bytes()})
+    await eventually(lambda: "warnings" in leader.core.status.health())

@@ -156,13 +156,14 @@ async def test_a_stranger_stores_nothing(leader: Any) -> None:
     assert len(await leader.stored("sys/token/id/")) == 1
 
 
-@pytest.mark.parametrize("way", [REWRAP, UNWRAP])
+@pytest.mark.parametrize("way", [REWRAP, UNWRAP, "cubbyhole/response"])
 async def test_a_response_that_is_wrapped_again_ends_with_its_mount(leader: Any, way: str) -> None:
     await leader.done("POST", "sys/mounts/kv", {"type": "kv"})
     await leader.done("POST", "kv/a", SECRET)
     token = (await leader.done("GET", "kv/a", wrap=60))["wrap_info"]["token"]
     for _ in range(2):
-        token = (await leader.done("POST", way, {"token": token}, wrap=60 * (way == UNWRAP)))["wrap_info"]["token"]
+        request = ("GET", way, None, token) if way.startswith("cubbyhole") else ("POST", way, {"token": token})
+        token = (await leader.done(*request, wrap=60 * (way != REWRAP)))["wrap_info"]["token"]
     await leader.done("DELETE", "sys/mounts/kv")
     assert (await leader.call("POST", UNWRAP, None, token))[0] == 400
     assert len(await leader.stored("sys/token/id/")) == 1

@@ -12,7 +12,7 @@ from holdfast.engines.kv1 import Kv1
 from holdfast.logical.answer import ApiError, Operation
 from holdfast.storage.types import Storage
 from tests.mounts import request_for
-from tests.stores import view_of
+from tests.stores import keys_of, view_of
 
 
 async def test_as_recorded(kv1: Any) -> None:
@@ -71,9 +71,9 @@ async def test_cubbyholes_are_private(storage: Storage) -> None:
     assert not await exists(engine, request_for(Cubbyhole, Operation.UPDATE, "x/y", {}, "bob"))
     with pytest.raises(ApiError):
         await engine.handle(request_for(Cubbyhole, Operation.LIST, "", {}, "bob"))
-    assert await engine.keys_of("alice") == ["alice/x/y"]
+    assert await keys_of(view_of(storage)) == ["alice/x/y"]
     await engine.handle(request_for(Cubbyhole, Operation.DELETE, "x/y", {}, "alice"))
-    assert await engine.keys_of("alice") == []
+    assert await keys_of(view_of(storage)) == []
 
 
 async def test_listings_are_cut(kv1: Any) -> None:

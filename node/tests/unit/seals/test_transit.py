@@ -310,3 +310,12 @@ def test_what_starts_with_a_warning(environ: dict[str, str], values: dict[str, A
 def test_wrapper_variables_replace_nothing() -> None:
     found = settings({"TRANSIT_WRAPPER_ADDR": "https://a", "TRANSIT_WRAPPER_KEY_NAME": "other"})
     assert (found.address, found.key_name) == ("https://a", "unseal")
+
+
+async def test_a_ca_file_that_is_gone_fails_the_test_of_the_seal(tmp_path: Path) -> None:
+    ca = certificates.issue(tmp_path, "ca", ca=True)
+    found = settings(address="https://a", token="", tls_ca_cert=str(ca.cert))
+    await found.open()
+    ca.cert.unlink()
+    with pytest.raises(SealAway, match="can no longer be read"):
+        await found.open()

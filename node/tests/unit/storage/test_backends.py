@@ -13,6 +13,7 @@ from typing import Any
 
 import pytest
 
+from holdfast.storage import bulk
 from holdfast.storage.database import Database
 from holdfast.storage.file import FileStorage
 from holdfast.storage.inmem import InmemStorage
@@ -200,3 +201,16 @@ async def test_a_caller_that_goes_away_leaves_the_others_alone(storage: Backend)
     gone.cancel()
     await asyncio.gather(*others)
     assert len(await keys_of(storage, "k")) == 3
+
+
+async def test_bulk_reads(storage: Backend) -> None:
+    await storage.transaction({}, {"a/1": b"1", "b/c/2": b"2", "b0": b"3", "ä/4": b"4", "D/5": b"5"})
+    found = await bulk.get_many(storage, ["a/1", "a/2", "b/c/2"])
+    assert found == {key: await storage.get(key) for key in ("a/1", "b/c/2")}
+    assert await bulk.occupied(storage, ["a/", "b/", "b/c/", "b/d/", "c/", "ä/", "d/", "b0/"]) == {
+        "a/",
+        "b/",
+        "b/c/",
+        "ä/",
+    }
+    assert (await bulk.get_many(storage, []), await bulk.occupied(storage, [])) == ({}, set())

@@ -22,11 +22,17 @@ SETTINGS = Settings(policies="policies", period="period")
 PARAMETERS = (
     Parameter("role_id", help="What a login names the role by; a UUID by default.", normalize=str.strip),
     Parameter("bind_secret_id", "bool", "Whether a login needs a secret id; so it is by default."),
-    Parameter("secret_id_bound_cidrs", "[]string", "Networks from which alone a login is possible."),
+    Parameter(
+        "secret_id_bound_cidrs",
+        "[]string",
+        "Networks from which alone a login is possible.",
+        normalize=networks.canonical,
+    ),
     Parameter(
         "bound_cidr_list",
         "[]string",
         "The same as secret_id_bound_cidrs, by its older name.",
+        normalize=networks.canonical,
         same_as="secret_id_bound_cidrs",
     ),
     Parameter("secret_id_num_uses", "int", "How many logins a secret id allows; 0: without limit."),

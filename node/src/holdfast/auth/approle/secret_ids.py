@@ -21,9 +21,17 @@ from holdfast.logical.row import Parameter
 _NEVER = "0001-01-01T00:00:00Z"
 PARAMETERS = (
     Parameter("metadata", help="Texts that its tokens show: a JSON object in a text, or a=b,c=d."),
-    Parameter("cidr_list", "[]string", "Networks from which alone it can be used; within those of the role."),
     Parameter(
-        "token_bound_cidrs", "[]string", "Networks from which alone its tokens can be used; within those of the role."
+        "cidr_list",
+        "[]string",
+        "Networks from which alone it can be used; within those of the role.",
+        normalize=networks.canonical,
+    ),
+    Parameter(
+        "token_bound_cidrs",
+        "[]string",
+        "Networks from which alone its tokens can be used; within those of the role.",
+        normalize=networks.canonical,
     ),
     Parameter("num_uses", "int", "How many logins it allows; no more than the role says."),
     Parameter("ttl", "duration", "Time to live; no longer than the role says."),

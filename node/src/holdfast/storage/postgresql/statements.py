@@ -107,6 +107,10 @@ class Statements:
             f"SELECT substr(path || key, 2) FROM {entries} WHERE {full} >= %(low)s AND {full} > %(after)s "
             f"AND (%(end)s::text IS NULL OR {full} < %(end)s) ORDER BY {full} LIMIT %(limit)s"
         )
+        self.occupied = (
+            "SELECT low FROM unnest(%s::text[], %s::text[]) AS wanted (low, high), "
+            f"LATERAL (SELECT 1 FROM {entries} WHERE {full} >= low AND {full} < high ORDER BY {full} LIMIT 1) AS first"
+        )
         self.names = f"SELECT key FROM {entries} WHERE path = %(base)s AND key > %(after)s ORDER BY key LIMIT %(limit)s"
         # One look into the index for each folder, however much is below it.
         first = "split_part(substr({0}.path, length(%(base)s) + 1), '/', 1)"

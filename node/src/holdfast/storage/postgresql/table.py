@@ -386,6 +386,11 @@ class PostgresTable:
         values = {"low": "/" + prefix, "after": "/" + after if after else "", "end": end, "limit": limit}
         return [key for (key,) in await self._ask(self._sql.keys, values)]
 
+    async def occupied(self, prefixes: Sequence[str]) -> set[str]:
+        """See `Table.occupied`."""
+        lows = ["/" + _text(prefix) for prefix in prefixes]
+        return {low[1:] for (low,) in await self._ask(self._sql.occupied, (lows, [end_of(low) for low in lows]))}
+
     async def children(self, prefix: str, after: str, limit: int) -> list[str]:
         """See `Table.children`."""
         base = "/" + _text(prefix)
