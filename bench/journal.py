@@ -16,10 +16,10 @@ from typing import Any
 
 sys.path.insert(0, str(Path(__file__).parents[1] / "node" / "src"))
 
-from holdfast.consensus import recovery, wal
-from holdfast.consensus.disk import FileDisk
-from holdfast.consensus.replica import SEGMENT
+from holdfast.consensus.replica.replica import SEGMENT
 from holdfast.consensus.types import Configuration, Entry, Snapshot
+from holdfast.consensus.wal import replay, writer
+from holdfast.consensus.wal.disk import FileDisk
 
 ENTRY = b"\x00" + bytes(1024)
 AROUND = 20  # flushes before and after
@@ -28,8 +28,8 @@ AROUND = 20  # flushes before and after
 def run(folder: Path, flushes: int) -> list[tuple[float, bool]]:
     """(milliseconds, began a segment) of every flush."""
     disk = FileDisk(folder)
-    wal.create(disk, "cluster", "n1", SEGMENT)
-    log, _ = recovery.recover(disk, SEGMENT)
+    writer.create(disk, "cluster", "n1", SEGMENT)
+    log, _ = replay.recover(disk, SEGMENT)
     index = saved = 1
     times = []
     for _ in range(flushes):

@@ -21,7 +21,7 @@ sys.path.insert(0, str(ROOT / "node" / "src"))
 
 from holdfast.audit.registry import DEVICES
 from holdfast.auth.lockout import Rule
-from holdfast.config import build, listener, lockout, missing, telemetry, tree
+from holdfast.config import build, listener, lockout, telemetry, tree, unsupported
 from holdfast.hcl import environment
 from holdfast.hcl import values as v
 from holdfast.http.listener import Listener
@@ -299,10 +299,10 @@ def table(block: Block) -> str:
 
 def without_effect() -> str:
     """What OpenBao and Vault know besides."""
-    places: tuple[tuple[str, t.Mapping[str, missing.Missing], t.Container[str]], ...] = (
-        ("", missing.TOP, build.TOP),
-        (" of a listener", missing.LISTENER, {}),
-        (" of `telemetry` in a listener", missing.LISTENER_TELEMETRY, {}),
+    places: tuple[tuple[str, t.Mapping[str, unsupported.Missing], t.Container[str]], ...] = (
+        ("", unsupported.TOP, build.TOP),
+        (" of a listener", unsupported.LISTENER, {}),
+        (" of `telemetry` in a listener", unsupported.LISTENER_TELEMETRY, {}),
     )
     refused = [
         f"| `{name}`{place} | {setting.why} |"

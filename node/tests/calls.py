@@ -22,7 +22,7 @@ import uvloop
 
 from holdfast.cli.dev import start_dev
 from holdfast.config import load_config
-from holdfast.consensus import driver
+from holdfast.consensus.replica import driver
 from holdfast.node import Node
 from tests.ports import free_ports
 

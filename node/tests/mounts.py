@@ -5,9 +5,9 @@ from __future__ import annotations
 
 from typing import Any
 
-from holdfast.logical.answer import Operation
-from holdfast.mount.kind import MountKind
-from holdfast.mount.routes import MountRequest
+from holdfast.framework.backend import MountKind
+from holdfast.framework.routes import MountRequest
+from holdfast.logical.response import Operation
 
 
 def request_for(

@@ -11,7 +11,7 @@ def main() -> None:
     """Run the command line and end the process with its status."""
     gc.disable()  # nothing that is loaded now is garbage; the server enables it again (cli/server.py)
     from holdfast.cli.main import run
-    from holdfast.cli.standard import as_bao, flush_log
+    from holdfast.cli.stdio import as_bao, flush_log
 
     as_bao()
     status = run(sys.argv[1:])

@@ -21,12 +21,12 @@ from holdfast.api.table import router
 from holdfast.cluster.params import parse
 from holdfast.config import Config
 from holdfast.config.tree import needs_restart
-from holdfast.core import keys
+from holdfast.core import storage_keys
 from holdfast.core.audit_reload import Reloading, check_start
 from holdfast.core.core import HoldfastCore
-from holdfast.core.own_seal import CurrentSeal, OwnSeals
 from holdfast.core.paths import Paths
-from holdfast.core.pipeline import Pipeline
+from holdfast.core.pipeline.pipeline import Pipeline
+from holdfast.core.seal.configured import CurrentSeal, OwnSeals
 from holdfast.http.accept import Places
 from holdfast.http.app import Application
 from holdfast.http.budget import BODIES_LIMIT, STRANGERS_LIMIT, Budget
@@ -35,7 +35,7 @@ from holdfast.http.context import Context
 from holdfast.http.message import Headers
 from holdfast.http.server import HttpServer, figures
 from holdfast.http.tls import TlsError, server_context
-from holdfast.logical.lease import Limits
+from holdfast.logical.ttl import Limits
 from holdfast.snapshot.restore import Restorer
 from holdfast.storage.member import Surroundings
 from holdfast.storage.types import Backend
@@ -195,8 +195,8 @@ class Node:
             cluster_addr=self.config.cluster_addr.partition("://")[2],
             api_addr=self.config.api_addr,
             version=__version__,
-            kept=keys.KEPT,
-            first_key=keys.FIRST,
+            kept=storage_keys.KEPT,
+            first_key=storage_keys.FIRST,
             seals=self.seals.keys,
         )
 
@@ -204,7 +204,7 @@ class Node:
         snapshots = storage.snapshots
         if snapshots is None:
             return None
-        restorer = Restorer(snapshots, CurrentSeal(self.core), snapshots.spool, keys.REQUIRED)
+        restorer = Restorer(snapshots, CurrentSeal(self.core), snapshots.spool, storage_keys.REQUIRED)
         restorer.clean()
         return restorer
 

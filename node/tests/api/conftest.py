@@ -14,7 +14,7 @@ import pytest
 
 from holdfast.api.table import router
 from holdfast.core.core import HoldfastCore
-from holdfast.core.pipeline import Pipeline
+from holdfast.core.pipeline.pipeline import Pipeline
 from holdfast.http.app import Application
 from holdfast.http.context import Context
 from holdfast.http.listener import Listener

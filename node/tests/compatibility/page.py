@@ -9,11 +9,11 @@ from pathlib import Path
 
 from holdfast.api.table import router
 from holdfast.auth.registry import AUTH
-from holdfast.core.route import Form, Route, Token, Where
+from holdfast.core.router import Form, Route, Token, Where
 from holdfast.engines.cubbyhole import Cubbyhole
 from holdfast.engines.kv1 import Kv1
 from holdfast.engines.kv2 import Kv2
-from holdfast.mount.kind import MountKind
+from holdfast.framework.backend import MountKind
 from tests.compatibility.answers import Answers
 
 PAGE = Path(__file__).parents[3] / "docs" / "compatibility.md"

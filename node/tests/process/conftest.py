@@ -10,13 +10,13 @@ from pathlib import Path
 
 import pytest
 
-from holdfast.eventloop import steps
+from holdfast.eventloop import watchdog
 from tests.postgres import Postgres, programs
 from tests.process.harness import LocalCluster, held
 
 # Milliseconds of processor time that a step of a server's event loop may take. The aim is 20, and HOLDFAST_STEP_LIMIT=20 tries it;
 # where others use the same processors a step takes up to two and a half times as long.
-STEP_LIMIT = os.environ.get(steps.VARIABLE, "50")
+STEP_LIMIT = os.environ.get(watchdog.VARIABLE, "50")
 
 
 HELD: Counter[str] = Counter()  # by place, in all tests of this process
@@ -31,7 +31,7 @@ def _place(line: str) -> str:
 def watched() -> Iterator[None]:
     """Every server watches its event loop."""
     with pytest.MonkeyPatch.context() as patch:
-        patch.setenv(steps.VARIABLE, STEP_LIMIT)
+        patch.setenv(watchdog.VARIABLE, STEP_LIMIT)
         yield
 
 

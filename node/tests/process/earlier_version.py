@@ -6,9 +6,9 @@ from __future__ import annotations
 import msgpack
 
 from holdfast.consensus import types as t
-from holdfast.consensus import wire
-from holdfast.consensus.hello import Hello
-from holdfast.consensus.replica import Replica
+from holdfast.consensus.replica.replica import Replica
+from holdfast.consensus.transport import codec
+from holdfast.consensus.transport.hello import Hello
 
 _pack = Hello.pack
 
@@ -20,8 +20,8 @@ def pack(self: Hello) -> bytes:
 
 
 for kind in (t.ReadIndex, t.ReadIndexReply):
-    number = wire._NUMBERS.pop(kind)
-    del wire._KINDS[number]
+    number = codec._NUMBERS.pop(kind)
+    del codec._KINDS[number]
 Hello.pack = pack  # type: ignore[method-assign]
 Replica.leader_answers = property(lambda _self: False)  # type: ignore[method-assign, assignment]
 

@@ -15,7 +15,7 @@ from typing import Any
 
 import urllib3
 
-from holdfast.eventloop import steps
+from holdfast.eventloop import watchdog
 from tests.ports import free_ports
 
 SOURCE = Path(__file__).parents[2] / "src"
@@ -54,7 +54,7 @@ LOGS: dict[Path, int] = {}  # of all servers that were started, and how much of 
 
 
 def held() -> list[str]:
-    """What servers have said since the last call of steps that held their event loop (eventloop/steps.py)."""
+    """What servers have said since the last call of steps that held their event loop (eventloop/watchdog.py)."""
     found = []
     for log, start in list(LOGS.items()):
         if not log.exists():
@@ -65,7 +65,9 @@ def held() -> list[str]:
             text = file.read()
         LOGS[log] = start + len(text)
         found += [
-            f"{log.parent.name}: {line}" for line in text.decode(errors="replace").splitlines() if steps.MESSAGE in line
+            f"{log.parent.name}: {line}"
+            for line in text.decode(errors="replace").splitlines()
+            if watchdog.MESSAGE in line
         ]
     return found
 

@@ -15,14 +15,15 @@ from holdfast.consensus import types as t
 
 t.FORMAT += 1  # before anything else takes it from there
 
-from holdfast.auth.entry import TokenEntry  # noqa: E402
-from holdfast.consensus import frames, recovery, transport, wal, wire  # noqa: E402
-from holdfast.consensus.raft import Raft  # noqa: E402
+from holdfast.auth.token.entry import TokenEntry  # noqa: E402
+from holdfast.consensus.raft.raft import Raft  # noqa: E402
+from holdfast.consensus.transport import codec, frames, transport  # noqa: E402
+from holdfast.consensus.wal import replay, writer  # noqa: E402
 
 FRAME, MESSAGE, RECORD = 77, 99, 42
 
-_encode, _say_links = wire.encode, transport.Transport._say_links
-_to_bytes, _apply, _raise_commit = TokenEntry.to_bytes, recovery._apply, Raft.raise_commit
+_encode, _say_links = codec.encode, transport.Transport._say_links
+_to_bytes, _apply, _raise_commit = TokenEntry.to_bytes, replay._apply, Raft.raise_commit
 
 
 def encode(message: t.Message) -> bytes:
@@ -60,13 +61,13 @@ def raise_commit(self: Raft, index: int) -> None:
         self.log.wal.append(RECORD, b"next")
 
 
-wire.encode = encode
+codec.encode = encode
 transport.Transport._say_links = say_links  # type: ignore[method-assign]
 TokenEntry.to_bytes = to_bytes  # type: ignore[method-assign]
-recovery._apply = apply
-recovery.KINDS = range(1, RECORD + 1)
+replay._apply = apply
+replay.KINDS = range(1, RECORD + 1)
 Raft.raise_commit = raise_commit  # type: ignore[method-assign, assignment]
-assert wal.FORMAT == t.BASE
+assert writer.FORMAT == t.BASE
 
 if __name__ == "__main__":
     from holdfast.__main__ import main

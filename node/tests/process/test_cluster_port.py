@@ -27,9 +27,9 @@ from cryptography.x509.oid import NameOID
 
 from holdfast.cluster.ca import ClusterCa, new_request
 from holdfast.consensus import types as t
-from holdfast.consensus import wire
-from holdfast.consensus.frames import FORWARD, HELLO, RAFT, REQUEST, Cutter
-from holdfast.consensus.hello import Hello
+from holdfast.consensus.transport import codec
+from holdfast.consensus.transport.frames import FORWARD, HELLO, RAFT, REQUEST, Cutter
+from holdfast.consensus.transport.hello import Hello
 from holdfast.storage.raft.backend import RaftStorage
 from holdfast.storage.types import Identity
 from tests.ports import free_ports
@@ -38,7 +38,7 @@ from tests.process.host import settings
 
 pytestmark = pytest.mark.slow
 
-HUGE = wire.MAX_NUMBER
+HUGE = codec.MAX_NUMBER
 Make = Callable[[int], LocalCluster]
 
 
@@ -218,7 +218,7 @@ def test_an_expired_certificate_counts_until_its_server_is_removed(host: Host) -
             connection.settimeout(10)
             assert connection.recv(65536)
             if removed:
-                assert isinstance(wire.decode(read_frames(connection)[-1][1]), t.Removed)
+                assert isinstance(codec.decode(read_frames(connection)[-1][1]), t.Removed)
             else:
                 assert connection.recv(65536), "it is told what all members are told"
 
@@ -262,7 +262,7 @@ def test_a_removed_member_is_told_so_and_gets_no_further(host: Host) -> None:
             with host.greet("n2") as connection:
                 (hello, _), (kind, message) = read_frames(connection)
                 assert (hello, kind) == (HELLO, RAFT)
-                assert isinstance(wire.decode(message), t.Removed)
+                assert isinstance(codec.decode(message), t.Removed)
         with host.dial(host.certificate("n2")) as connection:  # nor for requests with bodies
             send(connection, FORWARD, Hello("n2", "cl", "127.0.0.1:9", "http://x", "1").pack())
             assert FORWARD not in [kind for kind, _ in read_frames(connection)]
@@ -272,7 +272,7 @@ def test_a_member_that_is_removed_loses_its_connection(host: Host) -> None:
     host.say("add n4 127.0.0.1:3")
     with host.greet("n4") as connection:
         assert host.say("remove n4") is True
-        said = [wire.decode(payload) for kind, payload in read_frames(connection) if kind == RAFT]
+        said = [codec.decode(payload) for kind, payload in read_frames(connection) if kind == RAFT]
         assert isinstance(said[-1], t.Removed)
 
 
@@ -367,7 +367,7 @@ def test_a_members_absurd_values(host: Host) -> None:
                 t.Pull("restore-1.state", "", HUGE),
                 t.Removed(HUGE, HUGE),
             ):
-                send(connection, RAFT, wire.encode(message))
+                send(connection, RAFT, codec.encode(message))
             done(connection)
     assert (host.folder / "n1" / "raft" / "wal-0000000000000001.seg").is_file()
     assert not list((host.folder / "n1" / "raft").glob("part-*"))
@@ -386,7 +386,7 @@ def test_slow_and_half_open_connections_end_and_hold_little(host: Host) -> None:
             connection.sendall(struct.pack(">IB", 60_000, HELLO) + bytes(100))  # half a hello
             waiting.append(connection)
         connection = stack.enter_context(host.greet("n3"))
-        connection.sendall(struct.pack(">IB", wire.MAX_FRAME, RAFT) + bytes(1 << 20))  # half a frame
+        connection.sendall(struct.pack(">IB", codec.MAX_FRAME, RAFT) + bytes(1 << 20))  # half a frame
         assert all(closed(raw) for raw in waiting)
         assert host.say("put meanwhile")
         assert closed(connection, 20)
@@ -400,7 +400,7 @@ def test_a_member_has_one_connection_whatever_it_sends(host: Host) -> None:
         for _ in range(12):
             connection = stack.enter_context(host.greet("n3"))
             with contextlib.suppress(OSError):  # the next one ends it
-                connection.sendall(struct.pack(">IB", wire.MAX_FRAME, RAFT) + bytes(20 << 20))
+                connection.sendall(struct.pack(">IB", codec.MAX_FRAME, RAFT) + bytes(20 << 20))
             many.append(connection)
         assert all(closed(connection) for connection in many[:-1])
         assert host.say("put meanwhile")

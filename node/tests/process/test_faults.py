@@ -15,10 +15,11 @@ from pathlib import Path
 
 import pytest
 
-from holdfast.consensus import recovery, wal
-from holdfast.consensus.disk import FileDisk
-from holdfast.consensus.new_server import SEGMENT
+from holdfast.consensus.replica.bootstrap import SEGMENT
 from holdfast.consensus.types import REGULAR
+from holdfast.consensus.wal import replay
+from holdfast.consensus.wal import writer as wal_writer
+from holdfast.consensus.wal.disk import FileDisk
 from holdfast.state import files
 from holdfast.state.machine import State
 from tests.process.harness import Answer, LocalCluster, Server, wait_for
@@ -33,7 +34,7 @@ BIG = "v" * 500_000
 def state_on_disk(server: Server) -> tuple[int, Callable[[int], dict[str, tuple[bytes, int]]]]:
     """(commit index, the state up to a given index) as the data directory of a stopped server says."""
     disk = FileDisk(server.data / "raft")
-    recovered = recovery.recover(disk, SEGMENT)[1]
+    recovered = replay.recover(disk, SEGMENT)[1]
     disk.close()
 
     def at(index: int) -> dict[str, tuple[bytes, int]]:
@@ -363,7 +364,7 @@ def test_a_damaged_journal_keeps_the_server_from_starting(make_cluster: Make) ->
     server = cluster.leader()
     assert put(server, "a", "1") == 200
     assert server.stop() == 0
-    segment = server.data / "raft" / wal.segment_name(1)
+    segment = server.data / "raft" / wal_writer.segment_name(1)
     content = bytearray(segment.read_bytes())
     content[400] ^= 0x10
     segment.write_bytes(content)
@@ -469,7 +470,7 @@ def test_a_server_that_missed_a_compaction_catches_up_by_snapshot(make_cluster: 
     with ThreadPoolExecutor(4) as pool:
         list(pool.map(write, range(150)))
     wait_for(lambda: list((leader.data / "raft").glob("snap-*.state")), "the leader has compacted its log")
-    wait_for(lambda: not (leader.data / "raft" / wal.segment_name(1)).exists(), "the log before it is gone")
+    wait_for(lambda: not (leader.data / "raft" / wal_writer.segment_name(1)).exists(), "the log before it is gone")
     late.start()
     cluster.unseal(late)
     wait_for(lambda: list((late.data / "raft").glob("snap-*.state")), "the snapshot has arrived")

@@ -11,9 +11,9 @@ from collections.abc import Callable
 import pytest
 
 from holdfast.api.table import router
-from holdfast.core.route import Form, Route, Token
-from holdfast.logical.answer import Operation
-from holdfast.logical.row import Parameter
+from holdfast.core.router import Form, Route, Token
+from holdfast.logical.path_spec import Parameter
+from holdfast.logical.response import Operation
 from tests.process.harness import LocalCluster, Server
 
 pytestmark = pytest.mark.slow

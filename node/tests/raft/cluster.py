@@ -16,7 +16,8 @@ from pathlib import Path
 from typing import Any
 
 from holdfast.cluster.ca import ClusterCa, new_request
-from holdfast.consensus import identity, new_server
+from holdfast.consensus.replica import bootstrap
+from holdfast.consensus.transport import credentials
 from holdfast.consensus.types import Configuration, Member, Role
 from tests.ports import free_ports
 from tests.process.harness import SOURCE
@@ -115,9 +116,9 @@ class Cluster:
         for name, address in addresses.items():
             path = folder / name
             key, request = new_request(name)
-            identity.save(path / "identity", CLUSTER, name, ca.cert_pem, ca.sign(request, name), key, addresses)
-            new_server.create(path, name, CLUSTER, configuration)
-            identity.confirm(path / "identity")
+            credentials.save(path / "identity", CLUSTER, name, ca.cert_pem, ca.sign(request, name), key, addresses)
+            bootstrap.create(path, name, CLUSTER, configuration)
+            credentials.confirm(path / "identity")
             self.servers[name] = Server(path, name, address, self._told)
 
     def _told(self, acked: dict[str, int]) -> None:

@@ -21,8 +21,8 @@ from typing import Any
 
 import uvloop
 
-from holdfast.consensus.accept import listening
-from holdfast.consensus.replica import Addresses, Replica
+from holdfast.consensus.replica.replica import Addresses, Replica
+from holdfast.consensus.transport.accept import listening
 from holdfast.consensus.types import ConsensusError, Timing
 
 _REPORT = 0.01  # seconds between lines that say what was acknowledged

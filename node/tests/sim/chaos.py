@@ -5,15 +5,21 @@ from __future__ import annotations
 
 import random
 
-from holdfast.consensus import membership, recovery, wal
+from holdfast.consensus.raft import membership
 from holdfast.consensus.types import FORMAT, Role
+from holdfast.consensus.wal import replay, writer
 from tests.sim.checks import Violation
 from tests.sim.node import NEWER, Node
 from tests.sim.operator import Operator
 from tests.sim.world import KEYS, World, add_learner
 
 UNLIMITED = 1 << 40
-_NOT_REPEATED = (wal.HEAD, wal.ENTRY, wal.CUT, wal.RESET)  # the head of the next segment says again what all others do
+_NOT_REPEATED = (
+    writer.HEAD,
+    writer.ENTRY,
+    writer.CUT,
+    writer.RESET,
+)  # the head of the next segment says again what all others do
 
 
 class Chaos:
@@ -166,14 +172,14 @@ class Chaos:
             return
         node.crash()
         disk, rng = node.disk, self.rng
-        recovery.recover(disk, 1 << 16, NEWER)  # settles the tail: what is read below is what the next start reads
+        replay.recover(disk, 1 << 16, NEWER)  # settles the tail: what is read below is what the next start reads
         names = [n for n in disk.list() if n.startswith("wal-")]
         kind = rng.random()
         repeated = False  # what is damaged stands in the head of the next segment too
         if kind < 0.6:
             name = rng.choice(names)
             node.rotten.add(name)
-            records = [(what, end) for _, what, _, end in recovery._records(int(name[4:-4]), disk.read(name))]
+            records = [(what, end) for _, what, _, end in replay._records(int(name[4:-4]), disk.read(name))]
             place = rng.randrange(records[-1][1])
             repeated = name != names[-1] and place >= max(end for what, end in records if what in _NOT_REPEATED)
             disk.rot(name, place)

@@ -11,10 +11,9 @@ from typing import TYPE_CHECKING, Any
 
 import msgpack
 
-from holdfast.consensus import recovery, wal, wire
-from holdfast.consensus.journal import RaftLog
-from holdfast.consensus.raft import Raft
-from holdfast.consensus.shortage import ShortageError
+from holdfast.consensus.raft.log import RaftLog
+from holdfast.consensus.raft.raft import Raft
+from holdfast.consensus.transport import codec
 from holdfast.consensus.types import (
     FORMAT,
     KINDS,
@@ -27,6 +26,8 @@ from holdfast.consensus.types import (
     RestoreFile,
     Snapshot,
 )
+from holdfast.consensus.wal import replay, writer
+from holdfast.consensus.wal.resource_errors import ShortageError
 from tests.sim.checks import Violation
 from tests.sim.disk import PowerLoss, SimDisk
 from tests.sim.promises import Promises
@@ -145,7 +146,7 @@ class Node:
         self.flush_delay = 0.002
         self.promises = Promises(self)
         self.witness: Any = None
-        self._batch: wal.Batch | None = None  # on its way to the disk
+        self._batch: writer.Batch | None = None  # on its way to the disk
         self._led: Any = None
         self._backlog: list[tuple[bool, Callable[[], None]]] = []  # (from the network?, what)
         self._errors = 0
@@ -158,7 +159,7 @@ class Node:
     def bootstrap(self, configuration: Configuration | None, cluster_id: str) -> None:
         """A new journal, of a founder (`configuration`) or of a joiner."""
         first = [Entry(bytes([MEMBERSHIP]) + configuration.pack(), 2, 1)] if configuration else []
-        wal.create(self.disk, cluster_id, self.id, SEGMENT, first, 1 if first else 0)
+        writer.create(self.disk, cluster_id, self.id, SEGMENT, first, 1 if first else 0)
 
     def wipe(self) -> None:
         """A new disk: the server's next life knows nothing."""
@@ -193,7 +194,7 @@ class Node:
         self.generation += 1
         self.up, self.paused, self._batch, self._backlog = True, False, None, []
         self._errors = self.disk.errors
-        log, recovered = recovery.recover(self.disk, SEGMENT, NEWER if self.newer else FORMAT)
+        log, recovered = replay.recover(self.disk, SEGMENT, NEWER if self.newer else FORMAT)
         self.promises.started(recovered)
         for name in self.disk.list():
             if name.startswith("tmp-"):
@@ -315,7 +316,7 @@ class Node:
             self.kill(interrupted=True)
             self.world.on_stopped(self)
 
-    def _flushed(self, batch: wal.Batch) -> None:
+    def _flushed(self, batch: writer.Batch) -> None:
         """What Driver does in the journal's thread and after it."""
         try:
             if not self.raft.log.wal.try_write(batch):
@@ -375,7 +376,7 @@ class _Port:
     def send(self, peer: str, message: Message) -> None:
         if self.node.witness is not None:
             self.node.witness.sends(peer, message)
-        self.node.world.send(self.node.id, peer, message, wire.encode(message))
+        self.node.world.send(self.node.id, peer, message, codec.encode(message))
 
 
 class _Watch:

@@ -10,7 +10,7 @@ from __future__ import annotations
 import random
 from collections.abc import Callable
 
-from holdfast.consensus import membership
+from holdfast.consensus.raft import membership
 from holdfast.consensus.types import FORMAT, Configuration, Member, Role
 from tests.sim.node import NEWER, Node
 from tests.sim.world import World, add_learner

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Autopilot in the simulated world: the real one, of storage/raft and consensus/watch.py, on each server's own clock.
+"""Autopilot in the simulated world: the real one, of storage/raft and consensus/replica/peer_health.py, on each server's own clock.
 
 What it does is held against what the leader has heard: a server that answers is never removed as dead, and only one that was well
 all the time is made a voter.
@@ -12,9 +12,10 @@ from types import SimpleNamespace
 from typing import Any
 from unittest import mock
 
-from holdfast.consensus import clock, membership
+from holdfast.consensus.raft import membership
+from holdfast.consensus.replica.peer_health import Watch
 from holdfast.consensus.types import Configuration, Role
-from holdfast.consensus.watch import Watch
+from holdfast.eventloop import clock
 from holdfast.storage.raft.autopilot import Autopilot
 from holdfast.storage.types import AutopilotConfig
 from tests.sim.facts import Violation

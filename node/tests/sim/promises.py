@@ -16,8 +16,9 @@ from typing import TYPE_CHECKING, Any
 
 import msgpack
 
-from holdfast.consensus import quorum, recovery, wal
 from holdfast.consensus import types as t
+from holdfast.consensus.raft import quorum
+from holdfast.consensus.wal import replay, writer
 from tests.sim.checks import Violation
 from tests.sim.disk import SimDisk
 
@@ -66,27 +67,27 @@ class Journal:
 
     def add(self, kind: int, payload: bytes) -> None:
         """One more record."""
-        if kind == wal.ENTRY:
-            self.last, self.last_term = wal.ENTRY_HEAD.unpack_from(payload)
-            self.entries[self.last] = (self.last_term, zlib.crc32(memoryview(payload)[wal.ENTRY_HEAD.size :]))
-        elif kind == wal.META:
+        if kind == writer.ENTRY:
+            self.last, self.last_term = writer.ENTRY_HEAD.unpack_from(payload)
+            self.entries[self.last] = (self.last_term, zlib.crc32(memoryview(payload)[writer.ENTRY_HEAD.size :]))
+        elif kind == writer.META:
             self.term, self.voted_for = msgpack.unpackb(payload)
             self.votes = {**self.votes, self.term: self.voted_for}
-        elif kind == wal.CUT:
-            index, self.last_term = wal.ENTRY_HEAD.unpack_from(payload)
+        elif kind == writer.CUT:
+            index, self.last_term = writer.ENTRY_HEAD.unpack_from(payload)
             for gone in range(index, self.last + 1):
                 self.entries.pop(gone, None)
             self.last = index - 1
-        elif kind in (wal.SNAP, wal.RESET):
+        elif kind in (writer.SNAP, writer.RESET):
             index, term, file, _size, sha256 = msgpack.unpackb(payload)[:5]
             self.snapshot = (index, file, sha256)
-            if kind == wal.RESET:
+            if kind == writer.RESET:
                 self.entries, self.last, self.last_term = {}, index, term
-        elif kind == wal.COMMIT:
-            (self.commit,) = wal.U64.unpack(payload)
-        elif kind == wal.LEADER_COMMIT:
-            (self.leader_commit,) = wal.U64.unpack(payload)
-        elif kind == wal.REMOVED:
+        elif kind == writer.COMMIT:
+            (self.commit,) = writer.U64.unpack(payload)
+        elif kind == writer.LEADER_COMMIT:
+            (self.leader_commit,) = writer.U64.unpack(payload)
+        elif kind == writer.REMOVED:
             self.removed = True
 
     def holds(self, index: int, term: int) -> bool:
@@ -114,7 +115,7 @@ class Promises:
         self.journal: Journal | None = None  # what is durable; None before the first start
         self.over = False  # the power is gone: what a process still does is seen by nobody
         self._rng = random.Random(node.id)
-        self._writing: wal.Batch | None = None
+        self._writing: writer.Batch | None = None
 
     def started(self, recovered: t.Recovered) -> None:
         """The server has read its journal, which is durable from now on."""
@@ -128,7 +129,7 @@ class Promises:
         """See what is flushed and committed."""
         write, raise_commit = raft.log.wal.write, raft.raise_commit
 
-        def watched_write(batch: wal.Batch) -> None:
+        def watched_write(batch: writer.Batch) -> None:
             self._writing = batch
             write(batch)
             self._flushed(batch)
@@ -139,7 +140,7 @@ class Promises:
 
         raft.log.wal.write, raft.raise_commit = watched_write, watched_commit
 
-    def _flushed(self, batch: wal.Batch) -> None:
+    def _flushed(self, batch: writer.Batch) -> None:
         journal, disk = self.journal, self.node.disk
         assert journal is not None
         for kind, payload in batch.records:
@@ -149,9 +150,9 @@ class Promises:
                 raise Violation(
                     f"{self.node.id} goes back from the snapshot at {before} to one at {journal.snapshot[0]}"
                 )
-            if kind in (wal.SNAP, wal.RESET) and disk.volatile(journal.snapshot[1]):
+            if kind in (writer.SNAP, writer.RESET) and disk.volatile(journal.snapshot[1]):
                 raise Violation(f"{self.node.id}: the journal names {journal.snapshot[1]}, which is not durable")
-            if kind == wal.RESET and journal.last < journal.commit:
+            if kind == writer.RESET and journal.last < journal.commit:
                 raise Violation(f"{self.node.id} goes back to entry {journal.last}, and {journal.commit} is committed")
         self._writing = None
         volatile = [name for name in disk.list() if name.startswith("wal-") and disk.volatile(name)]
@@ -239,7 +240,7 @@ class Promises:
     def _look(self) -> None:
         """A disk call begins: perhaps a copy of this server ends here, by a kill or a power cut, and is started again twice."""
         disk = self.node.disk
-        several = self._writing is not None and sum(kind == wal.ENTRY for kind, _ in self._writing.records) > 1
+        several = self._writing is not None and sum(kind == writer.ENTRY for kind, _ in self._writing.records) > 1
         share = _OFTEN if several or disk.unsettled else _SELDOM
         if self.journal is None or self.node.rotten or self._rng.random() >= share:
             return
@@ -247,19 +248,21 @@ class Promises:
         if self._rng.random() < 0.7:
             left.power_loss()
         try:
-            log, recovered = recovery.recover(left, _SEGMENT, _ANY_FORMAT)
+            log, recovered = replay.recover(left, _SEGMENT, _ANY_FORMAT)
             found = self._found(left, recovered)
             self._compare(found, "would lose or find records")
             # What it has read it acts on: a power cut must not change it. What it writes now ends the journal.
-            lost = next((p for k, p in (self._writing.records if self._writing else ()) if k == wal.ENTRY), bytes(40))
-            log.entry(t.Entry(bytes([t.NO_OP]) * (len(lost) - wal.ENTRY_HEAD.size), found.last + 1, found.term + 1))
+            lost = next(
+                (p for k, p in (self._writing.records if self._writing else ()) if k == writer.ENTRY), bytes(40)
+            )
+            log.entry(t.Entry(bytes([t.NO_OP]) * (len(lost) - writer.ENTRY_HEAD.size), found.last + 1, found.term + 1))
             batch = log.take()
             if self._rng.random() < 0.7:
                 log.write(batch)
                 for record in batch.records:
                     found.add(*record)
             left.power_loss()
-            if not self._found(left, recovery.recover(left, _SEGMENT, _ANY_FORMAT)[1]).same(found):
+            if not self._found(left, replay.recover(left, _SEGMENT, _ANY_FORMAT)[1]).same(found):
                 raise Violation(f"{self.node.id}: what it would do after a start now would not last")
         except (t.JournalError, FileNotFoundError) as error:
             raise Violation(f"{self.node.id} would not start after a power cut now: {error}") from error

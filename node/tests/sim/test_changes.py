@@ -9,9 +9,9 @@ from functools import partial
 
 import pytest
 
-from holdfast.consensus import membership
 from holdfast.consensus import types as t
-from holdfast.consensus.seam import SUCCESS
+from holdfast.consensus.raft import membership
+from holdfast.consensus.raft.pysyncobj_adapter import SUCCESS
 from holdfast.consensus.types import Configuration, Member, RefusedError, Role
 from tests.sim.endurance import full
 from tests.sim.node import NEWER, NOTE

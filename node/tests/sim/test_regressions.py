@@ -10,9 +10,11 @@ from dataclasses import replace
 
 import pytest
 
-from holdfast.consensus import membership, recovery, wal, wire
 from holdfast.consensus import types as t
+from holdfast.consensus.raft import membership
+from holdfast.consensus.transport import codec
 from holdfast.consensus.types import Entry, Member, Role
+from holdfast.consensus.wal import replay, writer
 from tests.sim.disk import PowerLoss, SimDisk
 from tests.sim.node import SEGMENT, Node
 from tests.sim.operator import Operator
@@ -25,8 +27,8 @@ def test_what_recovery_reads_survives_the_next_power_loss(failure: str) -> None:
     """It is acknowledged as durable right after the start, be it that only the page cache had it."""
     for luck in range(30):
         disk = SimDisk(random.Random(luck))
-        wal.create(disk, "cl", "n1", SEGMENT)
-        log, _ = recovery.recover(disk, SEGMENT)
+        writer.create(disk, "cl", "n1", SEGMENT)
+        log, _ = replay.recover(disk, SEGMENT)
         entry = Entry(b"\x00" + bytes(2000), 2, 1)
         log.entry(entry)
         batch = log.take()
@@ -39,10 +41,10 @@ def test_what_recovery_reads_survives_the_next_power_loss(failure: str) -> None:
             with pytest.raises(PowerLoss):
                 log.write(batch)
             disk.crash_after = None
-        _, recovered = recovery.recover(disk, SEGMENT)
+        _, recovered = replay.recover(disk, SEGMENT)
         assert recovered.entries[-1] == entry
         disk.power_loss()
-        assert recovery.recover(disk, SEGMENT)[1].entries[-1] == entry
+        assert replay.recover(disk, SEGMENT)[1].entries[-1] == entry
 
 
 def test_the_head_of_an_earlier_attempt_at_a_segment_is_not_believed() -> None:
@@ -51,9 +53,9 @@ def test_the_head_of_an_earlier_attempt_at_a_segment_is_not_believed() -> None:
     for luck in range(300):
         rng = random.Random(luck)
         disk = SimDisk(rng)
-        wal.create(disk, "cl", "n1", 8192, [Entry(b"\x00" + bytes(7500), 2, 0)])
+        writer.create(disk, "cl", "n1", 8192, [Entry(b"\x00" + bytes(7500), 2, 0)])
         for term in (1, 2, 3, 4):
-            log, recovered = recovery.recover(disk, 8192)
+            log, recovered = replay.recover(disk, 8192)
             assert recovered.term == term - 1
             log.meta(term, "n1")
             log.write(log.take())
@@ -202,7 +204,7 @@ def test_the_answer_to_a_message_of_an_earlier_term_confirms_no_read(late: t.Mes
     stage.run(0.1)
     before = world.checks.reads
     stage.read(leader)
-    world.release([(leader.id, other, wire.encode(late))])
+    world.release([(leader.id, other, codec.encode(late))])
     stage.run(0.2)
     assert world.checks.reads == before
 

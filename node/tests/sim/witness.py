@@ -13,7 +13,7 @@ from collections.abc import Callable
 from typing import TYPE_CHECKING, Any
 
 from holdfast.consensus import types as t
-from holdfast.consensus.quorum import majority
+from holdfast.consensus.raft.quorum import majority
 from tests.sim.facts import Facts, Violation, change_fault
 
 if TYPE_CHECKING:

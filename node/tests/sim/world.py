@@ -13,9 +13,11 @@ from typing import Any
 
 import msgpack
 
-from holdfast.consensus import heard, membership, wire
 from holdfast.consensus import types as t
-from holdfast.consensus.seam import DISCARDED, SUCCESS
+from holdfast.consensus.raft import membership
+from holdfast.consensus.raft.pysyncobj_adapter import DISCARDED, SUCCESS
+from holdfast.consensus.replica import admission
+from holdfast.consensus.transport import codec
 from holdfast.consensus.types import (
     FORMAT,
     REGULAR,
@@ -171,7 +173,7 @@ class World:
         """Whether `node` lets `peer` speak. Who was removed is told so by `Raft.receive`."""
         own = peer.raft.history.latest.member(peer.id)
         key, since = f"{peer.id}/{peer.life}", own.since if own else 0
-        return node.raft.removal_of(peer.id) is not None or heard.refusal(node.raft, peer.id, key, since) is None
+        return node.raft.removal_of(peer.id) is not None or admission.refusal(node.raft, peer.id, key, since) is None
 
     def release(self, kept: list[tuple[str, str, bytes]]) -> None:
         """Messages arrive after all, whatever is cut now."""
@@ -347,7 +349,7 @@ class World:
 
 
 def _receive(node: Node, source: str, data: bytes) -> None:
-    node.run(lambda: node.raft.receive(source, wire.decode(data)), message=True)
+    node.run(lambda: node.raft.receive(source, codec.decode(data)), message=True)
 
 
 def add_learner(node_id: str, address: str = "", reads: int = FORMAT) -> Callable[[Configuration], Configuration]:

@@ -5,13 +5,13 @@ from __future__ import annotations
 
 import re
 
-from holdfast.core.audit_settings import Device
+from holdfast.audit.types import Device
 from holdfast.core.core import HoldfastCore
 from holdfast.core.request import Request
-from holdfast.core.route import Namespaces, Route
+from holdfast.core.router import Namespaces, Route
 from holdfast.logical import fields
-from holdfast.logical.answer import Answer, ApiError, Operation
-from holdfast.logical.row import Parameter
+from holdfast.logical.path_spec import Parameter
+from holdfast.logical.response import Answer, ApiError, Operation
 
 _READ, _UPDATE, _DELETE = Operation.READ, Operation.UPDATE, Operation.DELETE
 _HEADER = re.compile(r"[\w!#$%&'*+.^`|~-]{1,200}", re.ASCII)

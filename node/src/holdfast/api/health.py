@@ -5,10 +5,10 @@ from __future__ import annotations
 
 from holdfast.core.core import HoldfastCore
 from holdfast.core.request import Request
-from holdfast.core.route import Form, Namespaces, Route, Token, Where
+from holdfast.core.router import Form, Namespaces, Route, Token, Where
 from holdfast.logical import fields
-from holdfast.logical.answer import Answer, ApiError, Operation
-from holdfast.logical.row import Parameter
+from holdfast.logical.path_spec import Parameter
+from holdfast.logical.response import Answer, ApiError, Operation
 
 _DEFAULTS = {
     "activecode": 200,

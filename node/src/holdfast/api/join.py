@@ -6,9 +6,9 @@ from __future__ import annotations
 from holdfast.cluster.challenger import Challenger
 from holdfast.core.core import HoldfastCore
 from holdfast.core.request import Request
-from holdfast.core.route import SMALL, Form, Namespaces, Route, Token, Where
-from holdfast.logical.answer import Answer, ApiError, Operation, unsupported_path
-from holdfast.logical.row import CERTIFICATES, Parameter
+from holdfast.core.router import SMALL, Form, Namespaces, Route, Token, Where
+from holdfast.logical.path_spec import CERTIFICATES, Parameter
+from holdfast.logical.response import Answer, ApiError, Operation, unsupported_path
 
 _READ, _UPDATE = Operation.READ, Operation.UPDATE
 

@@ -8,10 +8,10 @@ from typing import Any
 from holdfast.barrier.keyring import FEWEST_USES, MOST_USES, SHORTEST_INTERVAL, RotationConfig
 from holdfast.core.core import HoldfastCore
 from holdfast.core.request import Request
-from holdfast.core.route import Route
+from holdfast.core.router import Route
 from holdfast.logical import fields
-from holdfast.logical.answer import Answer, ApiError, Operation
-from holdfast.logical.row import Parameter
+from holdfast.logical.path_spec import Parameter
+from holdfast.logical.response import Answer, ApiError, Operation
 
 _READ, _UPDATE = Operation.READ, Operation.UPDATE
 

@@ -4,12 +4,12 @@
 from __future__ import annotations
 
 from holdfast.core.core import HoldfastCore
-from holdfast.core.locked_users import identifier
+from holdfast.core.login.lockout import identifier
 from holdfast.core.request import Request
-from holdfast.core.route import Route
+from holdfast.core.router import Route
 from holdfast.logical import fields
-from holdfast.logical.answer import Answer, Operation
-from holdfast.logical.row import Parameter
+from holdfast.logical.path_spec import Parameter
+from holdfast.logical.response import Answer, Operation
 
 
 async def _list(core: HoldfastCore, request: Request) -> Answer:

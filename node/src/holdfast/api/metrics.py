@@ -8,11 +8,11 @@ import json
 from holdfast.core.core import HoldfastCore
 from holdfast.core.errors import sealed
 from holdfast.core.request import Request
-from holdfast.core.route import Form, Namespaces, Route, Token, Where
-from holdfast.eventloop.turns import Turns
-from holdfast.logical.answer import Answer, Operation
-from holdfast.logical.row import Parameter
-from holdfast.telemetry.metrics_forms import as_json, as_prometheus
+from holdfast.core.router import Form, Namespaces, Route, Token, Where
+from holdfast.eventloop.time_slice import Turns
+from holdfast.logical.path_spec import Parameter
+from holdfast.logical.response import Answer, Operation
+from holdfast.telemetry.metrics_formats import as_json, as_prometheus
 
 _PROMETHEUS = "prometheus"
 _FORMS = {

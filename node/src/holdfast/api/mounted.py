@@ -7,12 +7,12 @@ from dataclasses import replace
 
 from holdfast.auth.types import AuthMethod, AuthRequest
 from holdfast.core.core import HoldfastCore
-from holdfast.core.mounts import Mount
-from holdfast.core.narrowing import narrowed
+from holdfast.core.mounts.table import Mount
+from holdfast.core.pipeline.mount_request import narrowed
 from holdfast.core.request import Request
-from holdfast.core.route import SMALL, Handler, Route
-from holdfast.logical.answer import Answer, ApiError, Operation, unsupported_path
-from holdfast.storage.room import makes_room
+from holdfast.core.router import SMALL, Handler, Route
+from holdfast.logical.response import Answer, ApiError, Operation, unsupported_path
+from holdfast.storage.space_freeing import makes_room
 
 
 async def _read(_: HoldfastCore, request: Request) -> Answer | None:

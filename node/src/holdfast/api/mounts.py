@@ -8,18 +8,18 @@ from typing import Any
 
 from holdfast.api.tune import config_of
 from holdfast.auth.registry import AUTH
-from holdfast.core.acl import Acl
 from holdfast.core.core import HoldfastCore
-from holdfast.core.formats import needs_format
-from holdfast.core.mount_entry import BUILT_IN, MountEntry
-from holdfast.core.mounts import Mount
+from holdfast.core.mounts.entry import BUILT_IN, MountEntry
+from holdfast.core.mounts.table import Mount
+from holdfast.core.policy.acl import Acl
 from holdfast.core.request import Request
-from holdfast.core.route import Route, Token
+from holdfast.core.router import Route, Token
+from holdfast.core.upgrade_guard import needs_format
 from holdfast.engines.registry import ENGINES
-from holdfast.eventloop.turns import Turns
+from holdfast.eventloop.time_slice import Turns
 from holdfast.logical import fields
-from holdfast.logical.answer import Answer, ApiError, Operation
-from holdfast.logical.row import Parameter
+from holdfast.logical.path_spec import Parameter
+from holdfast.logical.response import Answer, ApiError, Operation
 
 _READ, _UPDATE, _DELETE = Operation.READ, Operation.UPDATE, Operation.DELETE
 _TO_ANYBODY = ("type", "description", "options")  # of a mount that is visible without a token

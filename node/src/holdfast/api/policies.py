@@ -5,17 +5,17 @@ from __future__ import annotations
 
 from typing import Any
 
-from holdfast.core.acl import Acl
 from holdfast.core.core import HoldfastCore
-from holdfast.core.narrowing import as_judged
-from holdfast.core.policies import Policy
-from holdfast.core.policy_hcl import decode
+from holdfast.core.pipeline.mount_request import as_judged
+from holdfast.core.policy.acl import Acl
+from holdfast.core.policy.hcl import decode
+from holdfast.core.policy.store import Policy
 from holdfast.core.request import Request
-from holdfast.core.route import Route
-from holdfast.eventloop.turns import Turns
+from holdfast.core.router import Route
+from holdfast.eventloop.time_slice import Turns
 from holdfast.logical import fields
-from holdfast.logical.answer import Answer, ApiError, Operation, wrapped
-from holdfast.logical.row import STORED, Parameter
+from holdfast.logical.path_spec import STORED, Parameter
+from holdfast.logical.response import Answer, ApiError, Operation, wrapped
 
 _READ, _UPDATE, _DELETE, _LIST = Operation.READ, Operation.UPDATE, Operation.DELETE, Operation.LIST
 

@@ -10,13 +10,13 @@ from datetime import UTC, datetime
 from typing import Any
 
 from holdfast.cluster.rotation import Rotation
-from holdfast.core.autopilot_config import AUTOPILOT_KEY, DURATIONS, autopilot_config, autopilot_dict
 from holdfast.core.core import HoldfastCore
+from holdfast.core.lifecycle.autopilot_config import AUTOPILOT_KEY, DURATIONS, autopilot_config, autopilot_dict
 from holdfast.core.request import Request
-from holdfast.core.route import Handler, Namespaces, Route
+from holdfast.core.router import Handler, Namespaces, Route
 from holdfast.logical import fields
-from holdfast.logical.answer import Answer, ApiError, Operation, unsupported_path, wrapped
-from holdfast.logical.row import Parameter
+from holdfast.logical.path_spec import Parameter
+from holdfast.logical.response import Answer, ApiError, Operation, unsupported_path, wrapped
 from holdfast.storage.types import ABSENT, RaftMembership, Server
 
 _READ, _UPDATE = Operation.READ, Operation.UPDATE

@@ -8,13 +8,13 @@ import base64
 from typing import Any
 
 from holdfast.core.core import HoldfastCore
-from holdfast.core.rekey import Made, Rekey, Wanted, made_before
 from holdfast.core.request import Request
-from holdfast.core.route import SMALL, Form, Handler, Namespaces, Route, Token, Where
-from holdfast.core.unsealing import check_length, parse_share
+from holdfast.core.router import SMALL, Form, Handler, Namespaces, Route, Token, Where
+from holdfast.core.seal.rekey import Made, Rekey, Wanted, made_before
+from holdfast.core.seal.shares import check_length, parse_share
 from holdfast.logical import fields
-from holdfast.logical.answer import Answer, ApiError, Operation
-from holdfast.logical.row import CERTIFICATES, Parameter
+from holdfast.logical.path_spec import CERTIFICATES, Parameter
+from holdfast.logical.response import Answer, ApiError, Operation
 
 _READ, _UPDATE, _DELETE = Operation.READ, Operation.UPDATE, Operation.DELETE
 _OPEN = "disable_unauthed_rekey_endpoints"

@@ -6,15 +6,15 @@ from __future__ import annotations
 
 from typing import Any
 
-from holdfast.auth.entry import random_text
+from holdfast.auth.token.entry import random_text
 from holdfast.core.core import HoldfastCore
 from holdfast.core.request import Request
-from holdfast.core.root_generation import OTP_LENGTH, Progress, decode
-from holdfast.core.route import SMALL, Form, Namespaces, Route, Token
-from holdfast.core.unsealing import parse_share
+from holdfast.core.router import SMALL, Form, Namespaces, Route, Token
+from holdfast.core.seal.generate_root import OTP_LENGTH, Progress, decode
+from holdfast.core.seal.shares import parse_share
 from holdfast.logical import fields
-from holdfast.logical.answer import Answer, ApiError, Operation
-from holdfast.logical.row import CERTIFICATES, Parameter
+from holdfast.logical.path_spec import CERTIFICATES, Parameter
+from holdfast.logical.response import Answer, ApiError, Operation
 
 _READ, _UPDATE, _DELETE = Operation.READ, Operation.UPDATE, Operation.DELETE
 _OPEN = "disable_unauthed_generate_root_endpoints"

@@ -3,12 +3,12 @@
 
 from __future__ import annotations
 
-from holdfast.consensus.shortage import lacks_room
+from holdfast.consensus.wal.resource_errors import lacks_room
 from holdfast.core.core import HoldfastCore
 from holdfast.core.request import Request
-from holdfast.core.route import Form, Namespaces, Route, Token, Where
-from holdfast.logical.answer import Answer, ApiError, Operation
-from holdfast.logical.row import CERTIFICATES, Parameter
+from holdfast.core.router import Form, Namespaces, Route, Token, Where
+from holdfast.logical.path_spec import CERTIFICATES, Parameter
+from holdfast.logical.response import Answer, ApiError, Operation
 from holdfast.storage.types import NoSpace
 
 _READ, _UPDATE = Operation.READ, Operation.UPDATE

@@ -10,14 +10,14 @@ import re
 import time
 from collections.abc import AsyncGenerator, Awaitable, Callable, Iterator
 
-from holdfast.barrier.following import UPGRADES
+from holdfast.barrier.key_upgrades import UPGRADES
 from holdfast.core.core import HoldfastCore
-from holdfast.core.formats import SAFEGUARDED, SAFEGUARDS
 from holdfast.core.metrics import SAVED_KEY
-from holdfast.core.rekey_response import RESPONSE_KEY
 from holdfast.core.request import Request
-from holdfast.core.route import Form, Namespaces, Route
-from holdfast.logical.answer import Answer, ApiError, Operation, unsupported_path
+from holdfast.core.router import Form, Namespaces, Route
+from holdfast.core.seal.rekey_response import RESPONSE_KEY
+from holdfast.core.upgrade_guard import SAFEGUARDED, SAFEGUARDS
+from holdfast.logical.response import Answer, ApiError, Operation, unsupported_path
 from holdfast.snapshot.archive import SnapshotError
 from holdfast.snapshot.restore import Restorer
 from holdfast.snapshot.save import archive_stream

@@ -5,8 +5,8 @@ from __future__ import annotations
 
 from holdfast.core.core import HoldfastCore
 from holdfast.core.request import Request
-from holdfast.core.route import Form, Namespaces, Route, Token, Where
-from holdfast.logical.answer import Answer, Operation
+from holdfast.core.router import Form, Namespaces, Route, Token, Where
+from holdfast.logical.response import Answer, Operation
 
 _READ, _UPDATE = Operation.READ, Operation.UPDATE
 

@@ -22,7 +22,7 @@ from holdfast.api import (
     tune,
     wrapping,
 )
-from holdfast.core.route import Route, Router
+from holdfast.core.router import Route, Router
 
 _FAMILIES = (
     seal,

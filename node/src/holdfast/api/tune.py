@@ -10,15 +10,15 @@ from typing import Any
 
 from holdfast.auth import lockout
 from holdfast.core.core import HoldfastCore
-from holdfast.core.formats import SAFEGUARDS, needs_format
-from holdfast.core.mount_entry import AUTH_PATH, PROTECTED, MountEntry
-from holdfast.core.mounts import Mount
+from holdfast.core.mounts.entry import AUTH_PATH, PROTECTED, MountEntry
+from holdfast.core.mounts.table import Mount
 from holdfast.core.request import Request
-from holdfast.core.route import Route
+from holdfast.core.router import Route
+from holdfast.core.upgrade_guard import SAFEGUARDS, needs_format
 from holdfast.logical import fields
-from holdfast.logical.answer import Answer, ApiError, Operation
-from holdfast.logical.lease import Limits
-from holdfast.logical.row import Parameter
+from holdfast.logical.path_spec import Parameter
+from holdfast.logical.response import Answer, ApiError, Operation
+from holdfast.logical.ttl import Limits
 
 _LISTS = {
     "audit_non_hmac_request_keys": "Fields of requests that the audit log shows as they are.",

@@ -6,11 +6,11 @@ from __future__ import annotations
 from collections.abc import Awaitable, Callable
 
 from holdfast.core.core import HoldfastCore
+from holdfast.core.lifecycle.unsealed import Unsealed
 from holdfast.core.request import Request
-from holdfast.core.route import SMALL, Handler, Route, Token
-from holdfast.core.unsealed import Unsealed
-from holdfast.logical.answer import Answer, ApiError, Operation
-from holdfast.logical.row import Parameter
+from holdfast.core.router import SMALL, Handler, Route, Token
+from holdfast.logical.path_spec import Parameter
+from holdfast.logical.response import Answer, ApiError, Operation
 
 _UPDATE = Operation.UPDATE
 

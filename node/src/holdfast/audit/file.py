@@ -12,8 +12,8 @@ import stat
 import sys
 from collections.abc import Mapping
 
+from holdfast.audit.types import DeviceKind
 from holdfast.audit.writer import Writer
-from holdfast.core.audit_settings import DeviceKind
 
 _STDOUT, _DISCARD = "stdout", "discard"
 

@@ -4,6 +4,6 @@
 from __future__ import annotations
 
 from holdfast.audit import file
-from holdfast.core.audit_settings import DeviceKind
+from holdfast.audit.types import DeviceKind
 
 DEVICES: dict[str, DeviceKind] = {"file": file.KIND}

@@ -9,7 +9,7 @@ from typing import Any
 
 from holdfast.auth.records import SECOND, Record, nanoseconds, seconds
 from holdfast.logical import fields
-from holdfast.logical.answer import ApiError
+from holdfast.logical.response import ApiError
 
 TUNED = "user_lockout_config"  # in the settings of a mount
 # The stored durations of a mount, by their names in a request.

@@ -9,7 +9,7 @@ from ipaddress import IPv4Network, IPv6Network, ip_address, ip_network
 from typing import Any
 
 from holdfast.logical import fields
-from holdfast.logical.answer import ApiError
+from holdfast.logical.response import ApiError
 
 MOST = 256  # networks in one list: each request of a token is compared with all of them
 

@@ -11,7 +11,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import bcrypt
 
-from holdfast.logical.answer import ApiError, client_gone
+from holdfast.logical.response import ApiError, client_gone
 
 _COST = 10  # OpenBao's
 _LEAST, _MOST = 5, 12  # of hashes that were made elsewhere

@@ -6,8 +6,8 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
+from holdfast.framework.view import View
 from holdfast.logical import fields, numbers
-from holdfast.mount.view import View
 from holdfast.storage.types import ABSENT, Version
 
 Record = dict[str, Any]

@@ -4,9 +4,9 @@
 from __future__ import annotations
 
 from holdfast.auth.approle.paths import AppRole
-from holdfast.auth.token_paths import TokenPaths
+from holdfast.auth.token.paths import TokenPaths
 from holdfast.auth.userpass import Userpass
-from holdfast.mount.kind import MountKind
+from holdfast.framework.backend import MountKind
 
 AUTH: dict[str, type[MountKind]] = {
     "approle": AppRole,

@@ -14,8 +14,8 @@ from holdfast.auth import networks
 from holdfast.auth.records import Record, given, nanoseconds, seconds, texts
 from holdfast.auth.types import Authentication, Lifetime
 from holdfast.logical import fields
-from holdfast.logical.answer import ApiError
-from holdfast.logical.row import Parameter
+from holdfast.logical.path_spec import Parameter
+from holdfast.logical.response import ApiError
 
 PARAMETERS = (
     Parameter(

@@ -6,10 +6,10 @@ from __future__ import annotations
 from collections.abc import Awaitable, Callable, Collection, Mapping
 from dataclasses import dataclass, field
 
-from holdfast.auth.entry import Client, TokenEntry
-from holdfast.logical.answer import Answer, ApiError
-from holdfast.mount.kind import MountKind
-from holdfast.mount.routes import MountRequest
+from holdfast.auth.token.entry import Client, TokenEntry
+from holdfast.framework.backend import MountKind
+from holdfast.framework.routes import MountRequest
+from holdfast.logical.response import Answer, ApiError
 from holdfast.storage.types import Version
 
 _INVALID_CREDENTIALS = "invalid credentials"  # in the audit log

@@ -8,18 +8,18 @@ from collections.abc import Mapping
 from typing import Any
 
 from holdfast.auth import networks, passwords
-from holdfast.auth.entry import TokenEntry
 from holdfast.auth.records import Record, encode, load, texts
 from holdfast.auth.settings import Settings, policy_names
+from holdfast.auth.token.entry import TokenEntry
 from holdfast.auth.types import AuthMethod, AuthRequest, Lifetime, LoggedIn, WrongCredentials, invalid_credentials
-from holdfast.eventloop.queues import Queues
+from holdfast.eventloop.keyed_lock import Queues
+from holdfast.framework.pagination import PAGE, list_page
+from holdfast.framework.routes import DELETE, LIST, READ, UPDATE, MountRoute, Routes
+from holdfast.framework.view import View, repeated
 from holdfast.logical import fields
-from holdfast.logical.answer import Answer, ApiError, denied
-from holdfast.logical.lease import Limits
-from holdfast.logical.row import Parameter
-from holdfast.mount.pages import PAGE, list_page
-from holdfast.mount.routes import DELETE, LIST, READ, UPDATE, MountRoute, Routes
-from holdfast.mount.view import View, repeated
+from holdfast.logical.path_spec import Parameter
+from holdfast.logical.response import Answer, ApiError, denied
+from holdfast.logical.ttl import Limits
 
 _USERS = "user/"
 _HASH = "PasswordHash"

@@ -5,7 +5,7 @@ from __future__ import annotations
 
 from collections.abc import AsyncIterator, Callable, Collection, Mapping, Sequence
 
-from holdfast.barrier.following import follow
+from holdfast.barrier.key_upgrades import follow
 from holdfast.barrier.keyring import KEYRING_KEY, BarrierError, Keyring, UnknownTerm, decrypt_secret, encrypt_value
 from holdfast.barrier.memory import Buffer, Key
 from holdfast.storage import bulk
@@ -22,7 +22,7 @@ class BarrierSealed(BarrierError):
 class Barrier:
     """Encrypts and decrypts the values of one `Storage`. Closed until `open` is called.
 
-    `low` is called when half of the uses that are stored ahead are over (core/data_keys.py).
+    `low` is called when half of the uses that are stored ahead are over (core/seal/rotation.py).
     """
 
     def __init__(self, storage: Storage) -> None:

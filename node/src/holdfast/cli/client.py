@@ -16,7 +16,7 @@ import click
 import urllib3
 
 from holdfast import durations
-from holdfast.cli import curl, own_server
+from holdfast.cli import curl, local_server
 from holdfast.cli.proxy import proxy_for
 from holdfast.logical import numbers
 
@@ -115,7 +115,7 @@ class Settings:
         }
         values |= {name: value for name, value in given.items() if value not in (None, "", False)}
         if not values["address"]:
-            own = own_server.settings()
+            own = local_server.settings()
             values["address"] = own.get("address", _DEFAULT_ADDRESS)
             if not (values["ca_cert"] or values["ca_path"]):
                 values["ca_bytes"] = values["ca_bytes"] or own.get("ca_bytes", "")

@@ -7,11 +7,11 @@ from typing import Any
 
 import click
 
-from holdfast.cli import pairs, standard
-from holdfast.cli.answers import Nothing, Printer, answer_options
+from holdfast.cli import pairs, stdio
 from holdfast.cli.client import Client, ClientError
 from holdfast.cli.flags import Command, any_format
 from holdfast.cli.options import client_command, format_option
+from holdfast.cli.responses import Nothing, Printer, answer_options
 
 _PAIRS = click.argument("data", nargs=-1, metavar="[KEY=VALUE]...")
 _WRAP, _WRAP_TTL = "sys/wrapping/wrap", "5m"  # it cannot answer without a time
@@ -106,7 +106,7 @@ def unwrap(client: Client, printer: Printer, token: str | None) -> None:
     Without TOKEN the one in use is meant; `-` reads it from standard input.
     """
     own = client.settings.token
-    token = own if token is None else standard.read_line() if token == "-" else token.strip()  # noqa: S105
+    token = own if token is None else stdio.read_line() if token == "-" else token.strip()  # noqa: S105
     if not token:
         raise click.UsageError("say which wrapping token")
     body = {"token": token} if own not in ("", token) else {}

@@ -10,7 +10,7 @@ from typing import Any
 
 import click
 
-from holdfast.cli import standard
+from holdfast.cli import stdio
 from holdfast.cli.client import Client, ClientError
 from holdfast.cli.flags import Command
 from holdfast.cli.options import client_command, format_option
@@ -254,7 +254,7 @@ def _give(shares: _Shares, key: str, nonce: str, form: str, *, verify: bool) -> 
     if key and not nonce:
         raise click.ClickException("-nonce is missing: -init has printed it")
     if key == "-":
-        key = standard.read_line()
+        key = stdio.read_line()
     elif not key:
         nonce = nonce if repeatable else status["nonce"]
         click.echo(f"Rotation nonce: {nonce}", err=True)

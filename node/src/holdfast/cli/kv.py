@@ -10,10 +10,10 @@ from typing import Any
 import click
 
 from holdfast.cli import pairs
-from holdfast.cli.answers import Nothing, Printer, answer_options, warn, wrapped
 from holdfast.cli.client import Client, ClientError
 from holdfast.cli.flags import Group, any_format
 from holdfast.cli.options import client_command
+from holdfast.cli.responses import Nothing, Printer, answer_options, warn, wrapped
 
 
 @dataclass(frozen=True, slots=True)

@@ -10,7 +10,7 @@ from collections.abc import Sequence
 import click
 
 from holdfast import __version__
-from holdfast.cli import standard
+from holdfast.cli import stdio
 from holdfast.cli.arguments import normalise
 from holdfast.cli.flags import any_format
 
@@ -98,7 +98,7 @@ def run(arguments: Sequence[str]) -> int:
         return 1
     except OSError as error:
         if error.filename is None:
-            standard.give_up()
+            stdio.give_up()
             where = "standard output did not take the answer"
         else:
             where = f"cannot use {os.fsdecode(error.filename)}"

@@ -9,11 +9,11 @@ from typing import Any
 import click
 
 from holdfast.cli import pairs
-from holdfast.cli.answers import warn
 from holdfast.cli.client import Client
 from holdfast.cli.flags import Group
 from holdfast.cli.options import client_command, format_option
 from holdfast.cli.output import go_text, show, table
+from holdfast.cli.responses import warn
 
 Column = tuple[str, Callable[[dict[str, Any]], Any]]
 _DETAILS: tuple[Column, ...] = (

@@ -9,7 +9,7 @@ from typing import Any
 import click
 from click.core import ParameterSource
 
-from holdfast.cli import standard
+from holdfast.cli import stdio
 from holdfast.cli.client import Client
 from holdfast.cli.flags import Group
 from holdfast.cli.keys import key_status, rekey, rotate, rotate_keys
@@ -38,7 +38,9 @@ def _is_default(context: click.Context, name: str) -> bool:
 
 @operator.command("init", short_help="Initialise a server.")
 @click.option("--key-shares", "-n", type=click.IntRange(1, 255), default=5, show_default=True, help="Unseal shares.")
-@click.option("--key-threshold", "-t", type=click.IntRange(1, 255), default=3, show_default=True, help="Needed of them.")
+@click.option(
+    "--key-threshold", "-t", type=click.IntRange(1, 255), default=3, show_default=True, help="Needed of them."
+)
 @click.option(
     "--pgp-keys", default="", metavar="FILE,…", help="A public key for each share, which only its owner can read then."
 )
@@ -149,7 +151,7 @@ def unseal(client: Client, key: str | None, reset: bool, migrate: bool, form: st
     if reset:
         body: dict[str, Any] = {"reset": True}
     elif key == "-":
-        body = {"key": standard.read_line()}
+        body = {"key": stdio.read_line()}
     else:
         body = {"key": key or click.prompt("Unseal Key (will be hidden)", hide_input=True, err=True)}
     seal = client.put("sys/unseal", {**body, **({"migrate": True} if migrate else {})})

@@ -9,7 +9,7 @@ from typing import Any
 
 import click
 
-from holdfast.cli import standard
+from holdfast.cli import stdio
 from holdfast.logical import numbers
 
 
@@ -66,7 +66,7 @@ def _value(text: str) -> str:
 def _read(source: str) -> str:
     """The text of `@file`, or of standard input."""
     if source == "-":
-        return standard.read_all()
+        return stdio.read_all()
     try:
         return Path(source[1:]).read_bytes().decode()
     except OSError as error:

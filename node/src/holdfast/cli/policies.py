@@ -7,12 +7,12 @@ from pathlib import Path
 
 import click
 
-from holdfast.cli import standard
-from holdfast.cli.answers import Nothing, warn
+from holdfast.cli import stdio
 from holdfast.cli.client import Client
 from holdfast.cli.flags import Group
 from holdfast.cli.options import client_command, format_option
 from holdfast.cli.output import show
+from holdfast.cli.responses import Nothing, warn
 
 
 @click.group(cls=Group, short_help="The ACL policies.")
@@ -62,7 +62,7 @@ def read(client: Client, name: str, form: str) -> None:
 @client_command
 def write(client: Client, name: str, file: str) -> None:
     """Write the policy NAME from a FILE; `-` is standard input."""
-    text = standard.read_all() if file == "-" else _content(file)
+    text = stdio.read_all() if file == "-" else _content(file)
     name = name.strip().lower()
     warn(client.send("PUT", f"sys/policies/acl/{name}", {"policy": text}))
     click.echo(f"Success! Uploaded policy: {name}")
@@ -73,8 +73,8 @@ def write(client: Client, name: str, file: str) -> None:
 def fmt(file: Path) -> None:
     """Bring the policy in FILE into the usual form, comments included. What is no policy is left as it is."""
     from holdfast.core.paths import Paths
-    from holdfast.core.policy_hcl import PolicySyntaxError
-    from holdfast.core.policy_rules import parse_policy
+    from holdfast.core.policy.hcl import PolicySyntaxError
+    from holdfast.core.policy.parser import parse_policy
     from holdfast.hcl.formatting import formatted
 
     text = _content(str(file))

@@ -8,7 +8,7 @@ from typing import Any
 
 import click
 
-from holdfast.cli import standard
+from holdfast.cli import stdio
 from holdfast.cli.client import Client
 from holdfast.cli.flags import Group, any_format
 from holdfast.cli.options import client_command, format_option
@@ -101,7 +101,7 @@ def remove_peer(client: Client, server_id: str, given: str | None) -> None:
     """
     body = {"server_id": server_id}
     if given:
-        body["dr_operation_token"] = standard.read_line() if given == "-" else given
+        body["dr_operation_token"] = stdio.read_line() if given == "-" else given
     answer = client.put("sys/storage/raft/remove-peer", body) or {}
     for warning in answer.get("warnings") or []:
         click.echo(f"WARNING! {warning}", err=True)

@@ -12,7 +12,7 @@ from typing import Any
 
 import click
 
-from holdfast.cli import standard
+from holdfast.cli import stdio
 from holdfast.cli.client import Client
 from holdfast.cli.flags import Command
 from holdfast.cli.options import client_command, format_option
@@ -66,7 +66,7 @@ def generate_root(
         made = "".join(secrets.choice(letters) for _ in range(client.get(_ATTEMPT)["data"]["otp_length"]))
         _one("otp", made, form)
     elif encoded:
-        _one("token", _decode(standard.read_all() if encoded == "-" else encoded, otp), form)
+        _one("token", _decode(stdio.read_all() if encoded == "-" else encoded, otp), form)
     elif cancel:
         client.send("DELETE", _ATTEMPT)
         click.echo("Success! Root token generation canceled (if it was started)")
@@ -85,7 +85,7 @@ def _share(status: dict[str, Any], key: str, nonce: str) -> dict[str, str]:
     if key and not nonce:
         raise click.ClickException("-nonce is missing: -init has printed it")
     if key == "-":
-        key = standard.read_line()
+        key = stdio.read_line()
     elif not key:
         click.echo(f"Operation nonce: {status['nonce']}", err=True)
         key, nonce = click.prompt("Unseal Key (will be hidden)", hide_input=True, err=True), status["nonce"]

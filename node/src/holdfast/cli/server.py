@@ -19,7 +19,7 @@ import click
 
 from holdfast import __version__
 from holdfast.cli.flags import Command
-from holdfast.cli.standard import give_up
+from holdfast.cli.stdio import give_up
 from holdfast.config import Config, ConfigError, Listener, load_config
 from holdfast.config.certificates import with_certificates
 from holdfast.hcl.values import host_port, join_host_port
@@ -124,8 +124,8 @@ def _dev_config(address: str, folder: str) -> Config:
 
 def _run(config: Config, dev: str | None, reread: Callable[[], Config]) -> None:
     """`dev` is the wanted root token of a development server ("": a generated one), None for a real one."""
-    from holdfast.cli.protection import protect
-    from holdfast.eventloop.steps import new_event_loop
+    from holdfast.cli.hardening import protect
+    from holdfast.eventloop.watchdog import new_event_loop
     from holdfast.http.accept import raise_descriptor_limit
     from holdfast.http.server import ListenError
     from holdfast.http.tls import TlsError
@@ -149,7 +149,7 @@ def _run(config: Config, dev: str | None, reread: Callable[[], Config]) -> None:
 async def _serve(
     config: Config, dev: str | None, reread: Callable[[], Config], logger: logging.Logger, protection: str
 ) -> None:
-    from holdfast.eventloop.steps import watch
+    from holdfast.eventloop.watchdog import watch
     from holdfast.node import Node, pid_file
 
     node = Node(config, logger)

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import click
 
-from holdfast.cli import standard
+from holdfast.cli import stdio
 
 # A public key between its headers and its checksum.
 _ARMOUR = re.compile(
@@ -36,7 +36,7 @@ def show_keys(text: str) -> None:
     try:
         click.echo(text)
     except OSError as error:
-        standard.give_up()
+        stdio.give_up()
         click.echo(text, err=True)
         raise click.ClickException(
             f"standard output did not take the keys ({error.strerror}): they are above, and nowhere else. Keep them"

@@ -14,11 +14,11 @@ from typing import Any, BinaryIO
 
 import click
 
-from holdfast.cli.answers import warn
 from holdfast.cli.client import Client
 from holdfast.cli.flags import Command, Group, any_format
 from holdfast.cli.options import client_command, format_option
 from holdfast.cli.output import key_value, show, table
+from holdfast.cli.responses import warn
 from holdfast.snapshot import inspect as inspection
 from holdfast.snapshot.archive import SnapshotError, Verified
 from holdfast.snapshot.packed import as_saved

@@ -8,12 +8,12 @@ from typing import Any
 
 import click
 
-from holdfast.cli import pairs, standard
-from holdfast.cli.answers import Printer, answer_options, wrapped
+from holdfast.cli import pairs, stdio
 from holdfast.cli.client import Client, ClientError, token_file, variable
 from holdfast.cli.flags import Command, Group, any_format
 from holdfast.cli.options import client_command, format_option
 from holdfast.cli.output import show
+from holdfast.cli.responses import Printer, answer_options, wrapped
 
 _ACCESSOR = click.option("--accessor", is_flag=True, help="What is given is an accessor.")
 _TOKEN = click.argument("token", required=False, default="")
@@ -25,7 +25,7 @@ def token() -> None:
 
 
 def _given(text: str) -> str:
-    return standard.read_line() if text == "-" else text.strip()
+    return stdio.read_line() if text == "-" else text.strip()
 
 
 @token.command("create", short_help="Make a token.")

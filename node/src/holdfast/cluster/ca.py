@@ -14,7 +14,7 @@ from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.x509.oid import ExtendedKeyUsageOID, NameOID
 
-from holdfast.consensus.certificates import subject
+from holdfast.consensus.transport.certificates import subject
 
 RAFT_TLS_KEY = "core/raft/tls"
 _FORMAT = 1

@@ -18,9 +18,9 @@ from typing import Any
 
 from holdfast.cluster import binding
 from holdfast.cluster.ca import CertificateError, ClusterCa, public_bytes
-from holdfast.consensus import clock
+from holdfast.eventloop import clock
 from holdfast.logical import fields
-from holdfast.logical.answer import ApiError
+from holdfast.logical.response import ApiError
 from holdfast.seals.types import Seal, SealConfig
 from holdfast.storage.directory import checked_id
 from holdfast.storage.types import NotLeader, RaftMembership, Server

@@ -16,14 +16,14 @@ from collections.abc import Awaitable, Callable, Sequence
 from typing import Any
 
 from holdfast.cluster import binding, challenger
-from holdfast.cluster.asking import Asker, Challenge
 from holdfast.cluster.failure import MISMATCH, NOT_PENDING, REFUSED, Failure, JoinError, Progress
 from holdfast.cluster.params import JoinParams
-from holdfast.logical.answer import ApiError
+from holdfast.cluster.probing import Asker, Challenge
+from holdfast.logical.response import ApiError
 from holdfast.remote.client import RemoteError, Target
 from holdfast.seals.types import Seal, SealConfig, SealError
 from holdfast.storage.types import Identity, RaftMembership, Server, StorageError
-from holdfast.telemetry.rationed import Rationed
+from holdfast.telemetry.rate_limit import Rationed
 
 _FAILED = "failed to join raft cluster: failed to get raft challenge"
 _NOT_ANSWERED = "failed to join raft cluster: failed to send answer to raft leader node"

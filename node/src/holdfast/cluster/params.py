@@ -10,7 +10,7 @@ from typing import Any
 from holdfast.cluster.failure import SEARCH, Failure, JoinError, shown
 from holdfast.discovery.registry import Search, search
 from holdfast.discovery.types import DiscoveryError, configured
-from holdfast.logical.answer import ApiError
+from holdfast.logical.response import ApiError
 from holdfast.remote.client import RemoteClient, RemoteError, TlsMaterial, TlsMaterialError
 
 _TLS = ("leader_ca_cert", "leader_client_cert", "leader_client_key", "leader_tls_servername")

@@ -6,7 +6,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from holdfast.audit.registry import DEVICES
-from holdfast.core.audit_settings import OPTIONS, AuditSettings, Device
+from holdfast.audit.types import OPTIONS, AuditSettings, Device
 from holdfast.hcl import values as v
 from holdfast.hcl.block import Block, as_blocks, labelled
 from holdfast.hcl.errors import ConfigError

@@ -6,14 +6,14 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from holdfast.config import audit, listener, lockout, missing, telemetry
+from holdfast.config import audit, listener, lockout, telemetry, unsupported
 from holdfast.config.tree import Config
 from holdfast.hcl import environment
 from holdfast.hcl import values as v
 from holdfast.hcl.block import Block, labelled
 from holdfast.hcl.errors import ConfigError
 from holdfast.hcl.read import Reader, leniently, scalars
-from holdfast.logical.lease import Limits
+from holdfast.logical.ttl import Limits
 from holdfast.seals.registry import AUTO, SHARED, check_shared
 from holdfast.seals.types import AutoSeal
 from holdfast.storage import registry
@@ -52,7 +52,7 @@ _IN_STORAGE = {
 
 def fold(raw: Block) -> Block:
     """One file, with the names of settings and blocks as they are known here."""
-    raw.fold([*TOP, *_BLOCKS, *_OLD_NAMES, *missing.TOP])
+    raw.fold([*TOP, *_BLOCKS, *_OLD_NAMES, *unsupported.TOP])
     return raw
 
 
@@ -67,7 +67,7 @@ def build(raw: Block, environ: Mapping[str, str]) -> Config:
         if key in raw and not leniently(raw, key, v.boolean, warnings):
             del raw[key]
     top = scalars(raw, TOP, environment.overrides(environ, environment.TOP_LEVEL))
-    missing.check(raw, {*TOP, *_BLOCKS}, missing.TOP, "", warnings)
+    unsupported.check(raw, {*TOP, *_BLOCKS}, unsupported.TOP, "", warnings)
     storage = _storage(raw, "storage", top, environ, warnings)
     for _, block in labelled(raw, "ha_storage")[:1]:
         storage = combine(block, storage, _storage(raw, "ha_storage", top, environ, warnings))

@@ -9,7 +9,7 @@ import socket
 from dataclasses import replace
 from typing import Any
 
-from holdfast.config import missing, telemetry
+from holdfast.config import telemetry, unsupported
 from holdfast.hcl import values as v
 from holdfast.hcl.block import Block, as_blocks
 from holdfast.hcl.errors import ConfigError
@@ -62,8 +62,8 @@ def parse(label: str, block: Block, warnings: list[str], **defaults: Any) -> Lis
     if label != "tcp":
         raise ConfigError(f'{block.where()}: listener "{label}" is not supported, use "tcp"')
     known = {*_KEYS, *_PROXIES, "custom_response_headers", "telemetry"}
-    block.fold([*known, *missing.LISTENER])
-    missing.check(block, known, missing.LISTENER, 'listener "tcp"', warnings)
+    block.fold([*known, *unsupported.LISTENER])
+    unsupported.check(block, known, unsupported.LISTENER, 'listener "tcp"', warnings)
     metrics = telemetry.of_listener(block, warnings)
     # 0 is the default of a number, as in OpenBao: never "nothing", and never "no limit".
     found = defaults | {key: value for key, value in scalars(block, _KEYS).items() if value or not _is_number(value)}

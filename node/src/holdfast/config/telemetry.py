@@ -10,8 +10,8 @@ import re
 from collections.abc import Mapping
 from typing import Any
 
-from holdfast.config import missing
-from holdfast.config.missing import Missing
+from holdfast.config import unsupported
+from holdfast.config.unsupported import Missing
 from holdfast.hcl import values as v
 from holdfast.hcl.block import Block, as_blocks
 from holdfast.hcl.errors import ConfigError
@@ -76,7 +76,7 @@ def of_listener(listener: Block, warnings: list[str]) -> dict[str, Any]:
     for block in blocks:
         for alias in _ALIASES.keys() & block.keys():
             block.setdefault(_ALIASES[alias], block.pop(alias))
-    return _read(blocks, LISTENER_KEYS, missing.LISTENER_TELEMETRY, warnings)
+    return _read(blocks, LISTENER_KEYS, unsupported.LISTENER_TELEMETRY, warnings)
 
 
 def _read(
@@ -85,7 +85,7 @@ def _read(
     found: dict[str, Any] = {}
     for block in blocks:
         block.fold(readers)
-        missing.check(block, readers, others, "telemetry", warnings)
+        unsupported.check(block, readers, others, "telemetry", warnings)
         for key, reader in readers.items():
             try:
                 found |= scalars(block, {key: reader})

@@ -5,8 +5,8 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field, fields
 
+from holdfast.audit.types import AuditSettings
 from holdfast.auth.lockout import Lockouts
-from holdfast.core.audit_settings import AuditSettings
 from holdfast.http.listener import Listener
 from holdfast.seals.types import AutoSeal
 from holdfast.storage.member import StorageConfig

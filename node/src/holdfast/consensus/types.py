@@ -72,7 +72,8 @@ class Role(IntEnum):
 class Member:
     """One server of a configuration: identity, cluster address host:port, suffrage, highest format that it reads.
 
-    `key`: the mark of its certificate's key (consensus/hello.py), "" when that is not known; `since`: a log index that tells when
+    `key`: the mark of its certificate's key (consensus/transport/hello.py), "" when that is not known; `since`: a log
+    index that tells when
     it was added. A name can be used again, by another machine, and only this tells them apart. `more`: what a later version has
     stored beside; it is kept.
     """
@@ -233,7 +234,7 @@ class Timing:
     sync_bytes: int = 4 * 1024 * 1024  # of an incoming state file: many short syncs, not one that stops the loop
     compact_bytes: int = 48 * 1024 * 1024  # of log since the last snapshot (architecture.md: compaction)
     keep_bytes: int = 16 * 1024 * 1024  # of log kept behind a snapshot for servers that lag
-    lease_reads: bool = False  # reads trust the clocks instead of asking a majority (consensus/reads.py)
+    lease_reads: bool = False  # reads trust the clocks instead of asking a majority (consensus/raft/reads.py)
     sticky: float = 0.4  # `election` of the server with the least performance_multiplier: a lease counts on all of them
 
     @property

@@ -7,10 +7,10 @@ import asyncio
 import logging
 from collections.abc import Sequence
 
-from holdfast.core.audit_settings import AuditSettings, Device
-from holdfast.core.audit_table import check_format
+from holdfast.audit.types import AuditSettings, Device
+from holdfast.core.audit.table import check_format
 from holdfast.core.core import HoldfastCore
-from holdfast.logical.answer import ApiError
+from holdfast.logical.response import ApiError
 
 _LOGGER = logging.getLogger("holdfast.audit")
 _OPENING = 2.0  # seconds that a device may take to open; one that is slower may come yet, and is not refused

@@ -10,32 +10,32 @@ import logging
 from collections.abc import Sequence
 from typing import Any
 
+from holdfast.api.status import Status
+from holdfast.audit.types import AuditSettings
 from holdfast.auth.lockout import Lockouts
-from holdfast.barrier.following import KeysReplaced
+from holdfast.barrier.key_upgrades import KeysReplaced
 from holdfast.barrier.keyring import BarrierError
 from holdfast.barrier.memory import Key
 from holdfast.cluster.ca import ClusterCa
 from holdfast.cluster.failure import NOT_PENDING
 from holdfast.cluster.joiner import Joiner
 from holdfast.cluster.params import JoinParams, parse
-from holdfast.core import initialize, shared
-from holdfast.core.audit_devices import Devices
-from holdfast.core.audit_settings import AuditSettings
-from holdfast.core.audit_table import check_format
+from holdfast.core.audit.devices import Devices
+from holdfast.core.audit.table import check_format
 from holdfast.core.errors import removed, sealed, translate
-from holdfast.core.known import Known
-from holdfast.core.loader import Loader
+from holdfast.core.lifecycle import ha_storage, initialize
+from holdfast.core.lifecycle.loader import Loader
+from holdfast.core.lifecycle.serving import TAKEOVER, Serving
+from holdfast.core.lifecycle.unsealed import Unsealed
 from holdfast.core.metrics import Metrics
-from holdfast.core.opening import POLL, Opener, leader_known, open_arriving, open_keyring
-from holdfast.core.own_seal import OwnSeals
 from holdfast.core.paths import Paths
-from holdfast.core.seal_health import SealHealth
-from holdfast.core.serving import TAKEOVER, Serving
-from holdfast.core.status import Status
-from holdfast.core.unsealed import Unsealed
-from holdfast.core.unsealing import check_length, parse_share
-from holdfast.logical.answer import ApiError
-from holdfast.logical.lease import Limits
+from holdfast.core.seal.config_cache import Known
+from holdfast.core.seal.configured import OwnSeals
+from holdfast.core.seal.health import SealHealth
+from holdfast.core.seal.shares import check_length, parse_share
+from holdfast.core.seal.unseal import POLL, Opener, leader_known, open_arriving, open_keyring
+from holdfast.logical.response import ApiError
+from holdfast.logical.ttl import Limits
 from holdfast.remote import client as remote_client
 from holdfast.seals.types import Seal, SealConfig, SealError
 from holdfast.snapshot.restore import Restorer
@@ -319,7 +319,7 @@ class HoldfastCore(Serving):
             if cluster.has_state() or (self.known.stored and not self.ha_only):
                 return {"joined": True}
             if self.ha_only:
-                parsed = await shared.with_leader(self._opened, parsed, stored=self.known.stored)
+                parsed = await ha_storage.with_leader(self._opened, parsed, stored=self.known.stored)
         # From here on without the lock: whatever is at the address, init, unseal and seal do not wait for it.
         return {"joined": await joiner.join(parsed)}
 
@@ -328,7 +328,7 @@ class HoldfastCore(Serving):
         if self.cluster is None:
             raise ApiError(500, "raft backend not in use")
         async with self._one_at_a_time:
-            await shared.bootstrap(self.storage, self._opened)
+            await ha_storage.bootstrap(self.storage, self._opened)
 
     def join_status(self) -> dict[str, Any]:
         """`sys/storage/raft/join-status`: what may be told to anybody of a join that is under way."""

@@ -5,7 +5,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-from holdfast.logical.answer import ApiError, StandbyError
+from holdfast.logical.response import ApiError, StandbyError
 from holdfast.seals.types import SealError
 from holdfast.storage.types import (
     EntryTooLarge,

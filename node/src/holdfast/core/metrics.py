@@ -17,16 +17,16 @@ from typing import TYPE_CHECKING, Any, Protocol, runtime_checkable
 
 from cryptography import x509
 
-from holdfast.auth.token_records import ID_PREFIX
+from holdfast.auth.token.records import ID_PREFIX
 from holdfast.barrier.keyring import BarrierError
-from holdfast.logical.answer import ApiError
+from holdfast.logical.response import ApiError
 from holdfast.storage.types import AutopilotState, Event, RaftMembership, StorageError
 from holdfast.telemetry.metrics import Family, Kind, Tally, Telemetry, add, gauge
-from holdfast.telemetry.metrics_forms import Scrape
+from holdfast.telemetry.metrics_formats import Scrape
 
 if TYPE_CHECKING:
     from holdfast.core.core import HoldfastCore
-    from holdfast.core.unsealed import Unsealed
+    from holdfast.core.lifecycle.unsealed import Unsealed
 
 SAVED_KEY = "sys/metrics/snapshot"  # {"time": Unix seconds} of the last snapshot that a client has taken to its end
 _WRITE = 2.0  # seconds that the end of a download waits for that record

@@ -8,15 +8,15 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any
 from urllib.parse import parse_qsl, quote
 
-from holdfast.logical.answer import Answer, ApiError, Operation
+from holdfast.logical.response import Answer, ApiError, Operation
 
 if TYPE_CHECKING:
-    from holdfast.auth.entry import Client
-    from holdfast.core.acl import Acl
-    from holdfast.core.audit import AuditDevice
-    from holdfast.core.mounts import Mount
-    from holdfast.core.route import Route, Token
-    from holdfast.mount.routes import MountRoute
+    from holdfast.auth.token.entry import Client
+    from holdfast.core.audit.broker import AuditDevice
+    from holdfast.core.mounts.table import Mount
+    from holdfast.core.policy.acl import Acl
+    from holdfast.core.router import Route, Token
+    from holdfast.framework.routes import MountRoute
 
 PREFIX = "/v1/"
 MOST_FIELDS = 1000  # of a query or a form

@@ -10,16 +10,16 @@ from __future__ import annotations
 import time
 from typing import Any
 
-from holdfast.auth.entry import WRAPPING, Client, TokenEntry, random_text
 from holdfast.auth.records import SECOND
-from holdfast.auth.token import TokenStore
+from holdfast.auth.token.entry import WRAPPING, Client, TokenEntry, random_text
+from holdfast.auth.token.store import TokenStore
 from holdfast.barrier.barrier import Barrier
-from holdfast.core.lengths import exceeds
-from holdfast.core.mounts import MountTable
+from holdfast.core.field_limits import exceeds
+from holdfast.core.mounts.table import MountTable
 from holdfast.core.request import Request
 from holdfast.logical import fields, numbers
-from holdfast.logical.answer import Answer, ApiError
-from holdfast.storage.room import makes_room
+from holdfast.logical.response import Answer, ApiError
+from holdfast.storage.space_freeing import makes_room
 from holdfast.storage.types import EntryTooLarge
 
 _RESPONSE, _INFO = "response", "wrapinfo"  # in the cubbyhole

@@ -6,9 +6,9 @@ from __future__ import annotations
 from dataclasses import replace
 
 from holdfast.engines.kv1 import Kv1
-from holdfast.logical.answer import Answer
-from holdfast.mount.kind import MountKind
-from holdfast.mount.routes import MountRequest, Routes
+from holdfast.framework.backend import MountKind
+from holdfast.framework.routes import MountRequest, Routes
+from holdfast.logical.response import Answer
 
 (_SECRET,) = Kv1.routes.rows
 

@@ -7,10 +7,10 @@ from collections.abc import Mapping
 
 from holdfast.engines.kv1 import Kv1
 from holdfast.engines.kv2 import Kv2
-from holdfast.logical.answer import ApiError
-from holdfast.logical.lease import Limits
-from holdfast.mount.kind import MountKind
-from holdfast.mount.view import View
+from holdfast.framework.backend import MountKind
+from holdfast.framework.view import View
+from holdfast.logical.response import ApiError
+from holdfast.logical.ttl import Limits
 
 _BY_NAME = {"kv-v1": "1", "kv-v2": "2"}
 

@@ -6,14 +6,14 @@ from __future__ import annotations
 from typing import Any
 
 from holdfast.engines import stored
-from holdfast.eventloop.queues import Queues
-from holdfast.logical.answer import Answer, ApiError
+from holdfast.eventloop.keyed_lock import Queues
+from holdfast.framework.backend import MountKind
+from holdfast.framework.pagination import list_page, scan_page
+from holdfast.framework.routes import DELETE, LIST, READ, SCAN, UPDATE, MountRequest, MountRoute, Routes
+from holdfast.framework.view import View, repeated
 from holdfast.logical.fields import parse_duration
-from holdfast.logical.lease import Limits
-from holdfast.mount.kind import MountKind
-from holdfast.mount.pages import list_page, scan_page
-from holdfast.mount.routes import DELETE, LIST, READ, SCAN, UPDATE, MountRequest, MountRoute, Routes
-from holdfast.mount.view import View, repeated
+from holdfast.logical.response import Answer, ApiError
+from holdfast.logical.ttl import Limits
 from holdfast.storage.types import ABSENT
 
 

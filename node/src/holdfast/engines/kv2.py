@@ -28,16 +28,16 @@ from holdfast.engines.kv2_model import (
     strip_values,
     timestamp,
 )
-from holdfast.eventloop.queues import Queues
+from holdfast.eventloop.keyed_lock import Queues
+from holdfast.framework.backend import MountKind
+from holdfast.framework.pagination import PAGE, list_page, scan_page
+from holdfast.framework.routes import DELETE, LIST, PATCH, READ, SCAN, UPDATE, MountRequest, MountRoute, Routes
+from holdfast.framework.view import View, repeated
 from holdfast.logical import fields
-from holdfast.logical.answer import Answer, ApiError, unsupported_operation
-from holdfast.logical.lease import Limits
-from holdfast.logical.row import Parameter
-from holdfast.mount.kind import MountKind
-from holdfast.mount.pages import PAGE, list_page, scan_page
-from holdfast.mount.routes import DELETE, LIST, PATCH, READ, SCAN, UPDATE, MountRequest, MountRoute, Routes
-from holdfast.mount.view import View, repeated
-from holdfast.storage.room import makes_room
+from holdfast.logical.path_spec import Parameter
+from holdfast.logical.response import Answer, ApiError, unsupported_operation
+from holdfast.logical.ttl import Limits
+from holdfast.storage.space_freeing import makes_room
 from holdfast.storage.types import ABSENT, PreconditionFailed, Version
 
 _ATTEMPTS = 5

@@ -10,7 +10,7 @@ from typing import Any, TypeVar
 
 from holdfast.engines import stored
 from holdfast.logical import fields
-from holdfast.logical.answer import ApiError
+from holdfast.logical.response import ApiError
 
 _T = TypeVar("_T")
 SETTINGS = ("max_versions", "cas_required", "metadata_cas_required", "delete_version_after", "custom_metadata")

@@ -5,7 +5,7 @@ from __future__ import annotations
 
 from holdfast.engines.cubbyhole import Cubbyhole
 from holdfast.engines.kv import Kv
-from holdfast.mount.kind import MountKind
+from holdfast.framework.backend import MountKind
 
 ENGINES: dict[str, type[MountKind]] = {
     "kv": Kv,

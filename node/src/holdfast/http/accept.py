@@ -16,8 +16,8 @@ from itertools import islice
 from operator import itemgetter
 from typing import Any
 
-from holdfast.consensus.accept import hand_over, readable
-from holdfast.eventloop.rounds import Rounds
+from holdfast.consensus.transport.accept import hand_over, readable
+from holdfast.eventloop.fair_share import Rounds
 from holdfast.http import tls
 
 _BACKLOG = 2048

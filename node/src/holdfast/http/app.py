@@ -11,7 +11,7 @@ from collections.abc import Coroutine
 from typing import Any
 
 from holdfast.core.request import PREFIX, Request
-from holdfast.core.route import Form, Route, Token, Where
+from holdfast.core.router import Form, Route, Token, Where
 from holdfast.http import forwarding
 from holdfast.http.asgi import Receive, Scope, Send
 from holdfast.http.body import Disconnected, pieces
@@ -24,7 +24,7 @@ from holdfast.http.message import Redirect, Reply, Stream
 from holdfast.http.proxies import Proxies
 from holdfast.http.request import decode, prepare, request_id
 from holdfast.http.time_limit import TimeLimit
-from holdfast.logical.answer import Answer, ApiError, Operation, StandbyError, unsupported_path
+from holdfast.logical.response import Answer, ApiError, Operation, StandbyError, unsupported_path
 from holdfast.storage.types import Body, NotLeader, Whole, close
 
 

@@ -10,14 +10,14 @@ from typing import Any
 from urllib.parse import parse_qsl
 
 from holdfast.core.request import MOST_FIELDS
-from holdfast.eventloop.turns import Turns
+from holdfast.eventloop.time_slice import Turns
 from holdfast.http import stepwise
 from holdfast.http.asgi import Receive
 from holdfast.http.complexity import JsonLimits, TooComplex, TooDeep, check, is_plain
 from holdfast.http.stepwise import MAX_SPACE, Syntax
 from holdfast.logical import numbers
-from holdfast.logical.answer import ApiError
 from holdfast.logical.numbers import Number
+from holdfast.logical.response import ApiError
 
 _AT_ONCE = 64 * 1024  # bytes that Python's decoder may be given in one go
 _FEW = 10_000  # values in a larger body that is given to it all the same

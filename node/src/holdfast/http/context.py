@@ -6,8 +6,8 @@ from __future__ import annotations
 import logging
 from dataclasses import dataclass, field
 
-from holdfast.core.pipeline import Pipeline
-from holdfast.eventloop.rounds import Rounds
+from holdfast.core.pipeline.pipeline import Pipeline
+from holdfast.eventloop.fair_share import Rounds
 from holdfast.http.budget import STRANGERS_LIMIT, Budget
 from holdfast.http.complexity import JsonLimits
 from holdfast.http.message import Headers

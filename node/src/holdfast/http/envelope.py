@@ -5,11 +5,11 @@ from __future__ import annotations
 
 from typing import Any
 
-from holdfast.eventloop.turns import Turns
+from holdfast.eventloop.time_slice import Turns
 from holdfast.http.message import Reply
-from holdfast.logical.answer import Answer, ApiError, Operation
 from holdfast.logical.numbers import Encoded, encode_line
 from holdfast.logical.numbers import encode as encode_json
+from holdfast.logical.response import Answer, ApiError, Operation
 
 _AT_ONCE = 10_000  # keys
 _HERE = b"\0"  # where the list belongs; JSON has no such byte

@@ -15,11 +15,11 @@ from uvicorn.protocols.http.flow_control import FlowControl
 from uvicorn.protocols.http.httptools_impl import STATUS_LINE
 
 from holdfast.core.request import Request
-from holdfast.core.route import Token
+from holdfast.core.router import Token
 from holdfast.http.app import Application, too_large
 from holdfast.http.budget import LARGE
 from holdfast.http.message import Reply
-from holdfast.logical.answer import ApiError
+from holdfast.logical.response import ApiError
 
 _BUSY = "too many request bodies are arriving at once; try again"
 # How much of a body, in bytes and seconds, is still read after its refusal, so that the client reads that: of a stranger,

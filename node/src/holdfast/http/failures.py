@@ -9,8 +9,8 @@ import traceback
 from holdfast.core.request import Request
 from holdfast.http.envelope import api_error, errors
 from holdfast.http.message import Redirect, Reply
-from holdfast.logical.answer import ApiError, StandbyError
-from holdfast.telemetry.rationed import Rationed
+from holdfast.logical.response import ApiError, StandbyError
+from holdfast.telemetry.rate_limit import Rationed
 
 NO_ACTIVE_NODE = "local node not active but active cluster node not found"
 

@@ -8,8 +8,8 @@ from typing import Any
 
 from holdfast.http.body import decode_object, json_kind
 from holdfast.http.complexity import JsonLimits
-from holdfast.logical.answer import ApiError
-from holdfast.logical.row import Parameter
+from holdfast.logical.path_spec import Parameter
+from holdfast.logical.response import ApiError
 
 STRING, BOOL, INT, UINT, STRINGS = "string", "bool", "int", "uint", "[]string"
 

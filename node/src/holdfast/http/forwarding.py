@@ -22,7 +22,7 @@ from holdfast.http.complexity import JsonLimits
 from holdfast.http.context import Context
 from holdfast.http.failures import NO_ACTIVE_NODE
 from holdfast.http.message import Reply, Stream
-from holdfast.logical.answer import ApiError, StandbyError
+from holdfast.logical.response import ApiError, StandbyError
 from holdfast.storage.types import (
     Body,
     HighAvailability,

@@ -4,8 +4,8 @@
 from __future__ import annotations
 
 from holdfast.core.request import Request
-from holdfast.logical.answer import ApiError
 from holdfast.logical.fields import parse_duration
+from holdfast.logical.response import ApiError
 
 _WRAP_TTL = b"x-vault-wrap-ttl"
 _WRAP_FORMAT = b"x-vault-wrap-format"

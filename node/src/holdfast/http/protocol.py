@@ -27,7 +27,7 @@ from holdfast.http.exchange import DRAIN, Exchange
 from holdfast.http.listener import Listener
 from holdfast.http.request import request_id
 from holdfast.http.upgrade import Resumed, head_without
-from holdfast.logical.answer import ApiError
+from holdfast.logical.response import ApiError
 
 _VERB = re.compile(rb"(LIST|SCAN) ")
 _VERBS = (b"LIST ", b"SCAN ")

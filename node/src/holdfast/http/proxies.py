@@ -8,7 +8,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 
 from holdfast.core.request import Request
-from holdfast.logical.answer import ApiError
+from holdfast.logical.response import ApiError
 
 Network = ipaddress.IPv4Network | ipaddress.IPv6Network
 _HEADER = b"x-forwarded-for"

@@ -16,7 +16,7 @@ from holdfast.http.complexity import JsonLimits
 from holdfast.http.fields import typed
 from holdfast.http.message import Redirect, Reply
 from holdfast.http.protections import check_headers
-from holdfast.logical.answer import ApiError, Operation
+from holdfast.logical.response import ApiError, Operation
 
 _OPERATIONS = {
     "GET": Operation.READ,

@@ -9,8 +9,8 @@ from datetime import UTC, datetime
 from typing import Any
 
 from holdfast import durations
-from holdfast.logical.answer import ApiError
 from holdfast.logical.numbers import Number
+from holdfast.logical.response import ApiError
 
 _TRUE = {"1", "t", "true"}
 _FALSE = {"0", "f", "false", ""}

@@ -6,7 +6,7 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping
 from typing import Any
 
-from holdfast.logical.answer import Answer, Operation
+from holdfast.logical.response import Answer, Operation
 
 _PAGE = frozenset({"after", "limit"})
 

@@ -23,7 +23,7 @@ from holdfast.hcl import values as v
 from holdfast.hcl.block import Block
 from holdfast.hcl.errors import ConfigError
 from holdfast.hcl.read import scalars, unknown
-from holdfast.seals.given import Given, NoCredentials
+from holdfast.seals.secret_source import Given, NoCredentials
 from holdfast.seals.shamir import decrypt
 from holdfast.seals.types import KEY_SIZE, OtherKey, Seal, SealAway, SealError
 

@@ -30,8 +30,8 @@ from holdfast.hcl.block import Block
 from holdfast.hcl.errors import ConfigError
 from holdfast.hcl.read import leniently, scalars, unknown
 from holdfast.remote.client import DEADLINE, RemoteClient, RemoteError, TlsMaterial, TlsMaterialError
-from holdfast.seals.given import Given, NoCredentials
 from holdfast.seals.retry import Transient, retried
+from holdfast.seals.secret_source import Given, NoCredentials
 from holdfast.seals.types import OtherKey, Seal, SealAway, SealError
 
 KIND = "transit"

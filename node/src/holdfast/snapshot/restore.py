@@ -14,7 +14,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, BinaryIO
 
-from holdfast.consensus.shortage import lacks_room
+from holdfast.consensus.wal.resource_errors import lacks_room
 from holdfast.seals.types import OtherKey
 from holdfast.snapshot.archive import ArchiveReader, SnapshotError, Verified, parse_sums
 from holdfast.snapshot.sealer import Check, Sealer

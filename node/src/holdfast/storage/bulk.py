@@ -6,7 +6,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Protocol, runtime_checkable
 
-from holdfast.eventloop.turns import Turns
+from holdfast.eventloop.time_slice import Turns
 from holdfast.storage.types import Item, Storage
 
 

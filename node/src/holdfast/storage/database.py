@@ -15,7 +15,7 @@ from collections import OrderedDict
 from collections.abc import AsyncIterator, Callable, Collection, Iterable, Mapping, Sequence
 from typing import Any, Protocol
 
-from holdfast.storage.room import making_room
+from holdfast.storage.space_freeing import making_room
 from holdfast.storage.types import (
     ABSENT,
     PAGE,
@@ -74,7 +74,7 @@ class Table(Protocol):
         """
 
     async def room(self) -> float:
-        """Bytes of values that may be written now, so that what makes room still can (storage/room.py); below 1: none."""
+        """Bytes of values that may be written now, so that what makes room still can (storage/space_freeing.py); below 1: none."""
 
     async def read(self, keys: Collection[str]) -> dict[str, bytes]:
         """The values of those that are there."""

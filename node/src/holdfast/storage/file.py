@@ -17,7 +17,7 @@ from contextlib import closing
 from pathlib import Path
 from typing import TypeVar
 
-from holdfast.consensus.disk_space import spare
+from holdfast.consensus.wal.disk_space import spare
 from holdfast.state.machine import State
 from holdfast.storage.database import MAX_KEY, Database
 from holdfast.storage.directory import DataLock, sync

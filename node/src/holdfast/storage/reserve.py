@@ -6,7 +6,7 @@ from __future__ import annotations
 import os
 from pathlib import Path
 
-from holdfast.consensus.shortage import lacks_room
+from holdfast.consensus.wal.resource_errors import lacks_room
 
 _FILE = "holdfast.reserve"
 

@@ -17,8 +17,8 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import TypeVar
 
-from holdfast.consensus.disk_space import spare
-from holdfast.consensus.shortage import lacks_room
+from holdfast.consensus.wal.disk_space import spare
+from holdfast.consensus.wal.resource_errors import lacks_room
 from holdfast.state.machine import State
 from holdfast.storage.database import MAX_KEY
 from holdfast.storage.directory import DataLock, InUse

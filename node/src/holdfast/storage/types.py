@@ -14,8 +14,8 @@ from functools import partial
 from pathlib import Path
 from typing import Final, NamedTuple, NewType, Protocol
 
-from holdfast.consensus.streams import Whole as Whole  # a Body that is in memory already
-from holdfast.consensus.streams import close as close  # of a Body that is not read to its end
+from holdfast.consensus.transport.streams import Whole as Whole  # a Body that is in memory already
+from holdfast.consensus.transport.streams import close as close  # of a Body that is not read to its end
 
 PAGE = 1000  # keys in one page of a scan, at most
 

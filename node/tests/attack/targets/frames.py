@@ -6,13 +6,13 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import Any
 
-from holdfast.consensus import wire
-from holdfast.consensus.connection import Connection
-from holdfast.consensus.frames import FORWARD, HELLO, frame
-from holdfast.consensus.hello import Hello
-from holdfast.consensus.stream_server import StreamServer
-from holdfast.consensus.streams import Whole
-from holdfast.consensus.transport import Transport
+from holdfast.consensus.transport import codec
+from holdfast.consensus.transport.connection import Connection
+from holdfast.consensus.transport.frames import FORWARD, HELLO, frame
+from holdfast.consensus.transport.hello import Hello
+from holdfast.consensus.transport.stream_server import StreamServer
+from holdfast.consensus.transport.streams import Whole
+from holdfast.consensus.transport.transport import Transport
 from holdfast.consensus.types import Message
 from tests.attack.play import Wire, pieces, play
 
@@ -27,7 +27,7 @@ async def _received(parts: Iterable[bytes]) -> list[Any]:
     found: list[Any] = []
 
     def receive(_: str, message: Message) -> None:
-        assert wire.decode(wire.encode(message)) == message
+        assert codec.decode(codec.encode(message)) == message
         found.append(message)
 
     async def ask(_: str, body: bytes) -> bytes:
@@ -56,6 +56,6 @@ def one(data: bytes) -> None:
     assert play(_received(pieces(stream, data[1:2]))) == whole
     try:
         hello = Hello.unpack(data[2:])
-    except wire.WireError:
+    except codec.WireError:
         return
     assert Hello.unpack(hello.pack()) == hello

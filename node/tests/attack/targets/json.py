@@ -10,7 +10,7 @@ from holdfast.http import stepwise
 from holdfast.http.body import decode_form, decode_object
 from holdfast.http.complexity import JsonLimits, TooComplex, TooDeep, check, is_plain
 from holdfast.logical import numbers
-from holdfast.logical.answer import ApiError
+from holdfast.logical.response import ApiError
 
 LIMITS = JsonLimits(memory=40_000, strings=50)
 REFUSED = object()

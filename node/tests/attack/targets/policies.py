@@ -3,11 +3,11 @@
 
 from __future__ import annotations
 
-from holdfast.core.acl import Acl
 from holdfast.core.paths import Paths
-from holdfast.core.policy_hcl import PolicySyntaxError, decode
-from holdfast.core.policy_rules import parse_policy
-from holdfast.logical.answer import Operation
+from holdfast.core.policy.acl import Acl
+from holdfast.core.policy.hcl import PolicySyntaxError, decode
+from holdfast.core.policy.parser import parse_policy
+from holdfast.logical.response import Operation
 
 PATHS = Paths(("sys/", "auth/"), ("sys/policy/",))
 

@@ -5,14 +5,14 @@ from __future__ import annotations
 
 import random
 
-from holdfast.consensus import wal
-from holdfast.consensus.newest import Newest, NewestFile
-from holdfast.consensus.recovery import recover
 from holdfast.consensus.types import JournalError
+from holdfast.consensus.wal import writer
+from holdfast.consensus.wal.replay import recover
+from holdfast.consensus.wal.tail_marker import Newest, NewestFile
 from tests.sim.disk import SimDisk
 
 SIZE = 16_384
-HEAD = wal.record(1, wal.HEAD, wal.Head("cl", "n1").pack(1))
+HEAD = writer.record(1, writer.HEAD, writer.Head("cl", "n1").pack(1))
 
 
 def _records(data: bytes) -> bytes:
@@ -20,14 +20,14 @@ def _records(data: bytes) -> bytes:
     found = []
     while len(data) > 2:
         size = int.from_bytes(data[1:3], "big")
-        found.append(wal.record(1, data[0], data[3 : 3 + size]))
+        found.append(writer.record(1, data[0], data[3 : 3 + size]))
         data = data[3 + size :]
     return b"".join(found)
 
 
 def one(data: bytes) -> None:
     disk = SimDisk(random.Random(1))
-    name = wal.segment_name(1)
+    name = writer.segment_name(1)
     text = {b"r": HEAD + _records(data[1:]), b"h": _records(data[1:])}.get(data[:1], data)
     disk.create(name, max(SIZE, len(text)))
     disk.write(name, 0, text)

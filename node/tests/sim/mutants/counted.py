@@ -3,7 +3,7 @@
 
 from __future__ import annotations
 
-from holdfast.consensus.leadership import Leadership
+from holdfast.consensus.raft.leader import Leadership
 from tests.sim.mutants.edit import edit
 from tests.sim.mutants.registry import Patch, mutant
 

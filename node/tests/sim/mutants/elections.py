@@ -6,10 +6,10 @@ from __future__ import annotations
 from types import SimpleNamespace
 from typing import Any
 
-from holdfast.consensus import leadership, quorum, voting
-from holdfast.consensus.election import Election
-from holdfast.consensus.raft import Raft
-from holdfast.consensus.seam import CANDIDATE
+from holdfast.consensus.raft import leader, quorum, voting
+from holdfast.consensus.raft.election import Election
+from holdfast.consensus.raft.pysyncobj_adapter import CANDIDATE
+from holdfast.consensus.raft.raft import Raft
 from tests.sim.mutants.registry import Patch, mutant
 
 
@@ -49,7 +49,7 @@ def two_votes_in_one_term(patch: Patch) -> None:
 
 @mutant("B7")
 def leaders_without_a_quorum_go_on(patch: Patch) -> None:
-    patch.setattr(leadership.Leadership, "has_quorum", lambda _self, _now: True)
+    patch.setattr(leader.Leadership, "has_quorum", lambda _self, _now: True)
     patch.setattr(
         Raft,
         "_on_heartbeat_ack",

@@ -5,7 +5,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from holdfast.consensus import install, leadership, state_files
+from holdfast.consensus.raft import leader, snapshot_transfer, snapshots
 from tests.sim.mutants.edit import edit
 from tests.sim.mutants.registry import Patch, mutant
 
@@ -21,8 +21,8 @@ def chunk_offsets_are_ignored(patch: Patch) -> None:
             self.offset = min(self.size, self.offset + len(chunk.data))
         return bool(self.offset == self.size)
 
-    patch.setattr(install.Receiver, "take", take)
-    patch.setattr(install.Receiver, "finish", _finish_without_hash)
+    patch.setattr(snapshot_transfer.Receiver, "take", take)
+    patch.setattr(snapshot_transfer.Receiver, "finish", _finish_without_hash)
 
 
 @mutant("B9")
@@ -31,7 +31,7 @@ def files_are_not_synced(patch: Patch) -> None:
         disk.rename(self.part, self.file)
         return True
 
-    patch.setattr(install.Receiver, "finish", finish)
+    patch.setattr(snapshot_transfer.Receiver, "finish", finish)
 
 
 def _finish_without_hash(self: Any, disk: Any) -> bool:
@@ -44,13 +44,13 @@ def _finish_without_hash(self: Any, disk: Any) -> bool:
 @mutant("restores")
 def restores_without_a_majority_of_files(patch: Patch) -> None:
     """Liveness only: members pull, and nobody may have the file any more."""
-    patch.setattr(leadership.Leadership, "restore_held", lambda _self: True)
-    patch.setattr(state_files.StateFiles, "_on_pull", lambda *_arguments: None)
+    patch.setattr(leader.Leadership, "restore_held", lambda _self: True)
+    patch.setattr(snapshots.StateFiles, "_on_pull", lambda *_arguments: None)
 
 
 @mutant("B9")
 def snapshots_are_installed_without_their_hash(patch: Patch) -> None:
-    patch.setattr(install.Receiver, "finish", _finish_without_hash)
+    patch.setattr(snapshot_transfer.Receiver, "finish", _finish_without_hash)
 
 
 @mutant("restores")
@@ -63,25 +63,25 @@ def restores_are_applied_without_the_file(patch: Patch) -> None:
         else:
             self.restored(self._restoring[0])
 
-    patch.setattr(state_files.StateFiles, "_begin_restore", skip)
+    patch.setattr(snapshots.StateFiles, "_begin_restore", skip)
 
 
 @mutant("names")
 def names_of_received_files_are_not_synced(patch: Patch) -> None:
-    edit(patch, install.Receiver, "finish", "disk.sync_dir()", "pass")
+    edit(patch, snapshot_transfer.Receiver, "finish", "disk.sync_dir()", "pass")
 
 
 @mutant("B9")
 def a_part_file_is_believed_to_its_end(patch: Patch) -> None:
-    edit(patch, install.Receiver, "find", "(held - 1) // self._sync_bytes * self._sync_bytes", "held")
-    edit(patch, install.Receiver, "finish", "if self._hash.hexdigest() != self.sha256:", "if False:")
+    edit(patch, snapshot_transfer.Receiver, "find", "(held - 1) // self._sync_bytes * self._sync_bytes", "held")
+    edit(patch, snapshot_transfer.Receiver, "finish", "if self._hash.hexdigest() != self.sha256:", "if False:")
 
 
 @mutant("B4")
 def files_go_before_the_journal_says_so(patch: Patch) -> None:
     edit(
         patch,
-        state_files.StateFiles,
+        snapshots.StateFiles,
         "_drop_file",
         "self._garbage.append((self.log.wal.lsn, name))",
         "self._garbage.append((0, name))",

@@ -3,8 +3,8 @@
 
 from __future__ import annotations
 
-from holdfast.consensus.state_files import StateFiles
-from holdfast.consensus.voting import Voting
+from holdfast.consensus.raft.snapshots import StateFiles
+from holdfast.consensus.raft.voting import Voting
 from tests.sim.mutants.edit import edit
 from tests.sim.mutants.registry import Patch, mutant
 

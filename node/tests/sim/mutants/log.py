@@ -6,9 +6,10 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import Any
 
-from holdfast.consensus import leadership, log_match, membership
-from holdfast.consensus.raft import Raft
-from holdfast.consensus.seam import DISCARDED
+from holdfast.consensus.raft import leader as raft_leader
+from holdfast.consensus.raft import log_match, membership
+from holdfast.consensus.raft.pysyncobj_adapter import DISCARDED
+from holdfast.consensus.raft.raft import Raft
 from tests.sim.mutants.registry import Patch, mutant
 from tests.sim.node import NEWER, Node
 
@@ -35,7 +36,9 @@ def rejections_never_walk_back(patch: Patch) -> None:
         return log_match.Reject(arguments[1]) if isinstance(found, log_match.Reject) else found
 
     patch.setattr(log_match, "reconcile", stubborn)
-    patch.setattr(leadership.Progress, "on_reject", lambda self, prev, hint: setattr(self, "next", min(prev, hint) + 1))
+    patch.setattr(
+        raft_leader.Progress, "on_reject", lambda self, prev, hint: setattr(self, "next", min(prev, hint) + 1)
+    )
 
 
 @mutant("B3")
@@ -63,28 +66,28 @@ _WORLD: dict[str, Node] = {}
 
 @mutant("Raft §5.4.2")
 def commit_by_counting_older_terms(patch: Patch) -> None:
-    plain = leadership.quorum.commit_index
+    plain = raft_leader.quorum.commit_index
 
     def lax(matched: Any, voters: Any, commit: int, term: int, _term_at: Any) -> int:
         return plain(matched, voters, commit, term, lambda _index: term)
 
-    patch.setattr(leadership.quorum, "commit_index", lax)
+    patch.setattr(raft_leader.quorum, "commit_index", lax)
 
 
 @mutant("quorum")
 def a_minority_commits(patch: Patch) -> None:
-    patch.setattr(leadership.quorum, "majority", lambda voters: max(1, len(voters) // 2))
+    patch.setattr(raft_leader.quorum, "majority", lambda voters: max(1, len(voters) // 2))
 
 
 @mutant("learners")
 def learners_count_for_commit(patch: Patch) -> None:
-    plain = leadership.quorum.commit_index
+    plain = raft_leader.quorum.commit_index
 
     def all_count(matched: Any, voters: Any, commit: int, term: int, term_at: Any) -> int:
         best = sorted(matched.values(), reverse=True)[: len(voters)]
         return plain(dict(zip(sorted(voters), best, strict=False)), voters, commit, term, term_at)
 
-    patch.setattr(leadership.quorum, "commit_index", all_count)
+    patch.setattr(raft_leader.quorum, "commit_index", all_count)
 
 
 @mutant("B6")

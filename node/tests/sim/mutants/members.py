@@ -5,8 +5,8 @@ from __future__ import annotations
 
 from typing import Any
 
-from holdfast.consensus import leadership, membership
-from holdfast.consensus.raft import Raft
+from holdfast.consensus.raft import leader, membership
+from holdfast.consensus.raft.raft import Raft
 from tests.sim.mutants.registry import Patch, mutant
 
 
@@ -41,7 +41,7 @@ def configurations_are_not_rolled_back(patch: Patch) -> None:
 @mutant("removal")
 def removed_servers_are_not_told(patch: Patch) -> None:
     patch.setattr(Raft, "removal_of", lambda _self, _peer: None)
-    patch.setattr(leadership.Leadership, "_tell_removed", lambda _self: None)
+    patch.setattr(leader.Leadership, "_tell_removed", lambda _self: None)
 
 
 @mutant("removal")
@@ -60,12 +60,12 @@ def an_old_removal_is_believed(patch: Patch) -> None:
 
 @mutant("rejoin")
 def the_match_of_an_earlier_life_counts(patch: Patch) -> None:
-    patch.setattr(leadership.Leadership, "restart", lambda _self, _peer, _now: None)
+    patch.setattr(leader.Leadership, "restart", lambda _self, _peer, _now: None)
 
 
 @mutant("rejoin")
 def answers_of_an_earlier_life_count(patch: Patch) -> None:
-    patch.setattr(leadership.Progress, "from_seq", property(lambda _self: 0, lambda _self, _value: None), raising=False)
+    patch.setattr(leader.Progress, "from_seq", property(lambda _self: 0, lambda _self, _value: None), raising=False)
 
 
 @mutant("rejoin")

@@ -3,9 +3,9 @@
 
 from __future__ import annotations
 
-from holdfast.consensus.leadership import Leadership
-from holdfast.consensus.raft import Raft
-from holdfast.consensus.raft_state import RaftState
+from holdfast.consensus.raft.leader import Leadership
+from holdfast.consensus.raft.raft import Raft
+from holdfast.consensus.raft.state import RaftState
 from tests.sim.mutants.edit import edit
 from tests.sim.mutants.registry import Patch, mutant
 

@@ -3,8 +3,8 @@
 
 from __future__ import annotations
 
-from holdfast.consensus import autopilot
-from holdfast.consensus.watch import Watch
+from holdfast.consensus.raft import autopilot
+from holdfast.consensus.replica.peer_health import Watch
 from tests.sim.mutants.edit import edit
 from tests.sim.mutants.registry import Patch, mutant
 

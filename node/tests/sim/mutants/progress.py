@@ -3,10 +3,10 @@
 
 from __future__ import annotations
 
-from holdfast.consensus.leadership import Leadership
-from holdfast.consensus.raft import Raft
-from holdfast.consensus.replication import Progress
-from holdfast.consensus.state_files import StateFiles
+from holdfast.consensus.raft.leader import Leadership
+from holdfast.consensus.raft.progress import Progress
+from holdfast.consensus.raft.raft import Raft
+from holdfast.consensus.raft.snapshots import StateFiles
 from tests.sim.mutants.edit import edit
 from tests.sim.mutants.registry import Patch, mutant
 

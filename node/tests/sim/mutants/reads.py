@@ -5,9 +5,9 @@ from __future__ import annotations
 
 from typing import Any
 
-from holdfast.consensus import leadership, raft, reads
-from holdfast.consensus.raft import Raft
-from holdfast.consensus.reads import Lease, Questions
+from holdfast.consensus.raft import leader, raft, reads
+from holdfast.consensus.raft.raft import Raft
+from holdfast.consensus.raft.reads import Lease, Questions
 from holdfast.consensus.types import Timing
 from tests.sim.mutants.edit import edit
 from tests.sim.mutants.registry import Patch, mutant
@@ -20,25 +20,25 @@ def reads_without_a_round(patch: Patch) -> None:
 
 @mutant("reads")
 def rounds_confirmed_by_older_heartbeats(patch: Patch) -> None:
-    plain = leadership.Reads.start
-    patch.setattr(leadership.Reads, "start", lambda self, seq, commit: plain(self, max(0, seq - 3), commit))
+    plain = leader.Reads.start
+    patch.setattr(leader.Reads, "start", lambda self, seq, commit: plain(self, max(0, seq - 3), commit))
 
 
 @mutant("reads")
 def reads_released_before_their_index_is_applied(patch: Patch) -> None:
-    plain = leadership.Reads.release
-    patch.setattr(leadership.Reads, "release", lambda self, _applied: plain(self, 1 << 60))
+    plain = leader.Reads.release
+    patch.setattr(leader.Reads, "release", lambda self, _applied: plain(self, 1 << 60))
 
 
 @mutant("reads")
 def reads_before_the_no_op_is_committed(patch: Patch) -> None:
-    init = leadership.Leadership.__init__
+    init = leader.Leadership.__init__
 
     def early(self: Any, server: Any, now: float) -> None:
         init(self, server, now)
         self.noop_index = 0
 
-    patch.setattr(leadership.Leadership, "__init__", early)
+    patch.setattr(leader.Leadership, "__init__", early)
 
 
 @mutant("B6, reads")
@@ -117,13 +117,13 @@ def leases_begin_with_the_answer(patch: Patch) -> None:
         if len(self._sent) != before:
             self.until = self.clock() + self.duration
 
-    init = leadership.Leadership.__init__
+    init = leader.Leadership.__init__
 
     def with_clock(self: Any, server: Any, now: float) -> None:
         init(self, server, now)
         self.lease.clock = server.clock
 
-    patch.setattr(leadership.Leadership, "__init__", with_clock)
+    patch.setattr(leader.Leadership, "__init__", with_clock)
     patch.setattr(Lease, "confirm", late)
 
 

@@ -5,11 +5,12 @@ from __future__ import annotations
 
 from typing import Any
 
-from holdfast.consensus import membership, wal
-from holdfast.consensus.journal import RaftLog
-from holdfast.consensus.raft import Raft
-from holdfast.consensus.raft_state import RaftState
-from holdfast.consensus.state_files import StateFiles
+from holdfast.consensus.raft import membership
+from holdfast.consensus.raft.log import RaftLog
+from holdfast.consensus.raft.raft import Raft
+from holdfast.consensus.raft.snapshots import StateFiles
+from holdfast.consensus.raft.state import RaftState
+from holdfast.consensus.wal import writer
 from tests.sim.mutants.edit import edit
 from tests.sim.mutants.registry import Patch, mutant
 
@@ -22,7 +23,7 @@ def votes_in_a_known_term_are_not_recorded(patch: Patch) -> None:
 
 @mutant("restarts")
 def removals_are_not_recorded(patch: Patch) -> None:
-    patch.setattr(wal.Wal, "mark_removed", lambda self: self.lsn)
+    patch.setattr(writer.Wal, "mark_removed", lambda self: self.lsn)
 
 
 @mutant("restarts")

@@ -5,8 +5,10 @@ from __future__ import annotations
 
 from typing import Any
 
-from holdfast.consensus import journal, recovery, state_files, wal
-from holdfast.consensus.raft import Raft
+from holdfast.consensus.raft import log as raft_log
+from holdfast.consensus.raft import snapshots
+from holdfast.consensus.raft.raft import Raft
+from holdfast.consensus.wal import replay, writer
 from tests.sim.disk import SimDisk
 from tests.sim.mutants.edit import edit
 from tests.sim.mutants.registry import Patch, mutant
@@ -36,18 +38,18 @@ def acknowledge_before_sync(patch: Patch) -> None:
 @mutant("B12")
 def leader_counts_itself_before_sync(patch: Patch) -> None:
     patch.setattr(
-        journal.RaftLog, "durable_index", property(lambda self: self.last, lambda _self, _value: None), raising=False
+        raft_log.RaftLog, "durable_index", property(lambda self: self.last, lambda _self, _value: None), raising=False
     )
 
 
 @mutant("vote persistence")
 def term_and_vote_are_not_recorded(patch: Patch) -> None:
-    patch.setattr(wal.Wal, "meta", lambda self, _term, _vote: self.lsn)
+    patch.setattr(writer.Wal, "meta", lambda self, _term, _vote: self.lsn)
 
 
 @mutant("B4")
 def log_behind_a_snapshot_is_dropped_at_start(patch: Patch) -> None:
-    recover = recovery.recover
+    recover = replay.recover
 
     def forgetful(*arguments: Any) -> Any:
         log, result = recover(*arguments)
@@ -56,7 +58,7 @@ def log_behind_a_snapshot_is_dropped_at_start(patch: Patch) -> None:
             del result.entries[keep:]
         return log, result
 
-    patch.setattr(recovery, "recover", forgetful)
+    patch.setattr(replay, "recover", forgetful)
 
 
 @mutant("B4")
@@ -67,7 +69,7 @@ def old_snapshot_goes_before_the_new_is_recorded(patch: Patch) -> None:
             self.disk.remove(name)
             self.disk.sync_dir()
 
-    patch.setattr(state_files.StateFiles, "_drop_file", drop)
+    patch.setattr(snapshots.StateFiles, "_drop_file", drop)
 
 
 @mutant("B12")
@@ -100,12 +102,12 @@ def failed_syncs_are_tried_again(patch: Patch) -> None:
 @mutant("B12")
 def what_recovery_read_is_not_made_durable(patch: Patch) -> None:
     def zero_only(disk: Any, segment: Any, _last_flush: int) -> None:
-        name = wal.segment_name(segment.sequence)
+        name = writer.segment_name(segment.sequence)
         if any(disk.read(name, segment.end)):
             disk.write(name, segment.end, bytes(segment.size - segment.end))
             disk.sync(name)
 
-    patch.setattr(recovery, "_settle_tail", zero_only)
+    patch.setattr(replay, "_settle_tail", zero_only)
 
 
 @mutant("vote persistence")
@@ -127,66 +129,66 @@ def cuts_are_not_recorded(patch: Patch) -> None:
         self._head.prev_index, self._head.prev_term = index - 1, prev_term
         return int(self.lsn)
 
-    patch.setattr(wal.Wal, "cut", forget)
+    patch.setattr(writer.Wal, "cut", forget)
 
 
 @mutant("journal")
 def damage_passes_for_a_torn_tail(patch: Patch) -> None:
-    patch.setattr(recovery, "_durable_beyond", lambda *_arguments: None)
-    patch.setattr(recovery, "_check_end", lambda *_arguments: None)
+    patch.setattr(replay, "_durable_beyond", lambda *_arguments: None)
+    patch.setattr(replay, "_check_end", lambda *_arguments: None)
 
 
 @mutant("journal")
 def nobody_notes_where_the_journal_ends(patch: Patch) -> None:
-    patch.setattr(wal.Wal, "note_end", lambda self: None)
+    patch.setattr(writer.Wal, "note_end", lambda self: None)
 
 
 @mutant("names")
 def names_of_new_segments_are_not_synced(patch: Patch) -> None:
-    edit(patch, wal.Wal, "_roll", "self._disk.sync_dir()", "pass")
+    edit(patch, writer.Wal, "_roll", "self._disk.sync_dir()", "pass")
 
 
 @mutant("names")
 def names_that_recovery_read_are_not_synced(patch: Patch) -> None:
-    edit(patch, recovery, "_settle_tail", "disk.sync_dir()", "pass")
+    edit(patch, replay, "_settle_tail", "disk.sync_dir()", "pass")
 
 
 @mutant("names")
 def names_of_dropped_segments_are_not_synced(patch: Patch) -> None:
-    edit(patch, wal.Wal, "_drop", "self._disk.sync_dir()", "pass")
+    edit(patch, writer.Wal, "_drop", "self._disk.sync_dir()", "pass")
 
 
 @mutant("journal")
 def heads_are_not_synced_before_their_batch(patch: Patch) -> None:
-    edit(patch, wal.Wal, "_roll", "self._disk.sync(spare)", "pass")
+    edit(patch, writer.Wal, "_roll", "self._disk.sync(spare)", "pass")
 
 
 @mutant("journal")
 def heads_say_what_their_batch_will(patch: Patch) -> None:
-    edit(patch, wal.Wal, "take", "self.lsn, self._taken,", "self.lsn, self._head.copy(),")
+    edit(patch, writer.Wal, "take", "self.lsn, self._taken,", "self.lsn, self._head.copy(),")
 
 
 @mutant("journal")
 def recycled_records_read_like_new_ones(patch: Patch) -> None:
-    edit(patch, wal, "record", "zlib.crc32(bytes([kind]), sequence & 0xFFFFFFFF)", "zlib.crc32(bytes([kind]))")
-    edit(patch, recovery, "_records", "zlib.crc32(bytes([kind]), sequence & 0xFFFFFFFF)", "zlib.crc32(bytes([kind]))")
+    edit(patch, writer, "record", "zlib.crc32(bytes([kind]), sequence & 0xFFFFFFFF)", "zlib.crc32(bytes([kind]))")
+    edit(patch, replay, "_records", "zlib.crc32(bytes([kind]), sequence & 0xFFFFFFFF)", "zlib.crc32(bytes([kind]))")
 
 
 @mutant("journal")
 def what_a_torn_flush_left_stays(patch: Patch) -> None:
-    edit(patch, recovery, "_settle_tail", "disk.write(name, segment.end, bytes(segment.size - segment.end))", "None")
+    edit(patch, replay, "_settle_tail", "disk.write(name, segment.end, bytes(segment.size - segment.end))", "None")
 
 
 @mutant("journal")
 def segments_go_one_too_early(patch: Patch) -> None:
-    edit(patch, wal.Wal, "_drop", "self._segments[1].prev_index < index", "self._segments[0].prev_index < index")
+    edit(patch, writer.Wal, "_drop", "self._segments[1].prev_index < index", "self._segments[0].prev_index < index")
 
 
 @mutant("journal")
 def the_end_is_noted_before_it_is_there(patch: Patch) -> None:
     edit(
         patch,
-        wal.Wal,
+        writer.Wal,
         "write",
         "self._disk.sync(name)\n    segment.end += len(data)",
         "segment.end += len(data)\n    self.note_end()\n    self._disk.sync(name)",
@@ -196,15 +198,15 @@ def the_end_is_noted_before_it_is_there(patch: Patch) -> None:
 @mutant("journal")
 def the_commit_index_outlives_its_entries(patch: Patch) -> None:
     """It is written before them, and believed although a torn flush has lost them."""
-    edit(patch, recovery, "_check", "max(1, min(result.commit, result.entries[-1].index))", "result.commit")
-    edit(patch, wal.Wal, "take", "Batch(self._buffer,", "Batch(sorted(self._buffer, key=lambda r: r[0] != COMMIT),")
+    edit(patch, replay, "_check", "max(1, min(result.commit, result.entries[-1].index))", "result.commit")
+    edit(patch, writer.Wal, "take", "Batch(self._buffer,", "Batch(sorted(self._buffer, key=lambda r: r[0] != COMMIT),")
 
 
 @mutant("room")
 def a_full_disk_stops_the_server(patch: Patch) -> None:
-    patch.setattr(wal, "with_reserve", lambda _disk, action: action())
+    patch.setattr(writer, "with_reserve", lambda _disk, action: action())
 
 
 @mutant("room")
 def what_waits_for_room_counts_as_written(patch: Patch) -> None:
-    edit(patch, wal.Wal, "try_write", "return False", "return True")
+    edit(patch, writer.Wal, "try_write", "return False", "return True")

@@ -3,9 +3,9 @@
 
 from __future__ import annotations
 
-from holdfast.consensus import leadership
-from holdfast.consensus.election import Election
-from holdfast.consensus.reads import Lease
+from holdfast.consensus.raft import leader
+from holdfast.consensus.raft.election import Election
+from holdfast.consensus.raft.reads import Lease
 from holdfast.consensus.types import Timing
 from tests.sim.mutants.edit import edit
 from tests.sim.mutants.registry import Patch, mutant
@@ -20,7 +20,7 @@ def a_boot_counts_as_no_contact(patch: Patch) -> None:
 def leases_are_renewed_by_whoever_answers(patch: Patch) -> None:
     edit(
         patch,
-        leadership.Leadership,
+        leader.Leadership,
         "confirm_reads",
         "quorum.nth(self.raft.history.latest.voters, answered)",
         "quorum.nth(answered, answered)",
@@ -37,7 +37,7 @@ def leases_begin_with_the_election(patch: Patch) -> None:
     edit(patch, Lease, "__init__", 'self.until = float("-inf")', "self.until = 0.0")
     edit(
         patch,
-        leadership.Leadership,
+        leader.Leadership,
         "__init__",
         "self.lease = Lease(raft.timing.lease)",
         "self.lease = Lease(raft.timing.lease); self.lease.until = now + raft.timing.lease",
@@ -46,4 +46,4 @@ def leases_begin_with_the_election(patch: Patch) -> None:
 
 @mutant("lease")
 def leases_cover_reads_before_the_no_op_is_committed(patch: Patch) -> None:
-    edit(patch, leadership.Leadership, "may_read", " and self.raft.commit >= self.noop_index", "")
+    edit(patch, leader.Leadership, "may_read", " and self.raft.commit >= self.noop_index", "")

@@ -5,8 +5,8 @@ from __future__ import annotations
 
 import random
 
-from holdfast.consensus import membership
 from holdfast.consensus import types as t
+from holdfast.consensus.raft import membership
 from holdfast.consensus.types import Configuration, Role
 from tests.sim.checks import Violation
 from tests.sim.node import Node

@@ -12,11 +12,11 @@ import pytest
 import yaml
 
 from holdfast.cli import pairs
-from holdfast.cli.answers import Nothing, Printer
 from holdfast.cli.flags import Command
 from holdfast.cli.kv import Place
 from holdfast.cli.main import run
 from holdfast.cli.output import go_text
+from holdfast.cli.responses import Nothing, Printer
 from holdfast.cli.yaml import yaml_text
 
 

@@ -14,10 +14,10 @@ from pathlib import Path
 import pytest
 
 from holdfast.audit.registry import DEVICES
+from holdfast.audit.types import DeviceKind
 from holdfast.audit.writer import Writer
 from holdfast.cli.dev import start_dev
 from holdfast.config import ConfigError, load_config
-from holdfast.core.audit_settings import DeviceKind
 from holdfast.node import Node, NodeError
 
 

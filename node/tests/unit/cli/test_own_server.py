@@ -7,13 +7,13 @@ from pathlib import Path
 
 import pytest
 
-from holdfast.cli import own_server
+from holdfast.cli import local_server
 from holdfast.cli.client import Settings
 
 
 @pytest.fixture(autouse=True)
 def folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
-    monkeypatch.setattr(own_server, "FOLDER", tmp_path)
+    monkeypatch.setattr(local_server, "FOLDER", tmp_path)
     for name in ("ADDR", "CACERT", "CACERT_BYTES", "CAPATH"):
         monkeypatch.delenv(f"BAO_{name}", raising=False)
         monkeypatch.delenv(f"VAULT_{name}", raising=False)

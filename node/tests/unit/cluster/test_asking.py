@@ -13,9 +13,9 @@ from typing import Any, ClassVar
 import pytest
 
 from holdfast.cluster import binding
-from holdfast.cluster.asking import Asker
 from holdfast.cluster.failure import JoinError, Progress
 from holdfast.cluster.params import parse
+from holdfast.cluster.probing import Asker
 from holdfast.discovery.registry import PROVIDERS
 from holdfast.discovery.types import DiscoveryError, Finder
 from holdfast.remote.client import MOST, RemoteClient, RemoteError
@@ -140,7 +140,7 @@ async def test_an_expression_that_cannot_be_used_does_not_hinder_the_address(net
 async def test_a_search_that_hangs_does_not_hold_up_the_address(
     network: Network, finds: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("holdfast.cluster.asking._GRACE", 0.01)
+    monkeypatch.setattr("holdfast.cluster.probing._GRACE", 0.01)
     finds([], hang=True)
     network.answers[BOTH["leader_api_addr"]] = GOOD
     assert await asyncio.wait_for(ask(BOTH), 5) == BOTH["leader_api_addr"]

@@ -12,7 +12,7 @@ import pytest
 
 from holdfast.cluster import rotation
 from holdfast.cluster.ca import ClusterCa
-from holdfast.consensus.identity import Credentials
+from holdfast.consensus.transport.credentials import Credentials
 from holdfast.storage.types import Holding, NoSpace, RaftMembership, Server
 from tests.certificates import issue, shake_hands
 

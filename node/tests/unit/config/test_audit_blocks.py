@@ -8,9 +8,9 @@ from pathlib import Path
 
 import pytest
 
+from holdfast.audit.types import Device
 from holdfast.config import Config, ConfigError, load_config
 from holdfast.config.tree import needs_restart
-from holdfast.core.audit_settings import Device
 
 OPTIONS = {"file_path": "/log/a", "log_raw": True}
 HCL = 'options { file_path = "/log/a"\n log_raw = true }'

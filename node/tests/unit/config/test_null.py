@@ -9,7 +9,7 @@ from typing import Any
 
 import pytest
 
-from holdfast.config import build, listener, load_config, missing
+from holdfast.config import build, listener, load_config, unsupported
 from holdfast.storage.registry import postgresql, raft
 
 from .conftest import load, refusal
@@ -27,9 +27,9 @@ def test_every_key_and_block(tmp_path: Path) -> None:
     stanza = dict.fromkeys([*raft.RETRY_JOIN, *raft.RETRY_JOIN_FILES])
     storage = dict.fromkeys([*raft.RAFT, "retry_join", *build._IN_STORAGE, "unknown"]) | RAFT
     tcp = dict.fromkeys(
-        [*listener._KEYS, *listener._PROXIES, *missing.LISTENER, "custom_response_headers", "telemetry"]
+        [*listener._KEYS, *listener._PROXIES, *unsupported.LISTENER, "custom_response_headers", "telemetry"]
     )
-    top = dict.fromkeys([*build.TOP, *missing.TOP, "ha_storage", "seal", "audit", "backend", "Seal"])
+    top = dict.fromkeys([*build.TOP, *unsupported.TOP, "ha_storage", "seal", "audit", "backend", "Seal"])
     full = configuration({"raft": storage, "inmem": None}, [None, {"tcp": tcp | LISTENER}], **top)
     assert load(tmp_path, full, "b.json") == plain
     with_nulls = {"raft": storage | {"retry_join": [None, {"leader_api_addr": "http://a:1"} | dict.fromkeys(stanza)]}}

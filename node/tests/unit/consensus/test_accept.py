@@ -11,7 +11,7 @@ from typing import Any
 
 import pytest
 
-from holdfast.consensus.accept import MAX_HANDSHAKES, PER_ADDRESS, Handshakes, hand_over
+from holdfast.consensus.transport.accept import MAX_HANDSHAKES, PER_ADDRESS, Handshakes, hand_over
 from tests.certificates import issue
 
 

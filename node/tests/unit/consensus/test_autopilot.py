@@ -10,9 +10,9 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from holdfast.consensus import clock
-from holdfast.consensus.autopilot import Cleanup, Health, Promote, Settings, failure_tolerance, healthy, reconcile
+from holdfast.consensus.raft.autopilot import Cleanup, Health, Promote, Settings, failure_tolerance, healthy, reconcile
 from holdfast.consensus.types import Configuration, Member, Role
+from holdfast.eventloop import clock
 from holdfast.storage.raft.autopilot import Autopilot
 
 RULES = Settings(True, 10.0, 60.0, 1000, 3, 10.0, 0.4)

@@ -14,7 +14,7 @@ from dataclasses import replace
 
 import pytest
 
-from holdfast.consensus import recovery, wal
+from holdfast.consensus.wal import replay, writer
 from tests.sim import world as sim
 from tests.sim.node import Node
 from tests.sim.world import World
@@ -32,7 +32,7 @@ def _small(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(
         sim, "TIMING", replace(sim.TIMING, compact_bytes=5000, keep_bytes=1000, chunk=20, sync_bytes=40)
     )
-    monkeypatch.setattr(wal, "SLACK", 256)
+    monkeypatch.setattr(writer, "SLACK", 256)
 
 
 def write(world: World, count: int, until: Callable[[], bool] = lambda: False) -> None:
@@ -47,7 +47,7 @@ def write(world: World, count: int, until: Callable[[], bool] = lambda: False) -
 
 def check_directory(world: World, node: Node) -> None:
     """What a stopped server's disk says: sound, and with every acknowledged write (of a cluster of one)."""
-    _, recovered = recovery.recover(node.disk, SEGMENT)
+    _, recovered = replay.recover(node.disk, SEGMENT)
     base = 1
     if recovered.snapshot is not None:
         data = node.disk.read(recovered.snapshot.file)
@@ -77,7 +77,7 @@ def test_compaction_and_the_reuse_of_segments() -> None:
     whole, calls = script(None)
     disk = whole.nodes["n0"].disk
     assert whole.nodes["n0"].raft.snapshot.index > 40
-    assert any(name.startswith(wal.SPARE + "wal-") for name in disk.list())
+    assert any(name.startswith(writer.SPARE + "wal-") for name in disk.list())
     tried = 0
     for point in range(0, calls, 2):
         world, _ = script(point)
@@ -149,7 +149,7 @@ def test_the_log_waits_for_who_is_being_sent_a_snapshot(monkeypatch: pytest.Monk
         write(world, 60)
         if there:
             with monkeypatch.context() as patch:
-                patch.setattr("holdfast.consensus.install.Sender.due", lambda *_: [])  # it never gets on
+                patch.setattr("holdfast.consensus.raft.snapshot_transfer.Sender.due", lambda *_: [])  # it never gets on
                 late.start()
                 write(world, 60)
         else:
@@ -157,7 +157,7 @@ def test_the_log_waits_for_who_is_being_sent_a_snapshot(monkeypatch: pytest.Monk
         assert world.leader() is leader
         leader.raft.request_snapshot()
         with monkeypatch.context() as patch:
-            patch.setattr("holdfast.consensus.install.Sender.due", lambda *_: [])
+            patch.setattr("holdfast.consensus.raft.snapshot_transfer.Sender.due", lambda *_: [])
             world.run(world.now + 1.0)
         size: int = leader.raft.log.bytes
         return size

@@ -7,8 +7,8 @@ import asyncio
 
 import pytest
 
-from holdfast.consensus.deadlines import Deadlines
-from holdfast.consensus.replication import Progress
+from holdfast.consensus.raft.progress import Progress
+from holdfast.consensus.replica.deadlines import Deadlines
 from holdfast.consensus.types import Timing
 
 

@@ -9,8 +9,8 @@ from pathlib import Path
 
 import pytest
 
-from holdfast.consensus import disk as disk_module
-from holdfast.consensus.disk import FileDisk
+from holdfast.consensus.wal import disk as disk_module
+from holdfast.consensus.wal.disk import FileDisk
 
 
 def test_a_large_file_loses_its_name_at_once_and_its_room_in_steps(

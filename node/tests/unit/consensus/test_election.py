@@ -9,7 +9,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from holdfast.consensus.election import Election, up_to_date
+from holdfast.consensus.raft.election import Election, up_to_date
 
 
 class Fixed:

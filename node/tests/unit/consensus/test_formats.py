@@ -9,9 +9,11 @@ from typing import Any, NamedTuple
 import msgpack
 import pytest
 
-from holdfast.consensus import membership, recovery, wal, wire
 from holdfast.consensus import types as t
-from holdfast.consensus.hello import Hello
+from holdfast.consensus.raft import membership
+from holdfast.consensus.transport import codec
+from holdfast.consensus.transport.hello import Hello
+from holdfast.consensus.wal import replay, writer
 from tests.sim.disk import SimDisk
 
 SEGMENT = 4096
@@ -21,9 +23,9 @@ LATER = t.FORMAT + 1
 def test_fields_of_a_later_version_are_read_over() -> None:
     entry = t.Entry(b"\x00a", 8, 3)
     append = t.Append(3, 4, 7, 3, 6, [entry])
-    packed = msgpack.unpackb(wire.encode(append))
+    packed = msgpack.unpackb(codec.encode(append))
     packed[6][0].append("more")
-    assert wire.decode(msgpack.packb([*packed, {"more": 1}])) == append
+    assert codec.decode(msgpack.packb([*packed, {"more": 1}])) == append
 
 
 def test_a_field_with_a_default_may_be_missing(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -32,15 +34,15 @@ def test_a_field_with_a_default_may_be_missing(monkeypatch: pytest.MonkeyPatch) 
         transfer: bool
         since: int = 7
 
-    monkeypatch.setitem(wire._KINDS, 7, (Vote, (int, bool, int)))
-    assert tuple(wire.decode(msgpack.packb([7, 1, True]))) == (1, True, 7)
-    with pytest.raises(wire.WireError, match="Vote with 1 fields"):
-        wire.decode(msgpack.packb([7, 1]))
+    monkeypatch.setitem(codec._KINDS, 7, (Vote, (int, bool, int)))
+    assert tuple(codec.decode(msgpack.packb([7, 1, True]))) == (1, True, 7)
+    with pytest.raises(codec.WireError, match="Vote with 1 fields"):
+        codec.decode(msgpack.packb([7, 1]))
 
 
 def test_a_message_of_a_later_version_is_told_apart_from_garbage() -> None:
-    with pytest.raises(wire.UnknownKindError, match="kind 99"):
-        wire.decode(msgpack.packb([99, "anything"]))
+    with pytest.raises(codec.UnknownKindError, match="kind 99"):
+        codec.decode(msgpack.packb([99, "anything"]))
 
 
 def test_hellos() -> None:
@@ -48,7 +50,7 @@ def test_hellos() -> None:
     packed = msgpack.unpackb(hello.pack())
     assert Hello.unpack(msgpack.packb([*packed, "more"])) == hello
     assert Hello.unpack(msgpack.packb(packed[:9])).seals == (), "an earlier version does not say it"
-    with pytest.raises(wire.WireError, match="before the first release"):
+    with pytest.raises(codec.WireError, match="before the first release"):
         Hello.unpack(msgpack.packb([1, *packed[1:]]))
 
 
@@ -82,11 +84,11 @@ def test_an_upgrade_is_finished_when_all_can_read_it_and_not_before() -> None:
 def journal(*records: tuple[int, bytes]) -> SimDisk:
     """A journal of one segment that ends with these records."""
     disk = SimDisk(random.Random(1))
-    wal.create(disk, "cl", "n1", SEGMENT)
-    name = wal.segment_name(1)
-    end = recovery.recover(disk, SEGMENT)[0]._segments[0].end
+    writer.create(disk, "cl", "n1", SEGMENT)
+    name = writer.segment_name(1)
+    end = replay.recover(disk, SEGMENT)[0]._segments[0].end
     for kind, payload in records:
-        data = wal.record(1, kind, payload)
+        data = writer.record(1, kind, payload)
         disk.write(name, end, data)
         end += len(data)
     disk.sync(name)
@@ -99,7 +101,7 @@ def contents(disk: SimDisk) -> dict[str, bytes]:
 
 def configured(number: int) -> tuple[int, bytes]:
     command = bytes([t.MEMBERSHIP]) + t.Configuration("cl", (member("n1", number),), format=number).pack()
-    return wal.ENTRY, wal.ENTRY_HEAD.pack(2, 1) + command
+    return writer.ENTRY, writer.ENTRY_HEAD.pack(2, 1) + command
 
 
 @pytest.mark.parametrize(
@@ -114,10 +116,10 @@ def configured(number: int) -> tuple[int, bytes]:
 )
 def test_data_of_a_later_version_refuse_the_start_and_stay_as_they_are(record: tuple[int, bytes], text: str) -> None:
     disk = journal(configured(t.FORMAT) if record[0] == 99 else record, *([record] if record[0] == 99 else []))
-    disk.create(wal.segment_name(2), SEGMENT)  # what a crash has left would be cleared away otherwise
+    disk.create(writer.segment_name(2), SEGMENT)  # what a crash has left would be cleared away otherwise
     before = contents(disk)
     with pytest.raises(t.JournalError, match=text):
-        recovery.recover(disk, SEGMENT)
+        replay.recover(disk, SEGMENT)
     assert contents(disk) == before
 
 
@@ -125,16 +127,16 @@ def test_data_of_a_later_version_refuse_the_start_and_stay_as_they_are(record: t
 def test_the_format_of_a_segment(number: int, text: str, monkeypatch: pytest.MonkeyPatch) -> None:
     disk = SimDisk(random.Random(1))
     with monkeypatch.context() as patch:
-        patch.setattr(wal, "FORMAT", number)
-        wal.create(disk, "cl", "n1", SEGMENT)
+        patch.setattr(writer, "FORMAT", number)
+        writer.create(disk, "cl", "n1", SEGMENT)
     before = contents(disk)
     with pytest.raises(t.JournalError, match=text):
-        recovery.recover(disk, SEGMENT)
+        replay.recover(disk, SEGMENT)
     assert contents(disk) == before
 
 
 def test_further_fields_of_known_records_are_read_over() -> None:
     vote: Any = msgpack.packb([5, "n1", "more"])
-    disk = journal(configured(t.FORMAT), (wal.META, vote), (wal.COMMIT, wal.U64.pack(2) + b"more"))
-    recovered = recovery.recover(disk, SEGMENT)[1]
+    disk = journal(configured(t.FORMAT), (writer.META, vote), (writer.COMMIT, writer.U64.pack(2) + b"more"))
+    recovered = replay.recover(disk, SEGMENT)[1]
     assert (recovered.term, recovered.voted_for, recovered.commit) == (5, "n1", 2)

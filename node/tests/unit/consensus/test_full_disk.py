@@ -8,8 +8,8 @@ from typing import Any
 
 import pytest
 
-from holdfast.consensus import disk_space
-from holdfast.consensus.disk_space import KEPT, DiskSpace
+from holdfast.consensus.wal import disk_space
+from holdfast.consensus.wal.disk_space import KEPT, DiskSpace
 from tests.sim.node import Node
 from tests.sim.world import World
 

@@ -11,7 +11,7 @@ import zlib
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from holdfast.consensus.install import Receiver, Sender
+from holdfast.consensus.raft.snapshot_transfer import Receiver, Sender
 from holdfast.consensus.types import Chunk, ChunkAck, Timing
 from tests.sim.disk import PowerLoss, SimDisk
 

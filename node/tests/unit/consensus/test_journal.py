@@ -9,16 +9,16 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from holdfast.consensus import recovery, wal
-from holdfast.consensus.journal import RaftLog
+from holdfast.consensus.raft.log import RaftLog
 from holdfast.consensus.types import Configuration, Snapshot
+from holdfast.consensus.wal import replay, writer
 from tests.sim.disk import SimDisk
 
 
 def new_log() -> tuple[SimDisk, RaftLog]:
     disk = SimDisk(random.Random(1))
-    wal.create(disk, "cl", "n1", 4096)
-    return disk, RaftLog(*recovery.recover(disk, 4096))
+    writer.create(disk, "cl", "n1", 4096)
+    return disk, RaftLog(*replay.recover(disk, 4096))
 
 
 def snapshot(index: int, term: int = 1) -> Snapshot:
@@ -58,7 +58,7 @@ def test_durable_index_never_names_an_entry_that_is_not_on_disk(steps: list[str]
     """The truth is what recovery reads from the disk; `durable_index` must never go beyond the common prefix with it."""
     rng = random.Random(seed)
     disk, log = new_log()
-    flying: list[wal.Batch] = []
+    flying: list[writer.Batch] = []
     term = covered = 1
     for step in steps:
         if step == "add":
@@ -86,7 +86,7 @@ def test_durable_index_never_names_an_entry_that_is_not_on_disk(steps: list[str]
         elif step == "snap" and log.last > log.first:
             covered = rng.randint(max(covered, log.first), log.last)
             log.snapshot_saved(snapshot(covered), rng.randint(0, 6))
-        on_disk = {e.index: e.term for e in recovery.recover(_copy(disk), 4096)[1].entries}
+        on_disk = {e.index: e.term for e in replay.recover(_copy(disk), 4096)[1].entries}
         for index in range(log.first + 1, log.durable_index + 1):
             assert on_disk.get(index) == log.term_at(index)
         assert log.durable_index <= log.last  # it may lie below `first`: others made durable what the snapshot covers
@@ -128,7 +128,7 @@ def test_term_vote_and_commit_come_back() -> None:
     log.setRaftCommitIndex(3)
     assert log.commit_unlogged
     log.wal.write(log.take())
-    again = RaftLog(*recovery.recover(disk, 4096))
+    again = RaftLog(*replay.recover(disk, 4096))
     assert (again.getCurrentTerm(), again.getVotedForNodeId(), again.getRaftCommitIndex()) == (4, "n2", 3)
     assert again.durable_index == 4
 
@@ -138,15 +138,15 @@ def test_a_leaders_commit_index_beyond_the_log_comes_back_and_does_not_count_as_
     add(log, 4, 3)
     log.leader_commit = 4
     log.wal.write(log.take())
-    assert recovery.recover(_copy(disk), 4096)[1].leader_commit == 1  # the log says it by itself
+    assert replay.recover(_copy(disk), 4096)[1].leader_commit == 1  # the log says it by itself
     log.leader_commit = 9
     log.setCurrentTerm(4, "n2")
     log.wal.write(log.take())
-    again = RaftLog(*recovery.recover(disk, 4096))
+    again = RaftLog(*replay.recover(disk, 4096))
     assert (again.leader_commit, again.getRaftCommitIndex(), again.last) == (9, 1, 4)
     again.setCurrentTerm(5, None)
     batch = again.take()
-    assert [kind for kind, _ in batch.records] == [wal.META]  # said once
+    assert [kind for kind, _ in batch.records] == [writer.META]  # said once
 
 
 def test_the_log_is_never_cleared() -> None:

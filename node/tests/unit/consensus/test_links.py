@@ -6,8 +6,8 @@ from __future__ import annotations
 import msgpack
 import pytest
 
-from holdfast.consensus.links import Links
-from holdfast.consensus.wire import WireError
+from holdfast.consensus.transport.codec import WireError
+from holdfast.consensus.transport.peer_map import Links
 
 
 def test_two_servers_are_linked_when_both_say_so() -> None:

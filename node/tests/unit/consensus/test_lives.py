@@ -8,25 +8,25 @@ from types import SimpleNamespace
 import msgpack
 import pytest
 
-from holdfast.consensus import lives
-from holdfast.consensus.lives import Lives
-from holdfast.consensus.wire import WireError
+from holdfast.consensus.transport import clone_guard
+from holdfast.consensus.transport.clone_guard import Lives
+from holdfast.consensus.transport.codec import WireError
 
 
 def test_who_has_been_connected_for_longer_counts(monkeypatch: pytest.MonkeyPatch) -> None:
     time = SimpleNamespace(now=100.0)
-    monkeypatch.setattr(lives, "clock", SimpleNamespace(now=lambda: time.now))
+    monkeypatch.setattr(clone_guard, "clock", SimpleNamespace(now=lambda: time.now))
     known = Lives()
     assert not known.other("n2", 1)
-    known.heard("n3", lives.pack({"n2": (1, 60.0), "n4": (7, 1.0)}))
+    known.heard("n3", clone_guard.pack({"n2": (1, 60.0), "n4": (7, 1.0)}))
     assert known.other("n2", 2)
     assert known.other("n2", 2, 59)
     assert not known.other("n2", 2, 61)
     assert not known.other("n2", 1)
     assert not known.other("n5", 2)
-    time.now += lives.SILENT  # who said it is paused, perhaps: what it said may be old
+    time.now += clone_guard.SILENT  # who said it is paused, perhaps: what it said may be old
     assert not known.other("n2", 2)
-    known.heard("n3", lives.pack({"n2": (1, 60.0)}))
+    known.heard("n3", clone_guard.pack({"n2": (1, 60.0)}))
     known.forget("n3")
     assert not known.other("n2", 2)
 

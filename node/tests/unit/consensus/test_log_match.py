@@ -7,7 +7,7 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from holdfast.consensus.log_match import Accept, Reject, reconcile
+from holdfast.consensus.raft.log_match import Accept, Reject, reconcile
 from holdfast.consensus.types import Entry
 
 

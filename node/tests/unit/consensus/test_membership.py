@@ -9,7 +9,7 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from holdfast.consensus import membership
+from holdfast.consensus.raft import membership
 from holdfast.consensus.types import Configuration, Member, RefusedError, Role
 
 

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from holdfast.consensus import memory
+from holdfast.consensus.replica import memory_limit
 
 MIB = 1 << 20
 
@@ -36,15 +36,15 @@ def test_the_least_that_a_control_group_allows(
         path.write_text(f"{value * MIB if isinstance(value, int) else value}\n")
     if groups is not None:
         (tmp_path / "groups").write_text(groups)
-    monkeypatch.setattr(memory, "_GROUPS", tmp_path / "groups")
-    monkeypatch.setattr(memory, "_TREE", tmp_path / "tree")
-    machine = memory.limit()
+    monkeypatch.setattr(memory_limit, "_GROUPS", tmp_path / "groups")
+    monkeypatch.setattr(memory_limit, "_TREE", tmp_path / "tree")
+    machine = memory_limit.limit()
     assert machine == least * MIB if least else machine > 256 * MIB
 
 
 @pytest.mark.parametrize(("most", "size"), [(100, 25), (400, 160), (4096, 3116)])
 def test_what_a_state_may_take(monkeypatch: pytest.MonkeyPatch, most: int, size: int) -> None:
-    monkeypatch.setattr(memory, "limit", lambda: most * MIB)
-    assert memory.fits((size - 1) * MIB, 0)
-    assert not memory.fits((size + 1) * MIB, 0)
-    assert not memory.fits((size - 1) * MIB, 10_000)
+    monkeypatch.setattr(memory_limit, "limit", lambda: most * MIB)
+    assert memory_limit.fits((size - 1) * MIB, 0)
+    assert not memory_limit.fits((size + 1) * MIB, 0)
+    assert not memory_limit.fits((size - 1) * MIB, 10_000)

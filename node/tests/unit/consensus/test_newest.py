@@ -8,9 +8,9 @@ from collections.abc import Callable
 
 import pytest
 
-from holdfast.consensus import recovery, wal
-from holdfast.consensus.newest import NAME
 from holdfast.consensus.types import Entry, JournalError
+from holdfast.consensus.wal import replay, writer
+from holdfast.consensus.wal.tail_marker import NAME
 from tests.sim.disk import SimDisk
 
 SEGMENT = 2048
@@ -18,10 +18,10 @@ SEGMENT = 2048
 
 @pytest.fixture(autouse=True)
 def _small_segments(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(wal, "SLACK", 0)
+    monkeypatch.setattr(writer, "SLACK", 0)
 
 
-def write(log: wal.Wal, first: int, count: int) -> None:
+def write(log: writer.Wal, first: int, count: int) -> None:
     for index in range(first, first + count):
         log.entry(Entry(b"\x00" + bytes([index]) * 200, index, 1))
         log.write(log.take())
@@ -29,8 +29,8 @@ def write(log: wal.Wal, first: int, count: int) -> None:
 
 def journal(entries: int) -> tuple[SimDisk, list[str]]:
     disk = SimDisk(random.Random(1))
-    wal.create(disk, "cl", "n1", SEGMENT)
-    write(recovery.recover(disk, SEGMENT)[0], 2, entries)
+    writer.create(disk, "cl", "n1", SEGMENT)
+    write(replay.recover(disk, SEGMENT)[0], 2, entries)
     return disk, [name for name in disk.list() if name.startswith("wal-")]
 
 
@@ -68,19 +68,19 @@ def test_a_journal_without_its_end_is_refused_and_stays_as_it_is(entries: int, l
         with pytest.raises(
             JournalError, match=rf"{names[-1]}.*(restore|has lost data).*; if the cluster works without"
         ):
-            recovery.recover(disk, SEGMENT)
+            replay.recover(disk, SEGMENT)
     assert {name: disk.read(name) for name in disk.list()} == before
 
 
 def test_an_earlier_copy_of_the_newest_segment_is_refused() -> None:
     disk, (name,) = journal(2)
     earlier = disk.read(name)
-    log = recovery.recover(disk, SEGMENT)[0]
+    log = replay.recover(disk, SEGMENT)[0]
     write(log, 4, 3)
     log.note_end()
     disk.write(name, 0, earlier)
     with pytest.raises(JournalError, match=f"{name}: offset .* the disk has lost data"):
-        recovery.recover(disk, SEGMENT)
+        replay.recover(disk, SEGMENT)
 
 
 def test_without_the_file_nobody_knows_whether_the_journal_is_whole() -> None:
@@ -88,26 +88,26 @@ def test_without_the_file_nobody_knows_whether_the_journal_is_whole() -> None:
     pristine = disk.read(NAME)
     disk.remove(NAME)
     with pytest.raises(JournalError, match="newest is missing, which says where the Raft journal ends: restore it"):
-        recovery.recover(disk, SEGMENT)
+        replay.recover(disk, SEGMENT)
     disk.create(NAME, len(pristine))
     with pytest.raises(JournalError, match="newest is damaged"):
-        recovery.recover(disk, SEGMENT)
+        replay.recover(disk, SEGMENT)
     for place in (0, 4096):  # the power went in the middle of a write: the other place still stands
         disk.write(NAME, 0, pristine)
         disk.write(NAME, place, b"\xff" * 20)
-        assert recovery.recover(disk, SEGMENT)[1].entries[-1].index == 61
+        assert replay.recover(disk, SEGMENT)[1].entries[-1].index == 61
 
 
 def test_a_segment_that_was_begun_and_not_yet_noted_is_no_loss() -> None:
     disk, names = journal(60)
     noted = disk.read(NAME)
-    log, recovered = recovery.recover(disk, SEGMENT)
+    log, recovered = replay.recover(disk, SEGMENT)
     last = recovered.entries[-1].index
     write(log, last + 1, 20)
     begun = [name for name in disk.list() if name.startswith("wal-")]
     assert len(begun) > len(names)
     disk.write(NAME, 0, noted)
-    assert recovery.recover(disk, SEGMENT)[1].entries[-1].index == last + 20
+    assert replay.recover(disk, SEGMENT)[1].entries[-1].index == last + 20
     disk.remove(begun[-1])  # it is noted again since
     with pytest.raises(JournalError, match=f"{begun[-1]}.* is missing"):
-        recovery.recover(disk, SEGMENT)
+        replay.recover(disk, SEGMENT)

@@ -10,12 +10,13 @@ from typing import Any
 
 import pytest
 
-from holdfast.consensus import frames, proposals, streams
-from holdfast.consensus.proposals import Proposals
-from holdfast.consensus.replica import Replica
-from holdfast.consensus.seam import DISCARDED, REQUEST_DENIED, SUCCESS
-from holdfast.consensus.stream_client import Asking, Pool
-from holdfast.consensus.streams import StreamError, Whole
+from holdfast.consensus.raft.pysyncobj_adapter import DISCARDED, REQUEST_DENIED, SUCCESS
+from holdfast.consensus.replica import proposals
+from holdfast.consensus.replica.proposals import Proposals
+from holdfast.consensus.replica.replica import Replica
+from holdfast.consensus.transport import frames, streams
+from holdfast.consensus.transport.stream_client import Asking, Pool
+from holdfast.consensus.transport.streams import StreamError, Whole
 from holdfast.consensus.types import Configuration, Member, NotLeaderError, RefusedError, Role, UnknownOutcomeError
 
 REASONS = range(1, 12)  # pysyncobj's FAIL_REASON has eight

@@ -17,15 +17,17 @@ from typing import Any
 
 import pytest
 
-from holdfast.consensus import replica, types, wal
-from holdfast.consensus.accept import listening
-from holdfast.consensus.disk import FileDisk
-from holdfast.consensus.driver import Driver
-from holdfast.consensus.journal import RaftLog
-from holdfast.consensus.machine import StateMachine
-from holdfast.consensus.raft import Raft
-from holdfast.consensus.replica import Addresses, Replica
+from holdfast.consensus import types
+from holdfast.consensus.raft.log import RaftLog
+from holdfast.consensus.raft.raft import Raft
+from holdfast.consensus.replica import replica
+from holdfast.consensus.replica.driver import Driver
+from holdfast.consensus.replica.fsm import StateMachine
+from holdfast.consensus.replica.replica import Addresses, Replica
+from holdfast.consensus.transport.accept import listening
 from holdfast.consensus.types import ConsensusError, JournalError, Timing
+from holdfast.consensus.wal import writer
+from holdfast.consensus.wal.disk import FileDisk
 from holdfast.state import files
 from tests.raft.cluster import Cluster
 from tests.sim import promises
@@ -230,7 +232,7 @@ BROKEN: dict[str, tuple[Any, str, str, str]] = {
     "names are not synced": (FileDisk, "sync_dir", "os.fsync(descriptor)", "pass"),
     "snapshots are not synced": (files, "write", "file.flush()\n        os.fsync(file.fileno())", "pass"),
     "names of snapshots are not synced": (StateMachine, "begin_snapshot", "self._disk.sync_dir()", "pass"),
-    "a new journal has no durable name": (wal, "create", "disk.sync_dir()", "pass"),
+    "a new journal has no durable name": (writer, "create", "disk.sync_dir()", "pass"),
     "what is on its way counts": (
         Driver,
         "_written",

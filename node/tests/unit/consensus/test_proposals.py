@@ -7,8 +7,8 @@ from typing import Any
 
 import pytest
 
-from holdfast.consensus.proposals import Proposals
-from holdfast.consensus.seam import REQUEST_DENIED, SUCCESS
+from holdfast.consensus.raft.pysyncobj_adapter import REQUEST_DENIED, SUCCESS
+from holdfast.consensus.replica.proposals import Proposals
 from holdfast.consensus.types import RefusedError
 
 

@@ -9,7 +9,7 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from holdfast.consensus import quorum
+from holdfast.consensus.raft import quorum
 
 IDS = "abcdefg"
 

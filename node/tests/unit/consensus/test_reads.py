@@ -8,7 +8,7 @@ import random
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from holdfast.consensus.reads import Lease, Questions, Reads
+from holdfast.consensus.raft.reads import Lease, Questions, Reads
 from holdfast.consensus.types import Timing
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 
 import pytest
 
-from holdfast.consensus.refusals import Refusals
+from holdfast.consensus.transport.reject_log import Refusals
 
 
 def test_a_burst_is_logged_and_the_rest_is_counted(caplog: pytest.LogCaptureFixture) -> None:

@@ -5,8 +5,8 @@ from __future__ import annotations
 
 import pytest
 
-from holdfast.consensus.remedy import last_configuration, what_to_do
 from holdfast.consensus.types import MEMBERSHIP, Configuration, Entry, Member, Recovered, Role, Snapshot
+from holdfast.consensus.wal.repair_hints import last_configuration, what_to_do
 
 
 def configuration(voters: str, others: str = "") -> Configuration:

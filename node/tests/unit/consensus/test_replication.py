@@ -9,7 +9,7 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from holdfast.consensus.replication import Mode, Progress
+from holdfast.consensus.raft.progress import Mode, Progress
 from holdfast.consensus.types import Timing
 
 TIMING = Timing(max_inflight=4)

@@ -12,12 +12,12 @@ from pathlib import Path
 
 import pytest
 
-from holdfast.consensus import seam
+from holdfast.consensus.raft import pysyncobj_adapter
 
 SOURCE = Path(__file__).parents[3] / "src"
 
 
-@pytest.mark.parametrize("name", sorted(seam._SOURCES))
+@pytest.mark.parametrize("name", sorted(pysyncobj_adapter._SOURCES))
 def test_a_source_that_differs_in_one_byte_is_refused(
     name: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -28,22 +28,22 @@ def test_a_source_that_differs_in_one_byte_is_refused(
     shutil.copytree(Path(spec.origin).parent, copy)
     other = importlib.util.spec_from_file_location("pysyncobj", copy / "__init__.py")
     monkeypatch.setattr(importlib.util, "find_spec", lambda _name: other)
-    seam._verify()
+    pysyncobj_adapter._verify()
     target = copy / f"{name}.py"
     target.write_bytes(target.read_bytes() + b"\n")
     with pytest.raises(ImportError, match=rf"pysyncobj/{name}\.py differs from the release 0\.3\.17"):
-        seam._verify()
-    changed = dict(seam._SOURCES) | {name: hashlib.sha256(target.read_bytes()).hexdigest()}
-    seam._verify(changed)  # it is the hash that decides
+        pysyncobj_adapter._verify()
+    changed = dict(pysyncobj_adapter._SOURCES) | {name: hashlib.sha256(target.read_bytes()).hexdigest()}
+    pysyncobj_adapter._verify(changed)  # it is the hash that decides
     target.unlink()
     with pytest.raises(ImportError, match=r"install exactly pysyncobj==0\.3\.17"):
-        seam._verify()
+        pysyncobj_adapter._verify()
 
 
 def test_a_missing_package_is_said(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(importlib.util, "find_spec", lambda _name: None)
     with pytest.raises(ImportError, match="not installed"):
-        seam._verify()
+        pysyncobj_adapter._verify()
 
 
 def test_every_module_with_code_that_runs_is_verified() -> None:
@@ -51,7 +51,7 @@ def test_every_module_with_code_that_runs_is_verified() -> None:
     loaded = {n.partition(".")[2] for n in sys.modules if n.startswith("pysyncobj.")}
     inert = {"atomic_replace", "dns_resolver", "encryptor", "fast_queue", "monotonic", "pipe_notifier", "poller"}
     inert |= {"tcp_connection", "tcp_server", "utility", "version", "win_inet_pton", "revision", "debug_utils"}
-    assert loaded - inert - set(seam._SOURCES) == set()
+    assert loaded - inert - set(pysyncobj_adapter._SOURCES) == set()
 
 
 def test_no_name_of_pickle_is_left_in_pysyncobj() -> None:

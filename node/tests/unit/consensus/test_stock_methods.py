@@ -13,7 +13,7 @@ from typing import Any
 import pytest
 from pysyncobj.syncobj import SyncObj
 
-from holdfast.consensus import seam
+from holdfast.consensus.raft import pysyncobj_adapter
 from tests.sim import scenario
 
 DECISION = Path(__file__).parents[4] / "docs" / "decisions" / "0005-stock-methods.md"
@@ -42,8 +42,8 @@ def running(wanted: set[str]) -> set[str]:
         for name, method in list(vars(SyncObj).items()):
             if inspect.isfunction(method):
                 patch.setattr(SyncObj, name, watched(name.removeprefix("_SyncObj"), method))
-        for name, private in seam.CALLS.items():  # the seam has taken hold of these already
-            patch.setattr(seam.Seam, name, watched(f"__{private}", getattr(seam.Seam, name)))
+        for name, private in pysyncobj_adapter.CALLS.items():  # the seam has taken hold of these already
+            patch.setattr(pysyncobj_adapter.Seam, name, watched(f"__{private}", getattr(pysyncobj_adapter.Seam, name)))
         for seed in range(1, 41):
             scenario.run(seed)
             if seed >= 5 and seen >= wanted | {"__init__"}:

@@ -16,9 +16,9 @@ from collections.abc import Callable
 
 import pytest
 
-from holdfast.consensus import recovery, wal
-from holdfast.consensus.shortage import ShortageError
 from holdfast.consensus.types import Configuration, Entry, JournalError, Recovered, Snapshot
+from holdfast.consensus.wal import replay, writer
+from holdfast.consensus.wal.resource_errors import ShortageError
 from tests.sim.disk import PowerLoss, SimDisk
 
 SEGMENT = 2048
@@ -29,7 +29,7 @@ Say = Callable[["Model"], None]
 @pytest.fixture(autouse=True)
 def _small_segments(monkeypatch: pytest.MonkeyPatch) -> None:
     """The slack of real segments would hide rolling and recycling."""
-    monkeypatch.setattr(wal, "SLACK", 0)
+    monkeypatch.setattr(writer, "SLACK", 0)
 
 
 class Model:
@@ -69,7 +69,7 @@ class Workload:
     def snapshot(self, index: int, term: int) -> Snapshot:
         return Snapshot(index, term, f"snap-{index}.state", 1, "ab", CONFIGURATION, 0)
 
-    def record(self, log: wal.Wal) -> None:
+    def record(self, log: writer.Wal) -> None:
         rng, model = self.rng, self.model
         kind = rng.random()
         if kind < 0.6 or model.last < 4:
@@ -103,7 +103,7 @@ class Workload:
             model.entries = {index: (term, b"")}
         model.note()
 
-    def run(self, log: wal.Wal, flushes: int) -> None:
+    def run(self, log: writer.Wal, flushes: int) -> None:
         for _ in range(flushes):
             for _ in range(self.rng.randint(1, 4)):
                 self.record(log)
@@ -116,10 +116,10 @@ class Workload:
                 log.capacity(SEGMENT)  # a nearly full disk: the event loop makes the spare
 
 
-def opened(seed: int) -> tuple[SimDisk, wal.Wal]:
+def opened(seed: int) -> tuple[SimDisk, writer.Wal]:
     disk = SimDisk(random.Random(seed))
-    wal.create(disk, "cl", "n1", SEGMENT)
-    return disk, recovery.recover(disk, SEGMENT)[0]
+    writer.create(disk, "cl", "n1", SEGMENT)
+    return disk, replay.recover(disk, SEGMENT)[0]
 
 
 def test_every_cut_point_leaves_a_prefix_with_everything_that_was_synced() -> None:
@@ -129,7 +129,7 @@ def test_every_cut_point_leaves_a_prefix_with_everything_that_was_synced() -> No
         before = disk.calls
         Workload(seed).run(log, 40)
         calls = disk.calls - before
-        assert any(name.startswith(wal.SPARE) for name in disk.list()) or seed  # the runs do roll and recycle
+        assert any(name.startswith(writer.SPARE) for name in disk.list()) or seed  # the runs do roll and recycle
         for point in range(calls):
             for luck in range(2):
                 disk, log = opened(seed * 7919 + luck)
@@ -138,7 +138,7 @@ def test_every_cut_point_leaves_a_prefix_with_everything_that_was_synced() -> No
                 with pytest.raises(PowerLoss):
                     work.run(log, 40)
                 disk.power_loss()
-                _, recovered = recovery.recover(disk, SEGMENT)
+                _, recovered = replay.recover(disk, SEGMENT)
                 allowed = work.model.history[max(0, work.synced - 1) :]
                 assert contents_of(recovered) in allowed, (seed, point, luck)
                 assert (recovered.cluster_id, recovered.node_id) == ("cl", "n1")
@@ -157,9 +157,9 @@ def test_a_second_power_cut_during_and_after_recovery() -> None:
         disk.power_loss()
         disk.crash_after = rng.randint(0, 2)
         with contextlib.suppress(PowerLoss):
-            recovery.recover(disk, SEGMENT)
+            replay.recover(disk, SEGMENT)
         disk.power_loss()
-        log, recovered = recovery.recover(disk, SEGMENT)
+        log, recovered = replay.recover(disk, SEGMENT)
         said = contents_of(recovered)
         assert said in work.model.history[max(0, work.synced - 1) :]
         tail = recovered.entries[-1]
@@ -167,7 +167,7 @@ def test_a_second_power_cut_during_and_after_recovery() -> None:
         log.entry(new)
         log.write(log.take())
         disk.power_loss()
-        assert recovery.recover(disk, SEGMENT)[1].entries[-1] == new
+        assert replay.recover(disk, SEGMENT)[1].entries[-1] == new
 
 
 @pytest.mark.parametrize("lose", [True, False])
@@ -181,7 +181,7 @@ def test_the_check_itself_sees_a_disk_that_lies_about_syncs(lose: bool) -> None:
         work.run(log, 10)
         disk.power_loss()
         try:
-            recovered = recovery.recover(disk, SEGMENT)[1]
+            recovered = replay.recover(disk, SEGMENT)[1]
         except JournalError:
             lost += 1
             continue
@@ -197,14 +197,14 @@ def test_creation_is_all_or_nothing() -> None:
             first = [Entry(b"\x02" + Configuration("cl", ()).pack(), 2, 1)]
             done = False
             try:
-                wal.create(disk, "cl", "n1", SEGMENT, first, 1)
+                writer.create(disk, "cl", "n1", SEGMENT, first, 1)
                 done = True
             except PowerLoss:
                 pass
             disk.power_loss()
-            assert wal.exists(disk) or not done
-            if wal.exists(disk):
-                recovered = recovery.recover(disk, SEGMENT)[1]
+            assert writer.exists(disk) or not done
+            if writer.exists(disk):
+                recovered = replay.recover(disk, SEGMENT)[1]
                 assert (recovered.entries[1:], recovered.term) == (first, 1)
 
 
@@ -234,11 +234,11 @@ def test_a_disk_that_is_full_now_and_then_loses_nothing() -> None:
         if rng.random() < 0.5:
             disk.power_loss()
         try:
-            log, recovered = recovery.recover(disk, SEGMENT)
+            log, recovered = replay.recover(disk, SEGMENT)
             restarted += disk.capacity < 1 << 40
         except ShortageError:
             disk.capacity = 1 << 40
-            log, recovered = recovery.recover(disk, SEGMENT)
+            log, recovered = replay.recover(disk, SEGMENT)
         assert contents_of(recovered) in work.model.history[max(0, work.synced - 1) :], seed
         disk.capacity = 1 << 40
         tail = recovered.entries[-1]
@@ -246,7 +246,7 @@ def test_a_disk_that_is_full_now_and_then_loses_nothing() -> None:
         log.entry(new)
         log.write(log.take())
         disk.power_loss()
-        assert recovery.recover(disk, SEGMENT)[1].entries[-1] == new, seed
+        assert replay.recover(disk, SEGMENT)[1].entries[-1] == new, seed
     assert waited > 200
     assert restarted > 20
 
@@ -255,18 +255,18 @@ def test_a_disk_that_is_full_now_and_then_loses_nothing() -> None:
 def test_what_a_torn_flush_left_is_never_read_also_where_there_is_no_room_for_zeros(room: int) -> None:
     """Its second record would fit behind the first one of the next flush."""
     disk, log = opened(1)
-    name, before = wal.segment_name(1), log._segments[-1].end
+    name, before = writer.segment_name(1), log._segments[-1].end
     for index in (2, 3):
         log.entry(Entry(b"\x00" + bytes(100), index, 1))
     log.write(log.take())
-    disk.rot(name, before + wal._FLUSH_SIZE + 50)
+    disk.rot(name, before + writer._FLUSH_SIZE + 50)
     disk.copies, disk.capacity = True, disk.capacity - disk.free() + room
-    log = recovery.recover(disk, SEGMENT)[0]
+    log = replay.recover(disk, SEGMENT)[0]
     disk.capacity = 1 << 40
-    new = Entry(b"\x00" + bytes(100 - wal._FLUSH_SIZE), 2, 1)
+    new = Entry(b"\x00" + bytes(100 - writer._FLUSH_SIZE), 2, 1)
     log.entry(new)
     log.write(log.take())
-    assert recovery.recover(disk, SEGMENT)[1].entries[-1] == new
+    assert replay.recover(disk, SEGMENT)[1].entries[-1] == new
 
 
 # --- damage ---
@@ -284,55 +284,55 @@ def several_segments() -> tuple[SimDisk, list[str]]:
 
 def end_of(disk: SimDisk, name: str) -> int:
     """Where the records of a segment end."""
-    return [after for _, _, _, after in recovery._records(int(name[4:-4]), disk.read(name))][-1]
+    return [after for _, _, _, after in replay._records(int(name[4:-4]), disk.read(name))][-1]
 
 
 def test_bit_rot_in_every_region_is_refused_with_file_and_offset() -> None:
     disk, names = several_segments()
     pristine = {name: disk.read(name) for name in names}
-    whole = recovery.recover(disk, SEGMENT)[1].entries
+    whole = replay.recover(disk, SEGMENT)[1].entries
     for name in names:
         for offset in range(0, end_of(disk, name), 3):
             disk.rot(name, offset)
             with pytest.raises(JournalError) as caught:
-                recovery.recover(disk, SEGMENT)
+                replay.recover(disk, SEGMENT)
             said = str(caught.value)
             assert re.match(r"wal-\d{16}\.seg: offset \d+", said), said
             assert "wipe this server and join it again" in said
             disk.write(name, 0, pristine[name])
-    assert recovery.recover(disk, SEGMENT)[1].entries == whole
+    assert replay.recover(disk, SEGMENT)[1].entries == whole
 
 
 def test_what_a_torn_flush_left_is_gone_after_a_recovery_whose_sync_failed() -> None:
     """The zeros of the first recovery are in the page cache only, and the kernel takes them for written (simulator, seed 31505)."""
     for seed in range(20):
         disk, _ = opened(seed)
-        name = wal.segment_name(1)
+        name = writer.segment_name(1)
         end = end_of(disk, name)
         disk.write(name, end + 40, b"torn" * 200)
         disk.sync(name)
         disk.error_after = 2
         with pytest.raises(OSError, match="error"):
-            recovery.recover(disk, SEGMENT)
-        recovery.recover(disk, SEGMENT)
+            replay.recover(disk, SEGMENT)
+        replay.recover(disk, SEGMENT)
         disk.power_loss()
         assert not any(disk.read(name, end))
 
 
 def test_a_damaged_last_flush_is_a_torn_one_until_it_was_noted() -> None:
     disk, names = several_segments()
-    whole = recovery.recover(disk, SEGMENT)
+    whole = replay.recover(disk, SEGMENT)
     log, last = whole[0], whole[1].entries[-1]
     log.entry(Entry(b"\x00new", last.index + 1, 1))
     log.write(log.take())
     before = disk.read(names[-1])
     disk.rot(names[-1], end_of(disk, names[-1]) - 1)
-    assert recovery.recover(disk, SEGMENT)[1].entries[-1] == last
+    assert replay.recover(disk, SEGMENT)[1].entries[-1] == last
     disk.write(names[-1], 0, before)
     log.note_end()
     disk.rot(names[-1], end_of(disk, names[-1]) - 1)
     with pytest.raises(JournalError, match="the disk has lost data"):
-        recovery.recover(disk, SEGMENT)
+        replay.recover(disk, SEGMENT)
 
 
 def test_damage_in_the_only_segment_names_the_offset() -> None:
@@ -340,24 +340,26 @@ def test_damage_in_the_only_segment_names_the_offset() -> None:
     for index in range(2, 6):
         log.entry(Entry(b"\x00abc", index, 1))
         log.write(log.take())
-    start = next(o for o, kind, _, _ in recovery._records(1, disk.read(wal.segment_name(1))) if kind == wal.ENTRY)
-    disk.rot(wal.segment_name(1), start + 12)
-    with pytest.raises(JournalError, match=rf"{wal.segment_name(1)}: offset {start} is damaged but was durable up to"):
-        recovery.recover(disk, SEGMENT)
+    start = next(o for o, kind, _, _ in replay._records(1, disk.read(writer.segment_name(1))) if kind == writer.ENTRY)
+    disk.rot(writer.segment_name(1), start + 12)
+    with pytest.raises(
+        JournalError, match=rf"{writer.segment_name(1)}: offset {start} is damaged but was durable up to"
+    ):
+        replay.recover(disk, SEGMENT)
 
 
 def test_a_rotten_head_of_the_newest_segment_is_damage_not_an_unfinished_creation() -> None:
     disk, names = several_segments()
     disk.rot(names[-1], 12)
     with pytest.raises(JournalError, match=f"{names[-1]}: offset 0 is damaged"):
-        recovery.recover(disk, SEGMENT)
+        replay.recover(disk, SEGMENT)
     assert names[-1] in disk.list()
 
 
 def test_a_segment_whose_creation_was_cut_off_is_removed_with_a_warning() -> None:
     disk, names = several_segments()
-    disk.create(wal.segment_name(int(names[-1][4:-4]) + 1), SEGMENT)
-    recovered = recovery.recover(disk, SEGMENT)[1]
+    disk.create(writer.segment_name(int(names[-1][4:-4]) + 1), SEGMENT)
+    recovered = replay.recover(disk, SEGMENT)[1]
     assert [w for w in recovered.warnings if "creation had not finished" in w]
     assert [n for n in disk.list() if n.startswith("wal-")] == names
 
@@ -367,42 +369,42 @@ def test_missing_and_mixed_up_files() -> None:
     content = disk.read(names[2])
     disk.remove(names[2])
     with pytest.raises(JournalError, match=f"{names[2]} is missing .*{names[3]}"):
-        recovery.recover(disk, SEGMENT)
+        replay.recover(disk, SEGMENT)
     disk.create(names[2], SEGMENT)
     disk.write(names[2], 0, disk.read(names[1]))
     with pytest.raises(JournalError, match=names[2]):  # its records are seeded with another sequence number
-        recovery.recover(disk, SEGMENT)
+        replay.recover(disk, SEGMENT)
     disk.write(names[2], 0, content)
-    recovery.recover(disk, SEGMENT)
+    replay.recover(disk, SEGMENT)
     other, log = opened(9)
     for index in range(2, 90):
         log.entry(Entry(b"\x00other" * 40, index, 9))
         log.write(log.take())
     disk.write(names[2], 0, other.read(names[2]))
     with pytest.raises(JournalError, match="entries are lost"):
-        recovery.recover(disk, SEGMENT)
+        replay.recover(disk, SEGMENT)
 
 
 def test_a_segment_of_another_server_is_refused() -> None:
     disk, names = several_segments()
     sequence = int(names[-1][4:-4])
-    prev = recovery.recover(disk, SEGMENT)[1].entries[-1]
-    head = wal.Head("cl", "n2", prev.index, prev.term)
-    new = wal.segment_name(sequence + 1)
+    prev = replay.recover(disk, SEGMENT)[1].entries[-1]
+    head = writer.Head("cl", "n2", prev.index, prev.term)
+    new = writer.segment_name(sequence + 1)
     disk.create(new, SEGMENT)
-    disk.write(new, 0, wal.record(sequence + 1, wal.HEAD, head.pack(sequence + 1)))
+    disk.write(new, 0, writer.record(sequence + 1, writer.HEAD, head.pack(sequence + 1)))
     with pytest.raises(JournalError, match=f"{new}: offset 0: it belongs to another server or cluster"):
-        recovery.recover(disk, SEGMENT)
+        replay.recover(disk, SEGMENT)
 
 
 def test_no_segments_and_stray_files() -> None:
     disk = SimDisk(random.Random(1))
     with pytest.raises(JournalError, match="no segments"):
-        recovery.recover(disk, SEGMENT)
+        replay.recover(disk, SEGMENT)
     disk, names = several_segments()
     disk.create(names[0] + ".bak", 0)
     with pytest.raises(JournalError, match=r"\.bak is not a journal file"):
-        recovery.recover(disk, SEGMENT)
+        replay.recover(disk, SEGMENT)
 
 
 def test_a_log_whose_snapshot_is_missing_is_refused() -> None:
@@ -410,7 +412,7 @@ def test_a_log_whose_snapshot_is_missing_is_refused() -> None:
     for name in names[:2]:
         disk.remove(name)
     with pytest.raises(JournalError, match="no snapshot covers what was before"):
-        recovery.recover(disk, SEGMENT)
+        replay.recover(disk, SEGMENT)
 
 
 # --- segments come and go ---
@@ -427,12 +429,12 @@ def test_recycled_files_never_bring_old_records_back() -> None:
         log.write(log.take())
         if index % 7 == 0:
             disk.power_loss()
-            log, recovered = recovery.recover(disk, SEGMENT)
+            log, recovered = replay.recover(disk, SEGMENT)
             assert recovered.entries[-1].index == index
             assert all(e.command == b"\x00" + e.index.to_bytes(4, "big") * 30 for e in recovered.entries[1:])
     names = disk.list()
     assert len([n for n in names if n.startswith("wal-")]) < 6  # old segments go
-    assert 1 <= len([n for n in names if n.startswith(wal.SPARE)]) <= wal.SPARES
+    assert 1 <= len([n for n in names if n.startswith(writer.SPARE)]) <= writer.SPARES
 
 
 def test_a_cut_below_a_segment_that_is_gone() -> None:
@@ -445,11 +447,11 @@ def test_a_cut_below_a_segment_that_is_gone() -> None:
     for index in range(5, 30):
         log.entry(Entry(b"\x00new" + bytes(200), index, 2))
         log.write(log.take())
-    before = recovery.recover(disk, SEGMENT)[1]
+    before = replay.recover(disk, SEGMENT)[1]
     log.snap(Snapshot(25, 2, "s", 1, "", CONFIGURATION, 0), 24)
     log.write(log.take())
-    assert wal.segment_name(1) not in disk.list()
-    recovered = recovery.recover(disk, SEGMENT)[1]
+    assert writer.segment_name(1) not in disk.list()
+    recovered = replay.recover(disk, SEGMENT)[1]
     assert recovered.entries[-1] == before.entries[-1]
     assert recovered.entries[0].index <= 23
     assert all(e.command.startswith(b"\x00new") for e in recovered.entries[1:] if e.index >= 5)
@@ -463,21 +465,21 @@ def test_reset_replaces_everything() -> None:
     log.reset(Snapshot(100, 4, "s", 1, "", CONFIGURATION, 0))
     log.entry(Entry(b"\x00x", 101, 4))
     log.write(log.take())
-    recovered = recovery.recover(disk, SEGMENT)[1]
+    recovered = replay.recover(disk, SEGMENT)[1]
     assert [(e.index, e.term) for e in recovered.entries] == [(100, 4), (101, 4)]
     assert recovered.commit == 100
     assert recovered.snapshot is not None
     for index in range(102, 140):
         log.entry(Entry(b"\x00" + bytes(150), index, 4))
         log.write(log.take())
-    assert recovery.recover(disk, SEGMENT)[1].entries[-1].index == 139
+    assert replay.recover(disk, SEGMENT)[1].entries[-1].index == 139
 
 
 def test_a_batch_larger_than_a_segment_gets_one_of_its_own() -> None:
     disk, log = opened(8)
     log.entry(Entry(b"\x00" + bytes(10 * SEGMENT), 2, 1))
     log.write(log.take())
-    assert recovery.recover(disk, SEGMENT)[1].entries[-1].index == 2
+    assert replay.recover(disk, SEGMENT)[1].entries[-1].index == 2
 
 
 def test_removed_and_votes_survive_rolling() -> None:
@@ -489,7 +491,7 @@ def test_removed_and_votes_survive_rolling() -> None:
         log.entry(Entry(b"\x00" + bytes(150), index, 7))
         log.snap(Snapshot(index, 7, "s", 1, "", CONFIGURATION, 0), index + 1)
         log.write(log.take())
-    recovered = recovery.recover(disk, SEGMENT)[1]
+    recovered = replay.recover(disk, SEGMENT)[1]
     assert (recovered.term, recovered.voted_for, recovered.removed) == (7, "n3", True)
     assert (recovered.leader_commit, recovered.commit) == (77, 39)  # what a leader said says nothing about this log
 
@@ -506,14 +508,14 @@ class LimitedDisk(SimDisk):
 def test_what_capacity_grants_can_be_written_whatever_else_takes_the_disk(monkeypatch: pytest.MonkeyPatch) -> None:
     """Entries come as fast as they are granted, flushes lag, and a snapshot takes and gives back all the room there is."""
     segment = 256 * 1024
-    monkeypatch.setattr(wal, "SLACK", 16 * 1024)
-    monkeypatch.setattr(wal, "MARGIN", 4 * segment)
+    monkeypatch.setattr(writer, "SLACK", 16 * 1024)
+    monkeypatch.setattr(writer, "MARGIN", 4 * segment)
     grown = 0
     for seed in range(80):
         rng = random.Random(seed)
         disk = LimitedDisk(rng, capacity=rng.randint(2, 16) * segment)
-        wal.create(disk, "cl", "n1", segment)
-        log = recovery.recover(disk, segment)[0]
+        writer.create(disk, "cl", "n1", segment)
+        log = replay.recover(disk, segment)[0]
         index = granted = 1
         for _window in range(30):
             reserve = disk.capacity // 20
@@ -536,17 +538,17 @@ def test_what_capacity_grants_can_be_written_whatever_else_takes_the_disk(monkey
             grown += granted > 0
             if "snap" in disk.list():
                 disk.remove("snap")
-        assert recovery.recover(disk, segment)[1].entries[-1].index == index
+        assert replay.recover(disk, segment)[1].entries[-1].index == index
     assert grown > 500
 
 
 def test_what_is_on_its_way_to_a_slow_disk_counts_for_capacity(monkeypatch: pytest.MonkeyPatch) -> None:
     """A flush that takes longer than the time between two looks: what it writes would be granted twice."""
     segment = 256 * 1024
-    monkeypatch.setattr(wal, "SLACK", 16 * 1024)
+    monkeypatch.setattr(writer, "SLACK", 16 * 1024)
     disk = LimitedDisk(random.Random(1), capacity=segment + 9500)
-    wal.create(disk, "cl", "n1", segment)
-    log = recovery.recover(disk, segment)[0]
+    writer.create(disk, "cl", "n1", segment)
+    log = replay.recover(disk, segment)[0]
     log.entry(Entry(bytes(150_000), 2, 1))
     slow = log.take()
     granted = log.capacity(disk.free())
@@ -554,14 +556,14 @@ def test_what_is_on_its_way_to_a_slow_disk_counts_for_capacity(monkeypatch: pyte
     log.entry(Entry(bytes(granted - 256), 3, 1))
     log.write(slow)
     log.write(log.take())  # else a new segment is begun, for which there is no room
-    assert recovery.recover(disk, segment)[1].entries[-1].index == 3
+    assert replay.recover(disk, segment)[1].entries[-1].index == 3
 
 
 def test_capacity_comes_back_with_the_room(monkeypatch: pytest.MonkeyPatch) -> None:
     segment = 256 * 1024
     disk = LimitedDisk(random.Random(1), capacity=3 * segment + 8192)
-    wal.create(disk, "cl", "n1", segment)
-    log = recovery.recover(disk, segment)[0]
+    writer.create(disk, "cl", "n1", segment)
+    log = replay.recover(disk, segment)[0]
     disk.create("ballast", 2 * segment)
     index = 1
     while log.capacity(disk.free()) > 20_000:
@@ -571,4 +573,4 @@ def test_capacity_comes_back_with_the_room(monkeypatch: pytest.MonkeyPatch) -> N
     assert index > 10
     disk.remove("ballast")
     assert log.capacity(disk.free()) == segment // 2
-    assert [n for n in disk.list() if n.startswith(wal.SPARE)]
+    assert [n for n in disk.list() if n.startswith(writer.SPARE)]

@@ -12,12 +12,12 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from holdfast.consensus import types as t
-from holdfast.consensus import wire
-from holdfast.consensus.transport import Hello
+from holdfast.consensus.transport import codec
+from holdfast.consensus.transport.transport import Hello
 
 pytestmark = pytest.mark.slow
 
-NUMBERS = st.integers(0, wire.MAX_NUMBER)
+NUMBERS = st.integers(0, codec.MAX_NUMBER)
 FIELDS: dict[str, st.SearchStrategy[Any]] = {
     "ok": st.booleans(),
     "eligible": st.booleans(),
@@ -39,7 +39,7 @@ def messages(draw: st.DrawFn) -> t.Message:
     cls = draw(st.sampled_from(get_args(t.Message)))
     message: Any = cls(*(draw(FIELDS.get(name, NUMBERS)) for name in cls._fields))
     if isinstance(message, t.Append):
-        prev = min(message.prev_index, wire.MAX_NUMBER - 5)
+        prev = min(message.prev_index, codec.MAX_NUMBER - 5)
         commands = draw(st.lists(st.binary(min_size=1, max_size=20), max_size=4))
         terms = st.integers(0, message.term)
         entries = [t.Entry(c, prev + 1 + i, draw(terms)) for i, c in enumerate(commands)]
@@ -50,7 +50,7 @@ def messages(draw: st.DrawFn) -> t.Message:
 @settings(max_examples=400, deadline=None)
 @given(messages())
 def test_round_trip(message: t.Message) -> None:
-    again = wire.decode(wire.encode(message))
+    again = codec.decode(codec.encode(message))
     assert again == message
     assert type(again) is type(message)
 
@@ -59,10 +59,10 @@ def test_round_trip(message: t.Message) -> None:
 @given(st.binary(max_size=200))
 def test_any_bytes_are_a_message_or_a_wire_error(data: bytes) -> None:
     try:
-        message = wire.decode(data)
-    except wire.WireError:
+        message = codec.decode(data)
+    except codec.WireError:
         return
-    assert wire.decode(wire.encode(message)) == message
+    assert codec.decode(codec.encode(message)) == message
 
 
 ANYTHING = st.recursive(
@@ -81,20 +81,20 @@ ANYTHING = st.recursive(
 @given(st.integers(0, 20), st.lists(ANYTHING, max_size=7))
 def test_any_msgpack_is_a_message_or_a_wire_error(kind: int, fields: list[Any]) -> None:
     try:
-        message = wire.decode(msgpack.packb([kind, *fields]))
-    except wire.WireError:
+        message = codec.decode(msgpack.packb([kind, *fields]))
+    except codec.WireError:
         return
-    assert all(0 <= f <= wire.MAX_NUMBER for f in message if isinstance(f, int))
+    assert all(0 <= f <= codec.MAX_NUMBER for f in message if isinstance(f, int))
 
 
 @settings(max_examples=400, deadline=None)
 @given(messages(), st.data())
 def test_a_flipped_byte_or_a_cut_is_a_message_or_a_wire_error(message: t.Message, data: st.DataObject) -> None:
-    raw = bytearray(wire.encode(message))
+    raw = bytearray(codec.encode(message))
     raw[data.draw(st.integers(0, len(raw) - 1))] ^= data.draw(st.integers(1, 255))
     del raw[data.draw(st.integers(1, len(raw))) :]
-    with contextlib.suppress(wire.WireError):
-        assert isinstance(wire.decode(bytes(raw)), get_args(t.Message))
+    with contextlib.suppress(codec.WireError):
+        assert isinstance(codec.decode(bytes(raw)), get_args(t.Message))
 
 
 @pytest.mark.parametrize(
@@ -119,14 +119,14 @@ def test_a_flipped_byte_or_a_cut_is_a_message_or_a_wire_error(message: t.Message
     ],
 )
 def test_refused(fields: Any) -> None:
-    with pytest.raises(wire.WireError):
-        wire.decode(msgpack.packb(fields))
+    with pytest.raises(codec.WireError):
+        codec.decode(msgpack.packb(fields))
 
 
 def test_deep_nesting_and_huge_lengths_cost_nothing() -> None:
     for data in (b"\x91" * 100_000, b"\xdd\xff\xff\xff\xff", b"\xc6\xff\xff\xff\xff", b"\xdf\xff\xff\xff\xff", b"\xc1"):
-        with pytest.raises(wire.WireError):
-            wire.decode(data)
+        with pytest.raises(codec.WireError):
+            codec.decode(data)
 
 
 @settings(max_examples=300, deadline=None)
@@ -134,7 +134,7 @@ def test_deep_nesting_and_huge_lengths_cost_nothing() -> None:
 def test_any_hello_is_one_or_a_wire_error(data: bytes) -> None:
     try:
         hello = Hello.unpack(data)
-    except wire.WireError:
+    except codec.WireError:
         return
     assert Hello.unpack(hello.pack()) == hello
 

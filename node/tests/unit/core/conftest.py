@@ -14,14 +14,14 @@ import pytest
 
 from holdfast.api.table import router
 from holdfast.cli.dev import start_dev
-from holdfast.consensus import clock
 from holdfast.core.core import HoldfastCore
-from holdfast.core.own_seal import OwnSeals
-from holdfast.core.pipeline import Pipeline, status_of
+from holdfast.core.pipeline.pipeline import Pipeline, status_of
 from holdfast.core.request import Request
+from holdfast.core.seal.configured import OwnSeals
+from holdfast.eventloop import clock
 from holdfast.http.complexity import JsonLimits
 from holdfast.http.request import decode
-from holdfast.logical.answer import Answer, ApiError, Operation, StandbyError
+from holdfast.logical.response import Answer, ApiError, Operation, StandbyError
 from holdfast.storage.inmem import InmemStorage
 from holdfast.storage.types import (
     Event,

@@ -11,10 +11,10 @@ from typing import Any
 import pytest
 
 from holdfast.api.table import router
-from holdfast.core.acl import Acl
-from holdfast.core.policy_hcl import PolicySyntaxError, decode
-from holdfast.core.policy_rules import parse_policy
-from holdfast.logical.answer import Operation
+from holdfast.core.policy.acl import Acl
+from holdfast.core.policy.hcl import PolicySyntaxError, decode
+from holdfast.core.policy.parser import parse_policy
+from holdfast.logical.response import Operation
 
 READ, UPDATE, LIST, DELETE = Operation.READ, Operation.UPDATE, Operation.LIST, Operation.DELETE
 

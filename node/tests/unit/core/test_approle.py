@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 
 from holdfast.auth.approle.store import Store
-from holdfast.auth.entry import TokenEntry
+from holdfast.auth.token.entry import TokenEntry
 from holdfast.storage.inmem import InmemStorage
 from holdfast.storage.types import NotLeader, Unavailable
 from tests.stores import Slow

@@ -15,13 +15,13 @@ from typing import Any
 import pytest
 
 from holdfast.audit.registry import DEVICES
-from holdfast.core import audit_table
-from holdfast.core.audit_hashing import Salt, hashed
-from holdfast.core.audit_settings import AuditSettings, Device
+from holdfast.audit.types import AuditSettings, Device
+from holdfast.core.audit import table as audit_table_module
+from holdfast.core.audit.hashing import Salt, hashed
 from holdfast.core.request import Request
-from holdfast.core.route import Route, Router
-from holdfast.logical.answer import Answer, Operation, StandbyError
+from holdfast.core.router import Route, Router
 from holdfast.logical.numbers import Encoded, Number
+from holdfast.logical.response import Answer, Operation, StandbyError
 from holdfast.storage.types import NotLeader
 
 BY_API = AuditSettings(by_api=True, prefixing=True, kinds=DEVICES)
@@ -280,7 +280,7 @@ async def test_blocks_wait_until_the_upgrade_is_finished(node: Any, log: Path, r
 
 
 async def test_a_standby_takes_up_a_device_unasked(leader: Any, standby: Any, log: Path, monkeypatch: Any) -> None:
-    monkeypatch.setattr(audit_table, "_LOOK", 0.01)
+    monkeypatch.setattr(audit_table_module, "_LOOK", 0.01)
     leader.core.audit.settings = standby.core.audit.settings = BY_API
     await enable(leader, log)
     while not standby.core.audit.running:

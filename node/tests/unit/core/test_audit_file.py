@@ -13,7 +13,7 @@ from typing import Any
 import pytest
 
 from holdfast.audit import file, writer
-from holdfast.core.audit_settings import Sink
+from holdfast.audit.types import Sink
 
 
 def sink(path: Path | str, **options: str) -> Sink:

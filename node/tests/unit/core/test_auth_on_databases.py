@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 
 from holdfast.cli.dev import start_dev
-from holdfast.core.mount_entry import MountEntry
+from holdfast.core.mounts.entry import MountEntry
 from holdfast.storage.database import Database
 from tests.stores import SlowTable
 

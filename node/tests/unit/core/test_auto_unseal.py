@@ -14,7 +14,7 @@ import pytest
 from holdfast.barrier import shamir
 from holdfast.barrier.keyring import KEYRING_KEY, BarrierError, Keyring
 from holdfast.barrier.memory import Key
-from holdfast.core.own_seal import OwnSeals
+from holdfast.core.seal.configured import OwnSeals
 from holdfast.seals.registry import seal_of_shares
 from holdfast.seals.types import (
     RECOVERY_CONFIG_KEY,
@@ -35,8 +35,8 @@ RECOVERY = {"recovery_shares": 5, "recovery_threshold": 3}
 
 @pytest.fixture(autouse=True)
 def quick(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("holdfast.core.opening._RETRY", 0.01)
-    monkeypatch.setattr("holdfast.core.seal_change._PAUSE", 0.01)
+    monkeypatch.setattr("holdfast.core.seal.unseal._RETRY", 0.01)
+    monkeypatch.setattr("holdfast.core.seal.migration._PAUSE", 0.01)
 
 
 def seals(*keys: bytes, old: bool = False) -> OwnSeals:

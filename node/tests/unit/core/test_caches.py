@@ -11,7 +11,7 @@ from typing import Any
 
 import pytest
 
-from holdfast.core import policies
+from holdfast.core.policy import store
 from holdfast.storage.inmem import InmemStorage
 from holdfast.storage.types import OutcomeUnknown, Version
 from tests.stores import Slow
@@ -137,8 +137,8 @@ async def test_an_expired_token_is_refused_although_it_is_cached(leader: Any, mo
     _, answer = await leader.call("POST", "auth/token/create", {"policies": ["p"], "ttl": "1h"})
     token = answer["auth"]["client_token"]
     assert (await leader.call("GET", "kv1/a", token=token))[0] == 200
-    now = policies.datetime.now().timestamp()
-    monkeypatch.setattr("holdfast.auth.entry.time.time", lambda: now + 3601)
+    now = store.datetime.now().timestamp()
+    monkeypatch.setattr("holdfast.auth.token.entry.time.time", lambda: now + 3601)
     assert (await leader.call("GET", "kv1/a", token=token))[0] == 403
 
 
@@ -152,13 +152,13 @@ async def test_another_salt_makes_every_token_unknown(leader: Any) -> None:
 
 async def test_policies_are_parsed_beside_the_loop(leader: Any, monkeypatch: Any) -> None:
     threads: list[threading.Thread] = []
-    real = policies.read_policy
+    real = store.read_policy
 
     def parse(text: str, paths: Any) -> Any:
         threads.append(threading.current_thread())
         return real(text, paths)
 
-    monkeypatch.setattr(policies, "read_policy", parse)
+    monkeypatch.setattr(store, "read_policy", parse)
     await token_with_policy(leader)  # writes the policy, then uses it
     assert len(threads) == 1
     assert threads[0] is not threading.main_thread()

@@ -12,8 +12,8 @@ import pytest
 
 from holdfast.barrier.barrier import Barrier
 from holdfast.barrier.keyring import KEYRING_KEY, DataKey, Keyring
-from holdfast.core import data_keys as module
-from holdfast.core import loader as loader_module
+from holdfast.core.lifecycle import loader as loader_module
+from holdfast.core.seal import rotation as module
 from holdfast.storage.inmem import InmemStorage
 from holdfast.storage.types import Event, StorageError
 from tests.stores import Slow, keys_of, value_of, values_of

@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 
 from holdfast.core.request import Request
-from holdfast.logical.answer import Operation, StandbyError
+from holdfast.logical.response import Operation, StandbyError
 from holdfast.storage.types import Event, NotLeader
 
 

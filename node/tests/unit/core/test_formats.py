@@ -8,8 +8,8 @@ from typing import Any, cast
 
 import pytest
 
-from holdfast.core.formats import MARK, OTHER_KEYS, needs_format
-from holdfast.logical.answer import ApiError
+from holdfast.core.upgrade_guard import MARK, OTHER_KEYS, needs_format
+from holdfast.logical.response import ApiError
 
 
 @pytest.mark.parametrize("written", [OTHER_KEYS, OTHER_KEYS + 1, None])

@@ -14,7 +14,7 @@ from typing import Any
 import pytest
 
 from holdfast.cluster.ca import ClusterCa, new_request
-from holdfast.consensus import clock
+from holdfast.eventloop import clock
 
 from .http_stub import CHALLENGE, Candidate, Server, certificate, eventually, serving
 

@@ -9,8 +9,8 @@ import pytest
 
 from holdfast.barrier import shamir
 from holdfast.barrier.memory import Key
-from holdfast.core.keyholders import Keyholders
-from holdfast.logical.answer import ApiError
+from holdfast.core.seal.key_holders import Keyholders
+from holdfast.logical.response import ApiError
 
 from .http_stub import eventually
 

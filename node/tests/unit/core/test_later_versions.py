@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from holdfast.auth.token_records import ID_PREFIX
+from holdfast.auth.token.records import ID_PREFIX
 
 MORE = {"next": {"a": [1]}}
 

@@ -7,8 +7,8 @@ from typing import Any
 
 import pytest
 
-from holdfast.logical.answer import ApiError
-from holdfast.logical.lease import Limits, time_to_live
+from holdfast.logical.response import ApiError
+from holdfast.logical.ttl import Limits, time_to_live
 
 LIMITS = Limits(default=3600, longest=86400)
 

@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from holdfast.core.mount_entry import DATA_PREFIX
+from holdfast.core.mounts.entry import DATA_PREFIX
 from tests.stores import Slow, keys_of
 
 WRITERS = 20

@@ -12,12 +12,12 @@ from typing import Any
 import pytest
 
 from holdfast.api.table import router
-from holdfast.core.lengths import check, exceeds
-from holdfast.core.parameter_rules import _fits, _pieces
-from holdfast.core.route import Route
-from holdfast.logical.answer import ApiError
+from holdfast.core.field_limits import check, exceeds
+from holdfast.core.policy.parameters import _fits, _pieces
+from holdfast.core.router import Route
 from holdfast.logical.numbers import Number
-from holdfast.logical.row import STORED, TEXT, TOGETHER, Parameter
+from holdfast.logical.path_spec import STORED, TEXT, TOGETHER, Parameter
+from holdfast.logical.response import ApiError
 from holdfast.storage.types import EntryTooLarge
 
 VALUE = 1_048_576
@@ -92,7 +92,7 @@ async def test_a_policy_may_be_as_long_as_a_value(dev: Any, monkeypatch: pytest.
     for policy in (text, base64.encodebytes(text.encode()).decode()):
         assert (await dev.call("PUT", "sys/policies/acl/long", {"policy": policy}))[0] == 204
         assert (await dev.call("GET", "sys/policies/acl/long"))[1]["data"]["policy"] == text
-    monkeypatch.setattr("holdfast.core.policies.parse_policy", None)
+    monkeypatch.setattr("holdfast.core.policy.store.parse_policy", None)
     status, answer = await dev.call("PUT", "sys/policies/acl/long", {"policy": text * 2})
     assert (status, "the policy is too large" in answer["errors"][0]) == (413, True)
 

@@ -339,8 +339,8 @@ async def test_restore_of_another_cluster_seals_under_its_shares_at_once(leader:
 async def test_an_unseal_waits_for_no_leader_that_cannot_be(leader: Any, monkeypatch: pytest.MonkeyPatch) -> None:
     """The first server after a restart of all: the others are not there yet."""
     await leader.call("PUT", "sys/seal")
-    monkeypatch.setattr("holdfast.core.opening._SETTLE", 1e9)
-    monkeypatch.setattr("holdfast.core.opening._CONNECTS", 0.0)
+    monkeypatch.setattr("holdfast.core.seal.unseal._SETTLE", 1e9)
+    monkeypatch.setattr("holdfast.core.seal.unseal._CONNECTS", 0.0)
     monkeypatch.setattr(type(leader.cluster.world), "candidates", lambda _world: [])
     monkeypatch.setattr(type(leader.cluster), "can_elect", lambda _cluster: False)
     async with asyncio.timeout(10):

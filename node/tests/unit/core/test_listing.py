@@ -9,7 +9,7 @@ from typing import Any
 
 import pytest
 
-from holdfast.core.listing import keys_path, parse
+from holdfast.core.policy.list_filter import keys_path, parse
 
 LISTER = """
 path "secret/metadata/*" {

@@ -10,8 +10,8 @@ from typing import Any
 import pytest
 
 from holdfast.cli.dev import start_dev
-from holdfast.core import serving
-from holdfast.core.mount_entry import MountEntry
+from holdfast.core.lifecycle import serving
+from holdfast.core.mounts.entry import MountEntry
 from holdfast.storage.inmem import InmemStorage
 from holdfast.storage.types import Event, Item, StorageError
 from tests.stores import keys_of, values_of

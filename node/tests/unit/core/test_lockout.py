@@ -11,7 +11,7 @@ import pytest
 
 from holdfast.auth import passwords
 from holdfast.auth.lockout import Failures, Lockouts, Rule
-from holdfast.core.locked_users import PREFIX
+from holdfast.core.login.lockout import PREFIX
 
 RIGHT, WRONG = "a password", "another one"
 

@@ -10,15 +10,15 @@ from typing import Any
 import pytest
 
 from holdfast.api.table import router
-from holdfast.core import metrics_traffic
-from holdfast.core.metrics_traffic import Traffic
-from holdfast.core.mount_entry import MountEntry
-from holdfast.core.mounts import Mount
+from holdfast.core.lifecycle.unsealed import Unsealed
+from holdfast.core.mounts.entry import MountEntry
+from holdfast.core.mounts.table import Mount
+from holdfast.core.pipeline import metrics
+from holdfast.core.pipeline.metrics import Traffic
 from holdfast.core.request import Request
-from holdfast.core.route import Token
-from holdfast.core.unsealed import Unsealed
-from holdfast.logical.answer import ApiError, Operation
-from holdfast.logical.lease import Limits
+from holdfast.core.router import Token
+from holdfast.logical.response import ApiError, Operation
+from holdfast.logical.ttl import Limits
 from holdfast.telemetry.metrics import Tally, flat
 
 from .conftest import Node, make_node
@@ -81,12 +81,12 @@ def test_names_of_mounts_and_logins(audit: Any) -> None:
 
 
 def test_summaries_of_mounts_are_bounded_and_go(audit: Any, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(metrics_traffic, "MOST_ROUTES", 3)
+    monkeypatch.setattr(metrics, "MOST_ROUTES", 3)
     traffic = Traffic(audit)
     for number in range(10):
         note(traffic, f"m{number}/")
     assert sum("route" in name for name in counts(traffic)) == 3
-    monkeypatch.setattr(metrics_traffic, "perf_counter", lambda: time.perf_counter() + 90_000)
+    monkeypatch.setattr(metrics, "perf_counter", lambda: time.perf_counter() + 90_000)
     assert counts(traffic) == {"holdfast_responses_total200": 10, "vault_core_handle_request": 10}
     note(traffic, "m0/")
     assert counts(traffic)["vault_route_read_m0_"] == 1

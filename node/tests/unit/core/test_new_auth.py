@@ -13,8 +13,8 @@ import pytest
 from holdfast.auth.registry import AUTH
 from holdfast.auth.types import Authentication, AuthMethod, AuthRequest, Lifetime, LoggedIn
 from holdfast.core.request import Request
-from holdfast.logical.answer import Answer, ApiError, Operation
-from holdfast.mount.routes import READ, UPDATE, MountRoute, Routes
+from holdfast.framework.routes import READ, UPDATE, MountRoute, Routes
+from holdfast.logical.response import Answer, ApiError, Operation
 from holdfast.storage.types import ABSENT
 
 

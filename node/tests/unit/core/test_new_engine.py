@@ -9,15 +9,15 @@ from typing import Any
 
 import pytest
 
-from holdfast.core import unsealed
+from holdfast.core.lifecycle import unsealed
 from holdfast.core.request import Request
 from holdfast.engines.registry import ENGINES
-from holdfast.logical.answer import Answer, ApiError, Operation
-from holdfast.logical.lease import Limits
-from holdfast.logical.row import Parameter
-from holdfast.mount.kind import MountKind
-from holdfast.mount.routes import DELETE, READ, UPDATE, MountRequest, MountRoute, Routes
-from holdfast.mount.view import View
+from holdfast.framework.backend import MountKind
+from holdfast.framework.routes import DELETE, READ, UPDATE, MountRequest, MountRoute, Routes
+from holdfast.framework.view import View
+from holdfast.logical.path_spec import Parameter
+from holdfast.logical.response import Answer, ApiError, Operation
+from holdfast.logical.ttl import Limits
 from holdfast.storage.types import ABSENT
 
 

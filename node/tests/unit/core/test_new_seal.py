@@ -11,7 +11,7 @@ from typing import Any
 import pytest
 
 from holdfast.config import load_config
-from holdfast.core.own_seal import CurrentSeal, OwnSeals
+from holdfast.core.seal.configured import CurrentSeal, OwnSeals
 from holdfast.seals.registry import AUTO
 from holdfast.seals.types import AutoSeal
 
@@ -46,7 +46,7 @@ async def started(new_node: NewNode, name: str, seal: AutoSeal | None = None) ->
 async def test_a_server_with_such_a_seal_unseals_by_itself(
     registered: None, new_node: NewNode, restart: Any, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, caplog: Any
 ) -> None:
-    monkeypatch.setattr("holdfast.core.opening._RETRY", 0.01)
+    monkeypatch.setattr("holdfast.core.seal.unseal._RETRY", 0.01)
     seal: Any = configured(tmp_path)
     node = await started(new_node, "raft1", seal)
     assert node.core.status.seal()["type"] == "pocket"

@@ -11,9 +11,9 @@ import pytest
 
 from holdfast.api.table import router
 from holdfast.auth.approle.roles import PARAMETERS
-from holdfast.core.parameter_rules import permits
-from holdfast.logical.answer import ApiError
-from holdfast.logical.row import Parameter
+from holdfast.core.policy.parameters import permits
+from holdfast.logical.path_spec import Parameter
+from holdfast.logical.response import ApiError
 from holdfast.storage.inmem import InmemStorage
 from tests.stores import Slow
 

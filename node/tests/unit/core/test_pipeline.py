@@ -9,12 +9,12 @@ from typing import Any
 import pytest
 
 from holdfast.api.table import router
-from holdfast.core import pipeline
-from holdfast.core.audit import Outcome
+from holdfast.core.audit.broker import Outcome
+from holdfast.core.pipeline import pipeline
 from holdfast.core.request import Request
-from holdfast.core.route import Form, Route, Router, Token, Where
-from holdfast.logical.answer import Answer, ApiError, Operation, StandbyError
-from holdfast.logical.row import Parameter
+from holdfast.core.router import Form, Route, Router, Token, Where
+from holdfast.logical.path_spec import Parameter
+from holdfast.logical.response import Answer, ApiError, Operation, StandbyError
 from holdfast.storage.types import Unavailable
 
 

@@ -11,8 +11,8 @@ from typing import Any
 import pytest
 
 from holdfast.api.table import router
-from holdfast.core.route import Form, Route, Token
-from holdfast.logical.answer import Operation
+from holdfast.core.router import Form, Route, Token
+from holdfast.logical.response import Operation
 
 RAFT = "sys/storage/raft/"
 ROUTES = [route for route in router().routes if route.path.startswith(RAFT)]

@@ -9,7 +9,7 @@ from typing import Any
 import pysequoia
 import pytest
 
-from holdfast.core import rekey as module
+from holdfast.core.seal import rekey as module
 from holdfast.storage.inmem import InmemStorage
 from holdfast.storage.types import Event, OutcomeUnknown, StorageError
 from tests.stores import Slow, values_of

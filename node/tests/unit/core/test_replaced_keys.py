@@ -14,9 +14,10 @@ import pytest
 
 from holdfast.api.snapshot import _LEFT_OUT
 from holdfast.barrier.keyring import BarrierError, DataKey, Keyring
-from holdfast.core import rekey_response, restored_keys
+from holdfast.core import snapshot_sealer
 from holdfast.core.request import Request
-from holdfast.logical.answer import ApiError, Operation
+from holdfast.core.seal import rekey_response
+from holdfast.logical.response import ApiError, Operation
 from holdfast.storage.types import NotLeader, Unavailable
 from tests.stores import keys_of, values_of
 
@@ -300,7 +301,7 @@ async def test_a_restore_tells_whether_other_keys_are_valid(
         node = await reconfigured(node, restart, seals(NEW, OLD), migrate=change == "seal")
         await eventually(lambda: keyring(node).active_term == 2)
         node = await reconfigured(node, restart, seals(NEW), migrate=False) if change.startswith("forgotten") else node
-    compare = await restored_keys.watch(node.core)
+    compare = await snapshot_sealer.watch(node.core)
     await node.storage.transaction({}, saved, set(await keys_of(node.storage)) - set(saved))
     assert [warning[: len(text)] for warning in await compare()] == ([text] if text else [])
     await node.core.shutdown()

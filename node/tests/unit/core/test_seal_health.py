@@ -9,7 +9,7 @@ from typing import Any
 
 import pytest
 
-from holdfast.core import seal_health
+from holdfast.core.seal import health as seal_health_module
 from holdfast.seals.types import SEAL_CONFIG_KEY, SealAway, SealConfig
 
 from .http_stub import eventually
@@ -20,8 +20,8 @@ METRIC = "vault.seal.unreachable.time"
 
 @pytest.fixture
 async def node(pocket: Any, monkeypatch: pytest.MonkeyPatch) -> AsyncIterator[Any]:
-    monkeypatch.setattr(seal_health, "_HEALTHY", 0.01)
-    monkeypatch.setattr(seal_health, "_FAILING", 0.01)
+    monkeypatch.setattr(seal_health_module, "_HEALTHY", 0.01)
+    monkeypatch.setattr(seal_health_module, "_FAILING", 0.01)
     found = await pocket("raft1")
     found.token = (await found.done("PUT", "sys/init", {}))["root_token"]
     yield found
@@ -64,7 +64,7 @@ async def test_an_unsealed_server_never_says_that_it_stays_sealed(node: Any) -> 
 
 
 async def test_a_server_without_the_block_of_a_new_seal_says_so(leader: Any, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(seal_health, "_HEALTHY", 0.01)
+    monkeypatch.setattr(seal_health_module, "_HEALTHY", 0.01)
     leader.core.seal_health.start()
     await leader.storage.transaction({}, {SEAL_CONFIG_KEY: SealConfig(1, 1, "pocket").to_bytes()})
     await eventually(lambda: "warnings" in leader.core.status.health())

@@ -10,7 +10,7 @@ from typing import Any
 import pytest
 
 from holdfast.core.request import Request
-from holdfast.logical.answer import ApiError, Operation
+from holdfast.logical.response import ApiError, Operation
 from holdfast.storage.inmem import InmemStorage
 from holdfast.storage.types import EntryTooLarge, NoSpace, NotLeader, OutcomeUnknown, PreconditionFailed
 from tests.stores import Slow

@@ -9,9 +9,9 @@ from typing import Any
 
 import pytest
 
-from holdfast.auth import expiries
-from holdfast.auth import token_records as tokens
-from holdfast.auth.expiries import Expiries, WallClock
+from holdfast.auth.token import expiry
+from holdfast.auth.token import records as tokens
+from holdfast.auth.token.expiry import Expiries, WallClock
 from tests.stores import keys_of
 
 
@@ -27,7 +27,7 @@ async def test_a_clock_that_is_ahead_for_a_moment_deletes_no_token(dev: Any, mon
         assert (await dev.call("GET", "auth/token/lookup-self", token=token))[0] == 403
     assert (await dev.call("GET", "auth/token/lookup-self", token=token))[0] == 200
     monkeypatch.setattr(time, "time", lambda: real() + 9 * 3600)
-    monkeypatch.setattr(expiries, "DOUBT", 0.0)  # it stays so: it was right
+    monkeypatch.setattr(expiry, "DOUBT", 0.0)  # it stays so: it was right
     dev.core._opened.tokens.revocations._due.set()
     async with asyncio.timeout(5):
         while len(await keys_of(barrier, tokens.ID_PREFIX)) > 2:

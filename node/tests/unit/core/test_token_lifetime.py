@@ -8,8 +8,8 @@ from typing import Any
 
 import pytest
 
-from holdfast.auth.expiries import Expiries
-from holdfast.eventloop.turns import free_in_turns, sorted_in_turns
+from holdfast.auth.token.expiry import Expiries
+from holdfast.eventloop.time_slice import free_in_turns, sorted_in_turns
 from holdfast.storage.inmem import InmemStorage
 from holdfast.storage.types import Unavailable
 from tests.stores import Slow, keys_of

@@ -10,9 +10,9 @@ from typing import Any
 
 import pytest
 
-from holdfast.auth import token_records as tokens
+from holdfast.auth.token import records as tokens
 from holdfast.core.request import Request
-from holdfast.logical.answer import ApiError, Operation
+from holdfast.logical.response import ApiError, Operation
 from holdfast.storage.inmem import InmemStorage
 from holdfast.storage.types import NoSpace, NotLeader, Version
 from tests.stores import Slow, keys_of, values_of
@@ -299,7 +299,7 @@ async def test_a_revocation_and_the_sweep_go_on_when_the_disk_has_room_again(
     dev: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """Both waited for another leader, and children of a revoked token lived on until then."""
-    monkeypatch.setattr("holdfast.core.unsealed._AGAIN", 0.01)
+    monkeypatch.setattr("holdfast.core.lifecycle.unsealed._AGAIN", 0.01)
     await dev.call("PUT", "sys/policies/acl/maker", MAKER)
     token = (await create(dev, {"policies": ["maker"]}))["client_token"]
     child = (await create(dev, {}, token))["client_token"]
@@ -478,7 +478,7 @@ async def test_expiry_on_use_and_by_the_sweep(dev: Any, monkeypatch: pytest.Monk
     token, store = auth["client_token"], dev.core._opened.tokens
     later = time.time() + 3601
     monkeypatch.setattr(time, "time", lambda: later)
-    monkeypatch.setattr("holdfast.auth.expiries.JUMP", 4000.0)
+    monkeypatch.setattr("holdfast.auth.token.expiry.JUMP", 4000.0)
     assert not await alive(dev, token)
     assert await store.by_accessor(auth["accessor"]) is None
     store.revocations._due.set()  # what a push of a new expiry does; the hour itself has been skipped

@@ -11,7 +11,7 @@ from typing import Any
 
 import pytest
 
-from holdfast.core.mount_entry import DATA_PREFIX, MOUNT_PREFIX, UNMOUNTED_PREFIX
+from holdfast.core.mounts.entry import DATA_PREFIX, MOUNT_PREFIX, UNMOUNTED_PREFIX
 from holdfast.storage.inmem import InmemStorage
 from holdfast.storage.types import NoSpace, OutcomeUnknown
 from tests.stores import Slow, keys_of, value_of, values_of
@@ -113,7 +113,7 @@ async def test_an_interrupted_unmount_is_finished_by_the_next_leader(leader: Any
 
 async def test_an_interrupted_unmount_goes_on_by_itself(leader: Any, monkeypatch: Any) -> None:
     """It waited for another leader: the data stayed, and with an auth method the tokens that it had issued."""
-    monkeypatch.setattr("holdfast.core.unsealed._AGAIN", 0.01)
+    monkeypatch.setattr("holdfast.core.lifecycle.unsealed._AGAIN", 0.01)
     await filled(leader)
     storage, gone = leader.cluster.world.storage, mount_uuid(leader, "one/")
     real, tried = storage.transaction, []

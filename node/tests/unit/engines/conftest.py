@@ -10,7 +10,7 @@ import pytest
 
 from holdfast.engines.kv1 import Kv1
 from holdfast.engines.kv2 import Kv2
-from holdfast.logical.answer import ApiError, Operation
+from holdfast.logical.response import ApiError, Operation
 from holdfast.storage.inmem import InmemStorage
 from holdfast.storage.types import Storage
 from tests.mounts import request_for

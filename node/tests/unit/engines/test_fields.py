@@ -10,7 +10,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from holdfast.logical import fields
-from holdfast.logical.answer import ApiError
+from holdfast.logical.response import ApiError
 
 
 @pytest.mark.parametrize(

@@ -9,7 +9,7 @@ import pytest
 
 from holdfast.engines.cubbyhole import Cubbyhole
 from holdfast.engines.kv1 import Kv1
-from holdfast.logical.answer import ApiError, Operation
+from holdfast.logical.response import ApiError, Operation
 from holdfast.storage.types import Storage
 from tests.mounts import request_for
 from tests.stores import keys_of, view_of

@@ -15,8 +15,8 @@ from hypothesis import strategies as st
 
 from holdfast.engines import kv2, kv2_model
 from holdfast.engines.kv2 import Kv2
-from holdfast.logical.answer import ApiError, Operation
-from holdfast.mount.routes import MountRequest
+from holdfast.framework.routes import MountRequest
+from holdfast.logical.response import ApiError, Operation
 from holdfast.storage.inmem import InmemStorage
 from holdfast.storage.types import Item, PreconditionFailed, Storage, Version
 from tests.mounts import request_for

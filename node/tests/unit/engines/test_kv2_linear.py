@@ -11,8 +11,8 @@ from typing import Any
 import pytest
 
 from holdfast.engines.kv2 import Kv2
-from holdfast.logical.answer import ApiError
-from holdfast.logical.answer import Operation as Verb
+from holdfast.logical.response import ApiError
+from holdfast.logical.response import Operation as Verb
 from holdfast.storage.database import Database
 from holdfast.storage.types import Storage, StorageError
 from tests.linear import Operation, Versioned, check

@@ -6,7 +6,7 @@ from __future__ import annotations
 import random
 import tracemalloc
 
-from holdfast.mount.pages import _by_folder
+from holdfast.framework.pagination import _by_folder
 
 
 def walked(keys: list[str]) -> list[str]:

@@ -17,7 +17,7 @@ from holdfast.engines import stored
 from holdfast.engines.kv2 import Kv2
 from holdfast.engines.kv2_model import Config, Metadata, find_version
 from holdfast.logical import numbers
-from holdfast.logical.answer import ApiError, Operation
+from holdfast.logical.response import ApiError, Operation
 from holdfast.storage.inmem import InmemStorage
 from holdfast.storage.types import Version
 from tests.mounts import request_for

@@ -14,10 +14,10 @@ from typing import Any
 import pytest
 
 from holdfast.core.request import Request
-from holdfast.eventloop import steps
-from holdfast.eventloop.turns import Turns
+from holdfast.eventloop import watchdog
+from holdfast.eventloop.time_slice import Turns
 from holdfast.http.envelope import encode, encode_in_turns
-from holdfast.logical.answer import Answer, Operation
+from holdfast.logical.response import Answer, Operation
 from holdfast.state.machine import State
 from holdfast.storage.raft.backend import RaftStorage
 from tests.unit.http.conftest import run_server
@@ -34,26 +34,26 @@ def work(seconds: float) -> None:
 def work_until_seen() -> None:
     """One step that is too long; on a busy machine the thread that takes the stack may come late."""
     work(0.05)
-    while steps._steps is not None and not steps._steps._stack:
+    while watchdog._steps is not None and not watchdog._steps._stack:
         work(0.001)
 
 
 @pytest.fixture
 def run(monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture) -> Iterator[Run]:
     """Runs something on a watched loop; returns the stacks of the steps of more than 20 ms."""
-    monkeypatch.setenv(steps.VARIABLE, "20")
-    monkeypatch.setattr(steps, "_steps", None)
+    monkeypatch.setenv(watchdog.VARIABLE, "20")
+    monkeypatch.setattr(watchdog, "_steps", None)
 
     def watched(job: Callable[[], Awaitable[Any]]) -> list[str]:
         async def main() -> None:
-            steps.watch()
+            watchdog.watch()
             await asyncio.sleep(0)  # the step that it is called in belongs to the start
             await job()
 
         caplog.clear()
-        with asyncio.Runner(loop_factory=steps.new_event_loop) as runner:
+        with asyncio.Runner(loop_factory=watchdog.new_event_loop) as runner:
             runner.run(main())
-        return [record.fields["stack"] for record in caplog.records if record.message == steps.MESSAGE]  # type: ignore[attr-defined]
+        return [record.fields["stack"] for record in caplog.records if record.message == watchdog.MESSAGE]  # type: ignore[attr-defined]
 
     callbacks = gc.callbacks[:]
     with caplog.at_level(logging.DEBUG):
@@ -104,7 +104,7 @@ def test_a_protocol_is_watched_too(run: Run) -> None:
 
 def test_what_may_take_long_is_not_told(run: Run) -> None:
     async def job() -> None:
-        steps.apart("taking up a state")
+        watchdog.apart("taking up a state")
         work(0.2)
 
     assert run(job) == []

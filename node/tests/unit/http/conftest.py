@@ -13,16 +13,16 @@ from typing import Any
 import pytest
 
 from holdfast.api.table import router
-from holdfast.core.audit_devices import Devices
+from holdfast.core.audit.devices import Devices
 from holdfast.core.errors import translate
-from holdfast.core.pipeline import Decode, Pipeline
+from holdfast.core.pipeline.pipeline import Decode, Pipeline
 from holdfast.core.request import Request
-from holdfast.core.route import Form, Where
+from holdfast.core.router import Form, Where
 from holdfast.http.app import Application
 from holdfast.http.context import Context
 from holdfast.http.listener import Listener
 from holdfast.http.server import HttpServer
-from holdfast.logical.answer import Answer, ApiError, denied
+from holdfast.logical.response import Answer, ApiError, denied
 
 
 class FakeStatus:

@@ -23,7 +23,7 @@ from holdfast.http.app import Application
 from holdfast.http.context import Context
 from holdfast.http.listener import Listener
 from holdfast.http.server import HttpServer
-from holdfast.logical.answer import Answer
+from holdfast.logical.response import Answer
 
 
 @pytest.mark.parametrize(

@@ -17,7 +17,7 @@ from holdfast.http.body import decode_object
 from holdfast.http.budget import LARGE
 from holdfast.http.complexity import JsonLimits
 from holdfast.logical import numbers
-from holdfast.logical.answer import Answer, ApiError
+from holdfast.logical.response import Answer, ApiError
 from holdfast.storage.types import Whole
 
 STRINGS = "refused JSON input due to high complexity: exceeded maximum number of strings"

@@ -12,7 +12,7 @@ import pytest
 from holdfast.core.request import Request
 from holdfast.http.budget import BODIES_LIMIT, Budget
 from holdfast.http.listener import Listener
-from holdfast.logical.answer import Answer
+from holdfast.logical.response import Answer
 
 _GET = b"GET /v1/secret/a HTTP/1.1\r\nHost: t\r\n\r\n"
 

@@ -11,7 +11,7 @@ import msgpack
 import pytest
 
 from holdfast.http.complexity import JsonLimits
-from holdfast.logical.answer import Answer, ApiError, Operation, StandbyError
+from holdfast.logical.response import Answer, ApiError, Operation, StandbyError
 from holdfast.storage.types import Body, Leader, NotLeader, OutcomeUnknown, Whole
 
 

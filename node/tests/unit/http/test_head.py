@@ -9,10 +9,10 @@ from typing import Any
 
 import pytest
 
-from holdfast.core.audit import Outcome
+from holdfast.core.audit.broker import Outcome
 from holdfast.core.request import Request
 from holdfast.http.budget import BODIES_LIMIT
-from holdfast.logical.answer import Answer, denied
+from holdfast.logical.response import Answer, denied
 
 _MIB = 1_048_576
 

@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from holdfast.logical.answer import Answer, ApiError, Operation
+from holdfast.logical.response import Answer, ApiError, Operation
 from holdfast.storage.types import EntryTooLarge, MembershipRefused, NoSpace, OutcomeUnknown, PreconditionFailed
 
 

@@ -11,7 +11,7 @@ import pytest
 from holdfast.config.listener import parse
 from holdfast.hcl.parser import parse_hcl
 from holdfast.http.listener import Listener
-from holdfast.logical.answer import Answer
+from holdfast.logical.response import Answer
 
 LISTENER = 'address = "127.0.0.1:0"\ntls_disable = true\n'
 

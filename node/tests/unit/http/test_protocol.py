@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from holdfast.logical.answer import Operation
+from holdfast.logical.response import Operation
 
 _LIST = b"LIST /v1/secret/metadata HTTP/1.1\r\nHost: t\r\n\r\n"
 _SCAN = b"SCAN /v1/secret/metadata HTTP/1.1\r\nHost: t\r\n\r\n"

@@ -8,8 +8,8 @@ import itertools
 from typing import Any, cast
 
 from holdfast.core.request import Request
-from holdfast.eventloop.rounds import Rounds
-from holdfast.logical.answer import Answer
+from holdfast.eventloop.fair_share import Rounds
+from holdfast.logical.response import Answer
 
 
 class Turns:

@@ -17,9 +17,9 @@ from typing import Any
 
 import pytest
 
-from holdfast.core.formats import MARK
-from holdfast.core.keys import REQUIRED
-from holdfast.logical.answer import ApiError, StandbyError
+from holdfast.core.storage_keys import REQUIRED
+from holdfast.core.upgrade_guard import MARK
+from holdfast.logical.response import ApiError, StandbyError
 from holdfast.seals.types import OtherKey
 from holdfast.snapshot.archive import SEALED, SUMS, ArchiveReader
 from holdfast.snapshot.restore import FOREIGN, MISMATCH, Restorer

@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from holdfast.logical.answer import ApiError
+from holdfast.logical.response import ApiError
 
 
 @pytest.mark.parametrize(

@@ -26,7 +26,9 @@ VALUES = st.recursive(
     max_leaves=15,
 )
 DOCUMENTS = st.builds(json.dumps, VALUES, ensure_ascii=st.booleans(), indent=st.sampled_from([None, 1]))
-FRAGMENTS = st.sampled_from(['"', "\\", '\\"', "\\\\", "\\u", "\\u00e9", "\\ud83d", "\\ude00", "00", "é", "x", "\n", ","])
+FRAGMENTS = st.sampled_from(
+    ['"', "\\", '\\"', "\\\\", "\\u", "\\u00e9", "\\ud83d", "\\ude00", "00", "é", "x", "\n", ","]
+)
 PIECE_SIZES = st.integers(6, 40)  # The longest escape has six bytes.
 
 

@@ -11,7 +11,7 @@ import pytest
 
 from holdfast.cluster.ca import ClusterCa
 from holdfast.cluster.rotation import fingerprint, missing
-from holdfast.consensus import transport
+from holdfast.consensus.transport import transport
 from holdfast.storage.raft.backend import RaftStorage
 from holdfast.storage.types import Holding
 

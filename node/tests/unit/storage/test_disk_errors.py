@@ -15,10 +15,11 @@ from typing import Any
 
 import pytest
 
-from holdfast.consensus import state_files, wal
-from holdfast.consensus.shortage import RESERVE
+from holdfast.consensus.raft import snapshots
+from holdfast.consensus.wal import writer
+from holdfast.consensus.wal.resource_errors import RESERVE
 from holdfast.state import files
-from holdfast.storage.room import makes_room
+from holdfast.storage.space_freeing import makes_room
 from holdfast.storage.types import NoSpace, StorageError, Unavailable
 
 from .conftest import Group, until
@@ -31,7 +32,7 @@ class FailsOnce:
         self.real, self.error, self.calls = real, error, 0
 
     def __call__(self, *arguments: Any) -> Any:
-        if arguments and not str(arguments[0]).startswith(("wal-", wal.SPARE)):
+        if arguments and not str(arguments[0]).startswith(("wal-", writer.SPARE)):
             return self.real(*arguments)
         self.calls += 1
         if self.calls == 1:
@@ -107,7 +108,7 @@ async def test_a_flush_waits_for_what_it_lacks(
     monkeypatch.setattr(journal, "prepare", lambda: None)
     await running.flushed()
     for name in running.disk.list():
-        if name.startswith((wal.SPARE, RESERVE)):
+        if name.startswith((writer.SPARE, RESERVE)):
             running.disk.remove(name)
     journal._segments[-1].end = journal._segments[-1].size - 200
     disk = Lacks(monkeypatch, running.disk, calls)
@@ -185,7 +186,7 @@ async def test_what_outgrows_its_quota_takes_deletions_until_the_next_snapshot_f
     running = storage._life.replica
     assert running is not None
     await storage.transaction({}, {"old": b"1"})
-    monkeypatch.setattr(state_files, "_RETRY", 0.1)
+    monkeypatch.setattr(snapshots, "_RETRY", 0.1)
 
     def full(*_: object) -> None:
         raise OSError(errno.EDQUOT, os.strerror(errno.EDQUOT))
@@ -269,7 +270,7 @@ async def test_a_spare_that_cannot_be_made_ahead_stops_nobody(group: Group, monk
         patch.setattr(running.disk, "create", full)
         await storage.transaction({}, {"a": b"1"})
         await until(lambda: asked)
-    assert asked[0] == wal.NEXT
+    assert asked[0] == writer.NEXT
     await storage.transaction({}, {"b": b"1"})
-    await until(lambda: wal.NEXT in running.disk.list())  # made as soon as there is room again
+    await until(lambda: writer.NEXT in running.disk.list())  # made as soon as there is room again
     assert group.fatal == []

@@ -15,7 +15,7 @@ from typing import Any
 import pytest
 
 from holdfast.storage.file import FileStorage, FileTable
-from holdfast.storage.room import makes_room
+from holdfast.storage.space_freeing import makes_room
 from holdfast.storage.types import NoSpace, OutcomeUnknown, StorageError, Unavailable
 from tests.stores import value_of
 

@@ -12,8 +12,8 @@ from typing import Any
 
 import pytest
 
-from holdfast.consensus import frames, stream_client, stream_server, streams
-from holdfast.consensus.hello import Hello
+from holdfast.consensus.transport import frames, stream_client, stream_server, streams
+from holdfast.consensus.transport.hello import Hello
 from holdfast.storage.raft.backend import RaftStorage
 from holdfast.storage.types import Body, NotLeader, OutcomeUnknown, Unavailable, Whole, close
 

@@ -13,8 +13,8 @@ from typing import Any
 import msgpack
 import pytest
 
-from holdfast.consensus import wal
-from holdfast.consensus.transport import TransportError
+from holdfast.consensus.transport.transport import TransportError
+from holdfast.consensus.wal import writer
 from holdfast.state.records import encode_entry
 from holdfast.storage.member import Surroundings
 from holdfast.storage.raft import backend
@@ -204,7 +204,7 @@ async def test_a_damaged_journal_and_a_damaged_snapshot_are_refused_in_words(gro
     with pytest.raises(StorageError, match=rf"the snapshot cannot be loaded: {snapshot.name}.*do not wipe it"):
         await group.storage("n1").start()
     snapshot.write_bytes(good)
-    segment = raft / wal.segment_name(1)
+    segment = raft / writer.segment_name(1)
     data = bytearray(segment.read_bytes())
     data[60] ^= 1
     segment.write_bytes(data)

@@ -13,7 +13,7 @@ from typing import Any, BinaryIO
 
 import pytest
 
-from holdfast.consensus import machine, restoring
+from holdfast.consensus.replica import fsm, restore
 from holdfast.consensus.types import Chunk
 from holdfast.state.records import decode_entries, encode_entry
 from holdfast.storage.raft.backend import RaftStorage
@@ -28,7 +28,7 @@ class Gate:
 
     def __init__(self, monkeypatch: pytest.MonkeyPatch) -> None:
         self.reached, self.open = threading.Event(), threading.Event()
-        monkeypatch.setattr(machine, "decode_entries", self._decode)
+        monkeypatch.setattr(fsm, "decode_entries", self._decode)
 
     def _decode(self, file: BinaryIO) -> Iterator[tuple[str, bytes]]:
         for number, entry in enumerate(decode_entries(file)):
@@ -47,7 +47,7 @@ async def begin_restore(storage: RaftStorage, path: Path, content: bytes) -> asy
 async def test_reads_are_refused_and_nothing_of_the_old_state_is_held(
     group: Group, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(machine, "_PATIENCE", 0.05)
+    monkeypatch.setattr(fsm, "_PATIENCE", 0.05)
     storage = await group.first()
     await storage.transaction({}, {"core/seal": b"mine", "data/old": b"x" * 2000})
     download = await storage.snapshots.open()
@@ -116,7 +116,7 @@ async def test_a_request_waits_for_a_state_that_is_replaced_quickly(
 async def test_a_read_on_its_way_is_refused_when_the_new_state_takes_long(
     group: Group, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(machine, "_PATIENCE", 0.2)
+    monkeypatch.setattr(fsm, "_PATIENCE", 0.2)
     storage = await group.first()
 
     async def at_once() -> None:
@@ -141,7 +141,7 @@ async def test_a_snapshot_that_is_being_written_gives_the_old_state_up(
     running = storage._life.replica
     assert running is not None
     writing, go_on = threading.Event(), threading.Event()
-    real: Any = machine.files.write
+    real: Any = fsm.files.write
 
     def slow(path: Path, items: Any, pause: Any) -> Any:
         def hold() -> None:
@@ -150,7 +150,7 @@ async def test_a_snapshot_that_is_being_written_gives_the_old_state_up(
 
         return real(path, items, hold)
 
-    monkeypatch.setattr(machine.files, "write", slow)
+    monkeypatch.setattr(fsm.files, "write", slow)
     running.raft.request_snapshot()
     await until(writing.is_set)
     await (await begin_restore(storage, tmp_path / "s", encode_entry("new", b"1")))
@@ -158,7 +158,7 @@ async def test_a_snapshot_that_is_being_written_gives_the_old_state_up(
     await until(lambda: not running.raft.saving)
     assert running.raft.snapshot is None
     assert not list((group.folder / "n1" / "raft").glob("*snap-*"))
-    monkeypatch.setattr(machine.files, "write", real)
+    monkeypatch.setattr(fsm.files, "write", real)
     running.raft._snapshot_after = 0.0
     await until(lambda: running.raft.snapshot is not None)  # the one that follows a restore
     assert group.fatal == []
@@ -171,7 +171,7 @@ async def test_a_stop_does_not_wait_for_a_snapshot(group: Group, monkeypatch: py
     running = storage._life.replica
     assert running is not None
     writing, go_on = threading.Event(), threading.Event()
-    real: Any = machine.files.write
+    real: Any = fsm.files.write
     pieces = 0
 
     def slow(path: Path, items: Any, pause: Any) -> Any:
@@ -183,7 +183,7 @@ async def test_a_stop_does_not_wait_for_a_snapshot(group: Group, monkeypatch: py
 
         return real(path, items, hold)
 
-    monkeypatch.setattr(machine.files, "write", slow)
+    monkeypatch.setattr(fsm.files, "write", slow)
     running.raft.request_snapshot()
     await until(writing.is_set)
     view = next(iter(running.machine._views))
@@ -234,7 +234,7 @@ async def test_a_snapshot_that_fails_for_whatever_reason_is_tried_again(
     running = storage._life.replica
     assert running is not None
     tries: list[int] = []
-    write = machine.files.write
+    write = fsm.files.write
 
     def broken(*arguments: Any) -> tuple[int, str]:
         tries.append(1)
@@ -242,8 +242,8 @@ async def test_a_snapshot_that_fails_for_whatever_reason_is_tried_again(
             raise RuntimeError("a mistake")
         return write(*arguments)
 
-    monkeypatch.setattr(machine.files, "write", broken)
-    monkeypatch.setattr("holdfast.consensus.state_files._RETRY", 0.0)
+    monkeypatch.setattr(fsm.files, "write", broken)
+    monkeypatch.setattr("holdfast.consensus.raft.snapshots._RETRY", 0.0)
     running.raft.request_snapshot()
     await until(lambda: tries and not running.raft.saving)
     running.raft.request_snapshot()
@@ -293,6 +293,6 @@ async def test_a_restore_that_does_not_go_on_is_given_up(
     leader = await group.first()
     for other in [await group.join(name, leader) for name in ("n2", "n3")] + [leader]:
         other._life.need().raft._handlers[Chunk] = lambda *_: None
-    monkeypatch.setattr(restoring, "STALLED", 0.3)
+    monkeypatch.setattr(restore, "STALLED", 0.3)
     _, refusal = await restored(group, tmp_path, encode_entry("a", b"1"))
     assert "have taken nothing of the snapshot" in str(refusal)

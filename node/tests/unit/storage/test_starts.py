@@ -11,7 +11,7 @@ from typing import Any
 
 import pytest
 
-from holdfast.consensus.replica import Replica
+from holdfast.consensus.replica.replica import Replica
 from holdfast.consensus.types import JournalError
 from holdfast.storage.types import Server, StorageError
 

@@ -14,7 +14,7 @@ import time
 import pytest
 
 from holdfast.telemetry.metrics import INTERVAL, ORIGIN, QUANTILES, Family, Kind, Tally, add, gauge
-from holdfast.telemetry.metrics_forms import Scrape, as_json, as_prometheus
+from holdfast.telemetry.metrics_formats import Scrape, as_json, as_prometheus
 
 
 async def _no_rest() -> None:

@@ -7,7 +7,7 @@ import asyncio
 import weakref
 from bisect import bisect_left, insort
 
-from holdfast.eventloop.turns import free_in_turns
+from holdfast.eventloop.time_slice import free_in_turns
 
 
 class AccessorIndex:

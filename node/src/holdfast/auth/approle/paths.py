@@ -13,9 +13,9 @@ from typing import Any
 from holdfast.auth import networks, settings
 from holdfast.auth.approle import roles, secret_ids
 from holdfast.auth.approle.store import ROLES, Role, SecretId, Store
-from holdfast.auth.entry import TokenEntry
-from holdfast.auth.expiries import WallClock
 from holdfast.auth.records import Record, seconds, texts
+from holdfast.auth.token.entry import TokenEntry
+from holdfast.auth.token.expiry import WallClock
 from holdfast.auth.types import (
     AuthMethod,
     AuthRequest,
@@ -25,13 +25,13 @@ from holdfast.auth.types import (
     WrongCredentials,
     invalid_credentials,
 )
+from holdfast.framework.pagination import PAGE, list_page, listing, page_bounds
+from holdfast.framework.routes import DELETE, LIST, READ, UPDATE, Exists, Handler, MountRoute, Routes
+from holdfast.framework.view import View, repeated
 from holdfast.logical import fields
-from holdfast.logical.answer import Answer, ApiError, Operation, unsupported_path
-from holdfast.logical.lease import Limits
-from holdfast.logical.row import Parameter
-from holdfast.mount.pages import PAGE, list_page, listing, page_bounds
-from holdfast.mount.routes import DELETE, LIST, READ, UPDATE, Exists, Handler, MountRoute, Routes
-from holdfast.mount.view import View, repeated
+from holdfast.logical.path_spec import Parameter
+from holdfast.logical.response import Answer, ApiError, Operation, unsupported_path
+from holdfast.logical.ttl import Limits
 
 _LOGGER = logging.getLogger("holdfast.core")
 _INVALID = "invalid role or secret ID"

@@ -12,9 +12,9 @@ from holdfast.auth import networks
 from holdfast.auth.records import SECOND, Record, given, nanoseconds, seconds
 from holdfast.auth.settings import Settings
 from holdfast.logical import fields
-from holdfast.logical.answer import ApiError
-from holdfast.logical.lease import Limits
-from holdfast.logical.row import Parameter
+from holdfast.logical.path_spec import Parameter
+from holdfast.logical.response import ApiError
+from holdfast.logical.ttl import Limits
 
 SECRET_IDS, LOCAL_SECRET_IDS = "secret_id/", "secret_id_local/"
 LONGEST = 4096  # bytes of a role's name, its id and a secret id

@@ -14,9 +14,9 @@ from holdfast.auth import networks
 from holdfast.auth.approle import roles
 from holdfast.auth.records import SECOND, Record, given, nanoseconds, seconds
 from holdfast.logical import fields, numbers
-from holdfast.logical.answer import ApiError
-from holdfast.logical.lease import Limits
-from holdfast.logical.row import Parameter
+from holdfast.logical.path_spec import Parameter
+from holdfast.logical.response import ApiError
+from holdfast.logical.ttl import Limits
 
 _NEVER = "0001-01-01T00:00:00Z"
 PARAMETERS = (

@@ -17,12 +17,12 @@ from holdfast.auth.approle import roles, secret_ids
 from holdfast.auth.approle.accessors import AccessorIndex
 from holdfast.auth.records import Record, encode, load
 from holdfast.auth.types import Commit
-from holdfast.eventloop.queues import Queues
-from holdfast.eventloop.turns import Turns
+from holdfast.eventloop.keyed_lock import Queues
+from holdfast.eventloop.time_slice import Turns
+from holdfast.framework.view import View, repeated
 from holdfast.logical import fields
-from holdfast.logical.answer import ApiError
-from holdfast.mount.view import View, repeated
-from holdfast.storage.room import makes_room
+from holdfast.logical.response import ApiError
+from holdfast.storage.space_freeing import makes_room
 from holdfast.storage.types import ABSENT, OutcomeUnknown, PreconditionFailed, StorageError, Version
 
 ROLES = "role/"

@@ -9,11 +9,11 @@ from collections.abc import Mapping
 from dataclasses import replace
 from itertools import combinations
 
-from holdfast.consensus import autopilot as pure
-from holdfast.consensus import clock
-from holdfast.consensus.replica import Replica
+from holdfast.consensus.raft import autopilot as pure
+from holdfast.consensus.replica.peer_health import Watch
+from holdfast.consensus.replica.replica import Replica
 from holdfast.consensus.types import Role
-from holdfast.consensus.watch import Watch
+from holdfast.eventloop import clock
 from holdfast.storage.types import AutopilotConfig, AutopilotState, ServerHealth
 
 log = logging.getLogger("holdfast.storage.raft")

@@ -8,18 +8,18 @@ from collections.abc import AsyncIterator, Callable, Collection, Mapping
 from typing import Any
 
 from holdfast.consensus import types as t
-from holdfast.consensus.replica import Replica
-from holdfast.eventloop.turns import Turns
+from holdfast.consensus.replica.replica import Replica
+from holdfast.eventloop.time_slice import Turns
 from holdfast.state.machine import ReplacingError
 from holdfast.storage.directory import DataLock
 from holdfast.storage.raft.failures import translate
 from holdfast.storage.raft.leadership import Leadership
-from holdfast.storage.raft.life import Life, exit_now
+from holdfast.storage.raft.lifecycle import Life, exit_now
 from holdfast.storage.raft.membership import Membership
 from holdfast.storage.raft.requests import Requests
 from holdfast.storage.raft.settings import RaftSettings
 from holdfast.storage.raft.snapshots import RaftSnapshots
-from holdfast.storage.room import making_room
+from holdfast.storage.space_freeing import making_room
 from holdfast.storage.types import (
     ABSENT,
     PAGE,

@@ -13,10 +13,10 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
 from holdfast.consensus import types as t
-from holdfast.consensus.replica import Replica
-from holdfast.consensus.transport import TransportError
+from holdfast.consensus.replica.replica import Replica
+from holdfast.consensus.transport.transport import TransportError
 from holdfast.storage.raft.failures import translated
-from holdfast.storage.raft.life import Life
+from holdfast.storage.raft.lifecycle import Life
 from holdfast.storage.raft.requests import Requests
 from holdfast.storage.types import Event, Holding, StorageError
 

@@ -12,14 +12,14 @@ import asyncio
 import logging
 from typing import Any
 
-from holdfast.consensus.replica import Replica
-from holdfast.consensus.stream_client import Answer, Pool
-from holdfast.consensus.stream_server import StreamServer
-from holdfast.consensus.streams import StreamError
-from holdfast.consensus.transport import REQUEST_TIMEOUT, TransportError
+from holdfast.consensus.replica.replica import Replica
+from holdfast.consensus.transport.stream_client import Answer, Pool
+from holdfast.consensus.transport.stream_server import StreamServer
+from holdfast.consensus.transport.streams import StreamError
+from holdfast.consensus.transport.transport import REQUEST_TIMEOUT, TransportError
 from holdfast.consensus.types import NotLeaderError
 from holdfast.state.machine import ReplacingError
-from holdfast.storage.raft.life import Life
+from holdfast.storage.raft.lifecycle import Life
 from holdfast.storage.raft.requests import Requests
 from holdfast.storage.types import Body, ForwardHandler, NotLeader, OutcomeUnknown, Unavailable, Whole
 

@@ -8,10 +8,10 @@ import logging
 from collections.abc import Callable
 
 from holdfast.consensus import types as t
-from holdfast.consensus.replica import Replica
+from holdfast.consensus.replica.replica import Replica
 from holdfast.storage.raft.failures import translated
 from holdfast.storage.raft.forwarding import Forwarding
-from holdfast.storage.raft.life import Life
+from holdfast.storage.raft.lifecycle import Life
 from holdfast.storage.raft.requests import Requests
 from holdfast.storage.types import Body, Event, ForwardHandler, Leader
 

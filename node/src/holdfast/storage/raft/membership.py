@@ -11,15 +11,15 @@ import logging
 import time
 from collections.abc import Awaitable, Callable, Sequence
 
-from holdfast.consensus import clock
 from holdfast.consensus import types as t
-from holdfast.consensus.hello import key_mark
-from holdfast.consensus.replica import Replica
-from holdfast.consensus.transport import TransportError
+from holdfast.consensus.replica.replica import Replica
+from holdfast.consensus.transport.hello import key_mark
+from holdfast.consensus.transport.transport import TransportError
+from holdfast.eventloop import clock
 from holdfast.storage.raft.autopilot import Autopilot
 from holdfast.storage.raft.certificates import Certificates
 from holdfast.storage.raft.failures import translated
-from holdfast.storage.raft.life import Life
+from holdfast.storage.raft.lifecycle import Life
 from holdfast.storage.raft.requests import NOT_LEADER, Requests
 from holdfast.storage.types import (
     AutopilotConfig,

@@ -12,8 +12,8 @@ from typing import Any
 
 import msgpack
 
-from holdfast.consensus.transport import REQUEST_TIMEOUT
-from holdfast.storage.raft.life import Life
+from holdfast.consensus.transport.transport import REQUEST_TIMEOUT
+from holdfast.storage.raft.lifecycle import Life
 from holdfast.storage.types import NotLeader, OutcomeUnknown, StorageError
 
 log = logging.getLogger("holdfast.storage.raft")

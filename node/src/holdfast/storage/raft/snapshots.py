@@ -9,14 +9,14 @@ import secrets
 from collections.abc import Callable, Iterator
 from pathlib import Path
 
-from holdfast.consensus import memory
-from holdfast.consensus.disk_space import spare
-from holdfast.consensus.machine import release
-from holdfast.consensus.shortage import lacks_room
+from holdfast.consensus.replica import memory_limit
+from holdfast.consensus.replica.fsm import release
+from holdfast.consensus.wal.disk_space import spare
+from holdfast.consensus.wal.resource_errors import lacks_room
 from holdfast.state.leaves import DiscardedError, Frozen
 from holdfast.state.machine import ReplacingError
 from holdfast.storage.raft.failures import translated
-from holdfast.storage.raft.life import Life
+from holdfast.storage.raft.lifecycle import Life
 from holdfast.storage.types import NoSpace, Server, SnapshotSource, StorageError, Unavailable
 
 
@@ -67,7 +67,7 @@ class RaftSnapshots:
 
     def fits(self, size: int, entries: int) -> bool:
         """See `Snapshots.fits`."""
-        return memory.fits(size, entries)
+        return memory_limit.fits(size, entries)
 
     async def open(self) -> SnapshotSource:
         """See `Snapshots.open`."""

@@ -1,0 +1,378 @@
+# SPDX-License-Identifier: Apache-2.0
+"""auth/token/: create, look up, renew and revoke tokens (reference/api.md: Tokens and policies)."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Awaitable, Callable
+from typing import Any
+
+from holdfast.auth.token.entry import WRAPPING, Client, TokenEntry, auth_body, random_text
+from holdfast.auth.token.store import TokenStore
+from holdfast.auth.types import AuthRequest, Lifetime
+from holdfast.framework.backend import MountKind
+from holdfast.framework.pagination import PAGE, listing, page_bounds
+from holdfast.framework.routes import LIST, READ, UPDATE, MountRoute, Routes
+from holdfast.framework.view import View
+from holdfast.logical import fields
+from holdfast.logical.path_spec import Parameter
+from holdfast.logical.response import Answer, ApiError, wrapped
+from holdfast.logical.ttl import Limits, time_to_live
+
+_MOUNT = "auth/token/"
+_OF_INIT = _MOUNT + "root"  # the path of the token that init makes, which has no lease
+_TOKEN = Parameter("token", help="The token.")
+_UNUSED = Parameter("token", help="Not looked at.")
+_ACCESSOR = Parameter("accessor", help="The accessor of the token.")
+_INCREMENT = Parameter("increment", "duration", "How long the token is to live from now on.")
+_CREATE = (
+    Parameter("id", help="The token itself; needs sudo."),
+    Parameter(
+        "policies",
+        "[]string",
+        "Policies of the token; those of its parent by default.",
+        normalize=str.lower,
+        commas=False,
+    ),
+    Parameter("ttl", "duration", "Time to live."),
+    Parameter("lease", "duration", "The same as ttl, by its older name.", same_as="ttl"),
+    Parameter("explicit_max_ttl", "duration", "Longest time to live, whatever is renewed."),
+    Parameter("period", "duration", "A renewal gives this much time again; needs sudo."),
+    Parameter("num_uses", "int", "How often it may be used; 0: without limit."),
+    Parameter("renewable", "bool", "Whether it can be renewed."),
+    Parameter("no_parent", "bool", "Make an orphan; needs sudo."),
+    Parameter("no_default_policy", "bool", "Leave the policy default out."),
+    Parameter("display_name", help="A name for people."),
+    Parameter("meta", "map", "Texts that are shown with the token."),
+    Parameter("metadata", "map", "The same as meta.", same_as="meta"),
+    Parameter("type", help="service."),
+    Parameter("entity_alias", help="Refused: there are no entities."),
+)
+
+
+class TokenPaths(MountKind):
+    """The one mount `auth/token/`, which is there from the start. The store is the core's, which therefore opens it itself."""
+
+    kind = "token"
+    mountable = False
+
+    def __init__(
+        self,
+        view: View,
+        limits: Limits,
+        tokens: TokenStore,
+        has_policy: Callable[[str], Awaitable[object]],
+        renewal: Callable[[TokenEntry], Awaitable[tuple[Limits, Lifetime]]],
+    ) -> None:
+        """`renewal`: what the auth method that has issued a token allows it now."""
+        super().__init__(view, limits)
+        self._tokens = tokens
+        self._has_policy = has_policy
+        self._renewal = renewal
+
+    async def _create(self, request: AuthRequest) -> Answer:
+        return await self._make(request, orphan=False)
+
+    async def _create_orphan(self, request: AuthRequest) -> Answer:
+        return await self._make(request, orphan=True)
+
+    async def _make(self, request: AuthRequest, *, orphan: bool) -> Answer:
+        data, caller = request.data, _caller(request)
+        if caller.entry.num_uses:  # its children could be used more often than it may itself
+            raise ApiError(400, "restricted use token cannot generate child tokens")
+        sudo = request.sudo
+        if (kind := fields.string(data, "type", "service")) not in ("", "service"):
+            raise ApiError(400, "batch tokens are not supported" if kind == "batch" else "invalid 'token_type' value")
+        if fields.integer(data, "num_uses") < 0:
+            raise ApiError(400, "number of uses cannot be negative")
+        if data.get("entity_alias"):
+            raise ApiError(400, "'entity_alias' is only allowed in combination with token role")
+        token = fields.string(data, "id")
+        if token and not sudo:
+            raise ApiError(400, "root or sudo privileges required to specify token id")
+        _check_chosen(token)
+        no_parent = fields.boolean(data, "no_parent")
+        if no_parent and not sudo:
+            raise ApiError(400, "root or sudo privileges required to create orphan token")
+        period = _positive(data, "period")
+        if period and not sudo:
+            raise ApiError(400, "root or sudo privileges required to create periodic token")
+        policies = _policies(data, caller.entry, sudo)
+        now = time.time()
+        warnings: list[str] = []
+        explicit_max = _positive(data, "explicit_max_ttl")
+        ttl = _positive(data, "ttl") or _positive(data, "lease")
+        if period or ttl or "root" not in policies:
+            ttl, warnings = time_to_live(self.limits, wanted=ttl, period=period, explicit_max=explicit_max)
+        ttl = ttl or explicit_max
+        if not ttl and caller.entry.expires is not None:
+            raise ApiError(400, "expiring root tokens cannot create non-expiring root tokens")
+        if token:
+            warnings.append("Supplying a custom ID for the token is less secure than having one generated.")
+        entry = TokenEntry(
+            accessor=random_text(),
+            parent="" if orphan or no_parent else caller.salted,
+            policies=policies,
+            path=_MOUNT + request.path,
+            display_name=_display_name(fields.string(data, "display_name")),
+            creation_time=now,
+            ttl=ttl,
+            explicit_max_ttl=explicit_max,
+            period=period,
+            num_uses=fields.integer(data, "num_uses"),
+            renewable=fields.boolean(data, "renewable", default=True) and bool(ttl),
+            meta=fields.pairs(data, "meta") or fields.pairs(data, "metadata"),
+            expires=now + ttl if ttl else None,
+            bound_cidrs=None if orphan or no_parent else caller.entry.bound_cidrs,
+        )
+        token = token or "s." + random_text()
+        await self._tokens.create(token, entry)
+        for name in policies:
+            if not await self._has_policy(name):
+                warnings.append(f'Policy "{name}" does not exist')
+        return Answer(auth=auth_body(token, entry), warnings=warnings or None, display_name=entry.display_name)
+
+    async def _lookup_self(self, request: AuthRequest) -> Answer:
+        return Answer(_about(request.token, _caller(request).entry))
+
+    async def _lookup(self, request: AuthRequest) -> Answer:
+        token = fields.string(request.data, "token") or request.token
+        entry = await self._tokens.find(self._tokens.salted(token))
+        if entry is None:
+            raise ApiError(403, "bad token")
+        return Answer(_about(token, entry))
+
+    async def _lookup_accessor(self, request: AuthRequest) -> Answer:
+        _, entry = await self._by_accessor(request)
+        return Answer(_about("", entry))
+
+    async def _by_accessor(self, request: AuthRequest) -> tuple[str, TokenEntry]:
+        accessor = fields.string(request.data, "accessor")
+        if not accessor:
+            raise ApiError(400, wrapped("missing accessor"))
+        found = await self._tokens.by_accessor(accessor)
+        if found is None:
+            raise ApiError(400, wrapped("invalid accessor"))
+        return found
+
+    async def _accessors(self, request: AuthRequest) -> Answer:
+        return listing(await self._tokens.accessors(*page_bounds(request.data)))
+
+    async def _renew_self(self, request: AuthRequest) -> Answer:
+        return await self._extend(request, request.token, _caller(request).salted)
+
+    async def _renew(self, request: AuthRequest) -> Answer:
+        token = fields.string(request.data, "token")
+        if not token:
+            raise ApiError(400, "missing token ID")
+        salted = self._tokens.salted(token)
+        if await self._tokens.find(salted) is None:
+            raise ApiError(400, "token not found")
+        return await self._extend(request, token, salted)
+
+    async def _renew_accessor(self, request: AuthRequest) -> Answer:
+        salted, _ = await self._by_accessor(request)
+        return await self._extend(request, "", salted)
+
+    async def _extend(self, request: AuthRequest, token: str, salted: str) -> Answer:
+        increment = fields.duration(request.data, "increment")
+        warnings: list[str] = []
+        known = await self._tokens.find(salted)
+        if known is None:
+            raise ApiError(403, "bad token")
+        if known.path == _OF_INIT:
+            raise ApiError(400, "invalid lease ID")
+        if not known.renewable:
+            raise ApiError(400, "lease is not renewable")
+        if known.path.startswith(_MOUNT):
+            limits, lifetime = self.limits, Lifetime(_granted(known), period=known.period)
+        else:
+            limits, lifetime = await self._renewal(known)
+
+        def change(entry: TokenEntry) -> None:
+            warnings.clear()
+            now = time.time()
+            seconds, capped = time_to_live(
+                limits,
+                wanted=increment or lifetime.ttl,
+                period=lifetime.period,
+                max_ttl=lifetime.max_ttl,
+                explicit_max=entry.explicit_max_ttl,
+                age=int(now) - int(entry.creation_time),
+            )
+            warnings.extend(capped)
+            entry.expires = now + seconds
+            entry.last_renewal = now
+
+        entry = await self._tokens.update(salted, change)
+        return Answer(auth=auth_body(token, entry), warnings=warnings or None)
+
+    async def _revoke_self(self, request: AuthRequest) -> None:
+        await self._tokens.revoke(_caller(request).salted)
+
+    async def _revoke(self, request: AuthRequest) -> None:
+        await self._tokens.revoke(self._tokens.salted(_token_field(request)))
+
+    async def _revoke_orphan(self, request: AuthRequest) -> None:
+        salted = self._tokens.salted(_token_field(request))
+        if await self._tokens.find(salted) is None:
+            raise ApiError(400, "token to revoke not found")
+        await self._tokens.revoke(salted, orphan_children=True)
+
+    async def _revoke_accessor(self, request: AuthRequest) -> Answer | None:
+        accessor = fields.string(request.data, "accessor")
+        if not accessor:
+            raise ApiError(400, wrapped("missing accessor"))
+        salted = await self._tokens.salted_by_accessor(accessor)
+        if salted is None:
+            return Answer(warnings=["No token found with this accessor"])
+        await self._tokens.revoke(salted)
+        return None
+
+    routes = Routes(
+        MountRoute("create", {UPDATE: _create}, "Make a token, a child of that of the request.", parameters=_CREATE),
+        MountRoute("create-orphan", {UPDATE: _create_orphan}, "Make a token without a parent.", parameters=_CREATE),
+        MountRoute(
+            "lookup-self",
+            {READ: _lookup_self, UPDATE: _lookup_self},
+            "The token of the request.",
+            parameters=(_UNUSED,),
+        ),
+        MountRoute("lookup", {READ: _lookup, UPDATE: _lookup}, "A token.", parameters=(_TOKEN,)),
+        MountRoute(
+            "lookup-accessor", {UPDATE: _lookup_accessor}, "The token behind an accessor.", parameters=(_ACCESSOR,)
+        ),
+        MountRoute(
+            "renew-self", {UPDATE: _renew_self}, "Renew the token of the request.", parameters=(_INCREMENT, _UNUSED)
+        ),
+        MountRoute("renew", {UPDATE: _renew}, "Renew a token.", parameters=(_TOKEN, _INCREMENT)),
+        MountRoute(
+            "renew-accessor",
+            {UPDATE: _renew_accessor},
+            "Renew the token behind an accessor.",
+            parameters=(_ACCESSOR, _INCREMENT),
+        ),
+        MountRoute("revoke-self", {UPDATE: _revoke_self}, "Revoke the token of the request and its children."),
+        MountRoute("revoke", {UPDATE: _revoke}, "Revoke a token and its children.", parameters=(_TOKEN,)),
+        MountRoute(
+            "revoke-orphan",
+            {UPDATE: _revoke_orphan},
+            "Revoke a token; its children become orphans.",
+            parameters=(_TOKEN,),
+            sudo=frozenset({UPDATE}),
+        ),
+        MountRoute(
+            "revoke-accessor",
+            {UPDATE: _revoke_accessor},
+            "Revoke the token behind an accessor.",
+            parameters=(_ACCESSOR,),
+        ),
+        MountRoute(
+            "accessors",
+            {LIST: _accessors},
+            "List the accessors of all tokens.",
+            parameters=PAGE,
+            sudo=frozenset({LIST}),
+        ),
+    )
+
+
+def _caller(request: AuthRequest) -> Client:
+    assert request.client is not None  # no path here is a login
+    return request.client
+
+
+def _check_chosen(token: str) -> None:
+    """What a token may be called that is not made here; OpenBao's rules and texts. Raises ApiError 400."""
+    for prefix in ("hvs.", "s."):
+        if token.startswith(prefix):
+            raise ApiError(400, f"custom token ID cannot have the '{prefix}' prefix")
+    if "." in token:
+        raise ApiError(400, "custom token ID cannot have a '.' in the value")
+    if token and (not (token.isascii() and token.isprintable()) or token != token.strip()):
+        raise ApiError(
+            400, "custom token ID cannot be sent in a header: use printable ASCII, without spaces at the ends"
+        )
+
+
+def _policies(data: dict[str, Any], parent: TokenEntry, sudo: bool) -> list[str]:
+    """The policies of the new token. "default" comes by itself only where the parent has it or could give it."""
+    wanted = data.get("policies")
+    policies = _clean([wanted] if isinstance(wanted, str) else fields.strings(data, "policies") or [])
+    without_default = fields.boolean(data, "no_default_policy")
+    if not wanted:
+        policies = set(parent.policies)
+    elif not sudo and not policies <= set(parent.policies):
+        raise ApiError(400, "child policies must be subset of parent")
+    elif not without_default and (sudo or "default" in parent.policies):
+        policies.add("default")
+    if "root" in policies:
+        if not parent.root:
+            raise ApiError(400, "root tokens may not be created without parent token being root")
+        return ["root"]
+    if without_default:
+        policies.discard("default")
+    if WRAPPING in policies:
+        raise ApiError(400, f'cannot assign policy "{WRAPPING}"')
+    return sorted(policies)
+
+
+def _clean(names: list[str]) -> set[str]:
+    return {name.strip().lower() for name in names if name.strip()}
+
+
+def _granted(entry: TokenEntry) -> float:
+    """For how many seconds the token was made or renewed last: so long again, when a renewal names no increment."""
+    if entry.expires is None or entry.last_renewal is None:
+        return entry.ttl
+    return round(entry.expires - entry.last_renewal)
+
+
+def _token_field(request: AuthRequest) -> str:
+    token = fields.string(request.data, "token")
+    if not token:
+        raise ApiError(400, "missing token ID")
+    return token
+
+
+def _positive(data: dict[str, Any], name: str) -> float:
+    value = fields.plain_duration(data, name)
+    if value < 0:
+        raise ApiError(400, f"{name} must be positive")
+    return value
+
+
+def _display_name(text: str) -> str:
+    cleaned = "".join(char if char.isalnum() else "-" for char in text).strip("-")
+    return f"token-{cleaned}" if cleaned else "token"
+
+
+def _about(token: str, entry: TokenEntry) -> dict[str, Any]:
+    data: dict[str, Any] = {
+        "accessor": entry.accessor,
+        "creation_time": int(entry.creation_time),
+        "creation_ttl": int(entry.ttl),
+        "display_name": entry.display_name,
+        "entity_id": "",
+        "expire_time": None if entry.expires is None else fields.format_time(entry.expires),
+        "explicit_max_ttl": int(entry.explicit_max_ttl),
+        "id": token,
+        "meta": entry.meta,
+        "num_uses": max(0, entry.num_uses),
+        "orphan": not entry.parent,
+        "path": entry.path,
+        "policies": entry.policies,
+        "ttl": entry.remaining(),
+        "type": "service",
+    }
+    if entry.path != _OF_INIT:
+        data["issue_time"] = fields.format_time(entry.creation_time)
+        data["renewable"] = entry.renewable
+    if entry.last_renewal is not None:
+        data["last_renewal"] = fields.format_time(entry.last_renewal)
+        data["last_renewal_time"] = int(entry.last_renewal)
+    if entry.bound_cidrs:
+        data["bound_cidrs"] = entry.bound_cidrs
+    if entry.period:
+        data["period"] = int(entry.period)
+    return data

@@ -1,0 +1,124 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The stored records of tokens, and a cache of their entries.
+
+Keys: sys/token/id/h<id>, sys/token/accessor/<accessor>, sys/token/parent/<parent>/<child>, where ids and accessors are
+HMAC-SHA256 under the salt at sys/token/salt. The token itself is stored nowhere.
+"""
+
+from __future__ import annotations
+
+import hmac
+import json
+from collections import OrderedDict
+
+from holdfast.auth.token.entry import ALPHABET, TokenEntry
+from holdfast.barrier.barrier import Barrier
+from holdfast.barrier.memory import Buffer, Key
+from holdfast.eventloop.time_slice import free_in_turns
+from holdfast.logical.response import ApiError
+from holdfast.storage.space_freeing import makes_room
+from holdfast.storage.types import Item, Version
+
+ID_PREFIX = "sys/token/id/"
+ACCESSOR_PREFIX = "sys/token/accessor/"
+PARENT_PREFIX = "sys/token/parent/"
+SALT_KEY = "sys/token/salt"
+# What `num_uses` of an entry says when it is negative: nobody may use the token any more.
+SPENT = -1  # on its last use
+REVOKED = -2  # being removed with its descendants
+RELEASING = -3  # being removed while its children become orphans
+CACHE_SIZE = 50_000
+
+
+def initial(token: str, entry: TokenEntry) -> dict[str, Buffer]:
+    """Return what init stores for the root token, and a new salt (plaintext values for the barrier)."""
+    salt = Key.random(43)
+    for at, number in enumerate(salt):
+        salt[at] = ord(ALPHABET[number % len(ALPHABET)])  # text, as OpenBao has it
+    return {SALT_KEY: salt, **_values(_salt(salt, token), _salt(salt, entry.accessor), entry)}
+
+
+def link(parent: str, child: str = "") -> str:
+    """Return the key by which a child is found, or the prefix of all such keys of `parent`."""
+    return f"{PARENT_PREFIX}{parent}/{child}"
+
+
+def parsed(item: Item) -> tuple[TokenEntry, Version] | None:
+    """Return a stored entry and its version, or None for another format."""
+    try:
+        return TokenEntry.from_bytes(item.value), item.version
+    except ValueError:
+        return None
+
+
+def _salt(salt: Key, text: str) -> str:
+    return "h" + hmac.digest(salt, text.encode(), "sha256").hex()
+
+
+def _values(salted: str, salted_accessor: str, entry: TokenEntry) -> dict[str, bytes]:
+    about = json.dumps({"token_id": salted, "accessor_id": entry.accessor}).encode()
+    values = {ID_PREFIX + salted: entry.to_bytes(), ACCESSOR_PREFIX + salted_accessor: about}
+    if entry.parent:
+        values[link(entry.parent, salted)] = b"1"
+    return values
+
+
+class TokenRecords:
+    """Reads and writes entries by salted id, whether their tokens are valid or not.
+
+    A cached entry counts only while the stored one has its version, so no change or removal can be missed, not even
+    one whose commit was cut off and took effect later.
+    """
+
+    def __init__(self, barrier: Barrier) -> None:
+        self.barrier = barrier
+        self.salt: Key | None = None
+        self._cache: OrderedDict[str, tuple[Version, TokenEntry]] = OrderedDict()
+
+    def forget(self, salt: Key | None) -> None:
+        """Drop the cache, and use another salt."""
+        self.salt = salt
+        free_in_turns(self._cache)
+        self._cache = OrderedDict()
+
+    def salted(self, text: str) -> str:
+        """Return the storage id of a token or an accessor. Raises ApiError 500 without a salt."""
+        if self.salt is None:
+            raise ApiError(500, "the token salt is missing from storage; restore a snapshot of this cluster")
+        return _salt(self.salt, text)
+
+    def values(self, salted: str, entry: TokenEntry) -> dict[str, bytes]:
+        """Return all that is stored of a new token."""
+        return _values(salted, self.salted(entry.accessor), entry)
+
+    async def load(self, salted: str) -> tuple[TokenEntry, Version] | None:
+        """Return an entry that the caller may change, and its version."""
+        item = await self.barrier.get(ID_PREFIX + salted)
+        return None if item is None else parsed(item)
+
+    async def cached(self, salted: str) -> TokenEntry | None:
+        """Return the current entry, which is shared and must not be changed."""
+        item = await self.barrier.stored(ID_PREFIX + salted)
+        known = self._cache.get(salted)
+        if known is not None and item is not None and known[0] == item.version:
+            return known[1]
+        loaded = await self.load(salted) if item is not None else None
+        if loaded is None:
+            self.uncache(salted)
+            return None
+        if len(self._cache) >= CACHE_SIZE:
+            self._cache.popitem(last=False)
+        self._cache[salted] = (loaded[1], loaded[0])
+        return loaded[0]
+
+    def uncache(self, salted: str) -> None:
+        """Free the memory of a token that is gone."""
+        self._cache.pop(salted, None)
+
+    @makes_room
+    async def store(self, *changed: tuple[str, TokenEntry, Version]) -> None:
+        """Replace entries in one transaction. Raises PreconditionFailed unless each has the given version."""
+        await self.barrier.transaction(
+            {ID_PREFIX + salted: version for salted, _, version in changed},
+            {ID_PREFIX + salted: entry.to_bytes() for salted, entry, _ in changed},
+        )

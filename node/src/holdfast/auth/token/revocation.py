@@ -1,0 +1,312 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Removes tokens that were revoked, have expired or have lost their mount, many in one transaction.
+
+A token stops working before that, as soon as it or an ancestor has ended (`TokenStore.find`). The token that has ended is
+removed last, so that the next leader finds and finishes an interrupted removal.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import time
+from collections import deque
+from collections.abc import AsyncIterator, Callable, Iterable, Mapping
+from typing import NamedTuple, Protocol
+
+from holdfast.auth.token.entry import TokenEntry
+from holdfast.auth.token.expiry import Expiries, WallClock
+from holdfast.auth.token.records import ACCESSOR_PREFIX, ID_PREFIX, RELEASING, REVOKED, TokenRecords, link, parsed
+from holdfast.eventloop.time_slice import Turns, free_in_turns
+from holdfast.storage.batches import MAX_KEYS, batches
+from holdfast.storage.space_freeing import makes_room
+from holdfast.storage.types import EntryTooLarge, PreconditionFailed, StorageError, Version
+
+_BATCH = 200  # tokens in one transaction
+_LOOK = 3600.0  # seconds after which the sweep looks at the clock, though nothing is due
+_AGAIN = 60.0  # ... and when it does not believe the clock
+
+
+class Mounts(Protocol):
+    """The part of the mount table that tokens depend on."""
+
+    async def exists(self, accessor: str) -> bool:
+        """Return whether the mount with this accessor is stored."""
+
+    def cubbyhole(self, owner: str) -> str:
+        """Return the prefix of the keys in a token's cubbyhole."""
+
+    async def wrote_lately(self, owner: str) -> bool:
+        """Wait for the writes to a cubbyhole that are under way. Return whether there were any lately."""
+
+
+class _Token(NamedTuple):
+    salted: str
+    entry: TokenEntry
+    version: Version
+
+
+class Revocations:
+    """Removes tokens with their cubbyholes and descendants. Reads are batched too, since each may be a query."""
+
+    def __init__(self, records: TokenRecords, mounts: Mounts) -> None:
+        self._records = records
+        self._barrier = records.barrier
+        self._mounts = mounts
+        self._expiries = Expiries()
+        self._wall_clock = WallClock()
+        self._due = asyncio.Event()
+
+    def forget(self) -> None:
+        """Forget when tokens expire: the stored state is another one."""
+        self._expiries.clear()
+
+    def watch(self, salted: str, entry: TokenEntry) -> None:
+        """Have the sweep look at a token when it expires."""
+        if entry.expires is not None:
+            self._schedule(entry.expires, salted)
+
+    def removed(self, salted: str) -> None:
+        """Free the memory of a token that is gone."""
+        self._records.uncache(salted)
+        self._expiries.drop(salted)
+
+    async def keys_of(self, salted: str, entry: TokenEntry, *, cubbyhole: bool = True) -> list[str]:
+        """Return every key of a token, except the link from its parent. Its entry comes last."""
+        accessor = ACCESSOR_PREFIX + self._records.salted(entry.accessor)
+        return [accessor, *(await self._cubbyhole_keys(entry) if cubbyhole else ()), ID_PREFIX + salted]
+
+    async def _cubbyhole_keys(self, entry: TokenEntry) -> list[str]:
+        return [key async for page in self._barrier.scan(self._mounts.cubbyhole(entry.cubbyhole_id)) for key in page]
+
+    async def revoke(self, salted: str, *, orphan_children: bool = False) -> None:
+        """Remove a token and its descendants, or make its children orphans.
+
+        A mark comes first. From then on the token does not work and gets no further child.
+        """
+        try:
+            token = await self._mark(salted, RELEASING if orphan_children else REVOKED)
+            if token is None:  # It is gone, or its entry cannot be read.
+                await self._remove_descendants([salted])
+                await self._delete([ID_PREFIX + salted])
+            else:
+                await self._remove([token])
+        except (asyncio.CancelledError, StorageError):
+            # It took too long, or the disk is full: the sweep goes on with it.
+            self._schedule(time.time(), salted)
+            raise
+
+    async def revoke_issued_by(self, prefix: str, accessor: str) -> None:
+        """Remove every token that was issued below the path `prefix`, but not those of a later mount than `accessor` there."""
+
+        def issued(entry: TokenEntry) -> bool:
+            return entry.path.startswith(prefix) and entry.issued_by(accessor)
+
+        batch: list[_Token] = []
+        async for token in self._all():
+            if issued(token.entry):
+                batch.append(token)
+            if len(batch) >= _BATCH:
+                if await self._mounts.exists(accessor):  # A restore has brought it back.
+                    return
+                await self._remove_where(batch, issued)
+                batch = []
+        if not await self._mounts.exists(accessor):
+            await self._remove_where(batch, issued)
+
+    async def sweep(self) -> None:
+        """Remove the tokens that have ended. Runs on the leader until it is cancelled."""
+        self._expiries.clear()
+        async for token in self._all():
+            if token.entry.num_uses < 0:  # Its last use, or its revocation, ended with the previous leader.
+                self._schedule(0.0, token.salted)
+            else:
+                self.watch(token.salted, token.entry)
+        while True:
+            await self._wait()
+            due: list[str] = []
+            with Turns() as rest:
+                while len(due) < _BATCH and self._is_due():
+                    if (salted := self._expiries.pop()) is not None:
+                        due.append(salted)
+                    await rest()
+            await self._remove_where(await self._load(due), lambda entry: entry.expired() or entry.num_uses < 0)
+            await asyncio.sleep(0)
+
+    def _schedule(self, due: float, salted: str) -> None:
+        if self._expiries.put(due, salted):
+            self._due.set()
+
+    def _is_due(self) -> bool:
+        due = self._expiries.first()
+        return due is not None and due <= time.time() and self._wall_clock.steady()
+
+    async def _wait(self) -> None:
+        """Return when the next token may be due."""
+        due = self._expiries.first()
+        wait = _LOOK if due is None else min(_LOOK, due - time.time())
+        if wait <= 0 and not self._wall_clock.steady():
+            wait = _AGAIN
+        if wait > 0:
+            self._due.clear()
+            with contextlib.suppress(TimeoutError):
+                await asyncio.wait_for(self._due.wait(), wait)
+
+    async def _all(self) -> AsyncIterator[_Token]:
+        async for page in self._barrier.scan(ID_PREFIX):
+            for start in range(0, len(page), _BATCH):
+                for token in await self._load(key[len(ID_PREFIX) :] for key in page[start : start + _BATCH]):
+                    yield token
+                await asyncio.sleep(0)
+
+    async def _load(self, ids: Iterable[str]) -> list[_Token]:
+        found = []
+        with Turns() as rest:
+            async for key, item in self._barrier.get_many([ID_PREFIX + salted for salted in ids]):
+                await rest()
+                if (loaded := parsed(item)) is not None:
+                    found.append(_Token(key[len(ID_PREFIX) :], *loaded))
+        return found
+
+    async def _with_children(self, ids: list[str]) -> list[str]:
+        occupied = await self._barrier.occupied([link(salted) for salted in ids])
+        return [salted for salted in ids if link(salted) in occupied]
+
+    async def _mark(self, salted: str, mark: int) -> _Token | None:
+        """Put a mark on a token, and return it. One with a use count needs none, since it has no children."""
+        while (loaded := await self._records.load(salted)) is not None:
+            entry, version = loaded
+            if not entry.num_uses:
+                entry.num_uses = mark
+                try:
+                    await self._records.store((salted, entry, version))
+                except PreconditionFailed:  # It was renewed meanwhile, or somebody else revokes it.
+                    continue
+            return _Token(salted, entry, version)
+        return None
+
+    async def _remove_where(self, tokens: list[_Token], ended: Callable[[TokenEntry], bool]) -> None:
+        """Remove the tokens that have `ended`. They have no mark, so a renewal may still be under way."""
+        while tokens:
+            for token in tokens:
+                if not ended(token.entry):
+                    self.watch(token.salted, token.entry)
+            tokens = [token for token in tokens if ended(token.entry)]
+            try:
+                return await self._remove_unchanged(tokens)
+            except PreconditionFailed:
+                tokens = await self._load(token.salted for token in tokens)
+
+    async def _remove_unchanged(self, tokens: list[_Token]) -> None:
+        """Remove tokens on condition that they are as they were read. Raises PreconditionFailed."""
+        with_children = set(await self._with_children([token.salted for token in tokens]))
+        parents = [token for token in tokens if token.salted in with_children]
+        leaves = [token for token in tokens if token.salted not in with_children]
+        if parents:
+            await self._mark_all([token for token in parents if not token.entry.num_uses])
+            await self._remove(parents)
+        await self._delete_tokens(leaves, {ID_PREFIX + token.salted: token.version for token in leaves})
+        # A child may have been on its way.
+        await self._remove_descendants(await self._with_children([token.salted for token in leaves]))
+
+    async def _mark_all(self, tokens: list[_Token]) -> None:
+        for token in tokens:
+            token.entry.num_uses = REVOKED
+        try:
+            if tokens:
+                await self._records.store(*tokens)
+        except EntryTooLarge:  # They have much metadata.
+            for token in tokens:
+                await self._records.store(token)
+
+    async def _remove(self, tokens: list[_Token]) -> None:
+        """Remove tokens that can get no further child."""
+        for token in tokens:
+            if token.entry.num_uses == RELEASING:
+                await self._release_children(token.salted)
+        await self._remove_descendants(token.salted for token in tokens)
+        await self._delete_tokens(tokens, {})
+
+    async def _remove_descendants(self, parents: Iterable[str]) -> None:
+        """Remove each child before its own children are looked up, so that it gets no further one. The links go last."""
+        waiting, children, links = deque(parents), list[str](), list[str]()
+        seen = set(waiting)
+
+        async def flush() -> None:
+            tokens = await self._load(children)
+            await self._delete_tokens(tokens, {}, with_links=False)
+            unreadable = set(children) - {token.salted for token in tokens}
+            await self._delete([ID_PREFIX + salted for salted in unreadable])
+            waiting.extend(await self._with_children(children))
+            children.clear()
+
+        with Turns() as rest:
+            while waiting:
+                await rest()
+                prefix = link(waiting.popleft())
+                async for page in self._barrier.scan(prefix):
+                    links += page
+                    for child in (key[len(prefix) :] for key in page):
+                        if child not in seen:
+                            seen.add(child)
+                            children.append(child)
+                        if len(children) >= _BATCH:
+                            await flush()
+                if children and not waiting:
+                    await flush()
+        free_in_turns(seen)
+        while links:
+            await self._delete(links[: -MAX_KEYS - 1 : -1])
+            del links[-MAX_KEYS:]
+
+    async def _release_children(self, parent: str) -> None:
+        """Make the children orphans."""
+        prefix = link(parent)
+        async for page in self._barrier.scan(prefix):
+            for start in range(0, len(page), _BATCH):
+                links = page[start : start + _BATCH]
+                await self._release([key[len(prefix) :] for key in links])
+                await self._delete(links)
+
+    async def _release(self, ids: list[str]) -> None:
+        children = [child for child in await self._load(ids) if child.entry.parent]
+        for child in children:
+            child.entry.parent = ""
+        try:
+            if children:
+                await self._records.store(*children)
+        except (PreconditionFailed, EntryTooLarge) as error:  # One was used or renewed meanwhile, or they are large.
+            if len(ids) == 1 and isinstance(error, EntryTooLarge):
+                raise
+            middle = len(ids) // 2
+            await self._release(ids[:middle])
+            await self._release(ids[middle:])
+
+    async def _delete_tokens(
+        self, tokens: list[_Token], expected: Mapping[str, Version], *, with_links: bool = True
+    ) -> None:
+        keys: list[str] = []
+        cubbyholes = [self._mounts.cubbyhole(token.entry.cubbyhole_id) for token in tokens]
+        in_use = await self._barrier.occupied(cubbyholes)
+        with Turns() as rest:
+            for (salted, entry, _), cubbyhole in zip(tokens, cubbyholes, strict=True):
+                await rest()
+                *others, own = await self.keys_of(salted, entry, cubbyhole=cubbyhole in in_use)
+                keys += (*others, link(entry.parent, salted), own) if entry.parent and with_links else (*others, own)
+        await self._delete(keys, expected)
+        for token in tokens:
+            self.removed(token.salted)
+        for token in tokens:
+            if await self._mounts.wrote_lately(token.entry.cubbyhole_id):
+                await self._delete(await self._cubbyhole_keys(token.entry))
+
+    @makes_room
+    async def _delete(self, keys: list[str], expected: Mapping[str, Version] | None = None) -> None:
+        """Delete keys in order. Each transaction depends on those of `expected` that are not deleted yet."""
+        expected = dict(expected or {})
+        for batch in batches(keys):
+            await self._barrier.transaction(expected, {}, batch)
+            if expected:
+                deleted = set(batch)
+                expected = {key: version for key, version in expected.items() if key not in deleted}
+            await asyncio.sleep(0)

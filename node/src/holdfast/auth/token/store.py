@@ -1,0 +1,216 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The token store (reference/api.md: Tokens and policies): which tokens are valid, and how they are made and changed."""
+
+from __future__ import annotations
+
+import asyncio
+import hashlib
+import json
+import secrets
+from collections import OrderedDict
+from collections.abc import Awaitable, Callable, Collection, Mapping
+
+from holdfast.auth.networks import holds
+from holdfast.auth.token.entry import Client, TokenEntry
+from holdfast.auth.token.records import ACCESSOR_PREFIX, CACHE_SIZE, ID_PREFIX, RELEASING, SPENT, TokenRecords
+from holdfast.auth.token.revocation import Mounts, Revocations
+from holdfast.barrier.barrier import Barrier
+from holdfast.barrier.memory import Key
+from holdfast.eventloop.keyed_lock import Queues
+from holdfast.eventloop.time_slice import Turns, free_in_turns, sorted_in_turns
+from holdfast.logical.response import ApiError
+from holdfast.storage.types import ABSENT, PreconditionFailed, Version
+from holdfast.telemetry.redact import remember
+
+_ATTEMPTS = 5
+_ANCESTORS = 200  # that are looked at in one step of the event loop
+
+
+class TokenStore:
+    """Tokens in the barrier."""
+
+    def __init__(self, barrier: Barrier, mounts: Mounts) -> None:
+        self._barrier = barrier
+        self._mounts = mounts
+        self._records = TokenRecords(barrier)
+        self.salted = self._records.salted
+        self.revocations = Revocations(self._records, mounts)
+        self.revoke = self.revocations.revoke
+        # Salted ids of valid tokens, found by a hash under a key of this process (HMAC costs five times as much).
+        self._known: OrderedDict[bytes, str] = OrderedDict()
+        self._hash_key = secrets.token_bytes(32)
+        self._queues = Queues()  # of those who change an entry, by salted id
+
+    def forget(self, salt: Key | None = None) -> None:
+        """Drop caches: the state below has changed. `salt` is the value at SALT_KEY; without it no token can be used."""
+        self._records.forget(salt)
+        free_in_turns(self._known)
+        self._known = OrderedDict()
+        self.revocations.forget()
+
+    async def find(self, salted: str) -> TokenEntry | None:
+        """Return a valid token: neither it nor an ancestor has expired, was revoked or has lost its mount."""
+        entry = await self._records.cached(salted)
+        if entry is None or entry.num_uses < 0 or entry.expired():
+            return None
+        return entry if not (entry.parent or entry.internal_meta) or await self._backed(salted, entry) else None
+
+    async def _backed(self, salted: str, entry: TokenEntry) -> bool:
+        """Return whether the ancestors of a token are valid, and the mount that has issued the first of them exists."""
+        depth = 0
+        while entry.parent:
+            parent = await self._records.cached(entry.parent)
+            if parent is None:  # It was revoked, unless it has made this child an orphan since that was read.
+                again = await self._records.cached(salted)
+                return again is not None and not again.parent
+            if parent.num_uses == RELEASING:
+                return True
+            if parent.num_uses < 0 or parent.expired():
+                return False
+            salted, entry, depth = entry.parent, parent, depth + 1
+            if not depth % _ANCESTORS:
+                await asyncio.sleep(0)
+        accessor = entry.internal_meta.get("mount_accessor") if entry.internal_meta else None
+        return accessor is None or await self._mounts.exists(accessor)
+
+    async def stands(self, client: Client) -> bool:
+        """Whether what `use` has found is still so. Cheaper than to look it up again, and for tokens without a use count."""
+        return await self.find(client.salted) is client.entry
+
+    async def stored(self, client: Client) -> bool:
+        """Whether the token is there, valid or not."""
+        return await self._barrier.version(ID_PREFIX + client.salted) != ABSENT
+
+    async def salted_by_accessor(self, accessor: str) -> str | None:
+        """Return the salted id behind an accessor, also of a token that has ended and is not removed yet."""
+        item = await self._barrier.get(ACCESSOR_PREFIX + self.salted(accessor))
+        return None if item is None else str(json.loads(item.value)["token_id"])
+
+    async def by_accessor(self, accessor: str) -> tuple[str, TokenEntry] | None:
+        """Salted id and entry of the valid token behind an accessor."""
+        salted = await self.salted_by_accessor(accessor)
+        entry = None if salted is None else await self.find(salted)
+        return None if salted is None or entry is None else (salted, entry)
+
+    async def accessors(self, after: str = "", limit: int = 0) -> list[str]:
+        """Return all accessors, sorted. A page is in the order of the storage instead, so that it costs only its own size."""
+        found: list[str] = []
+        with Turns() as rest:
+            async for page in self._barrier.scan(
+                ACCESSOR_PREFIX, ACCESSOR_PREFIX + self.salted(after) if after else ""
+            ):
+                for key in page:
+                    await rest()
+                    if (item := await self._barrier.get(key)) is not None:
+                        found.append(json.loads(item.value)["accessor_id"])
+                        if len(found) == limit:
+                            return found
+        return found if after or limit else await sorted_in_turns(found)
+
+    async def use(self, token: str, address: str = "", *, count: bool = True) -> Client | None:
+        """The caller behind a token; None when it is not valid, or not from `address`. A token with num_uses loses one here."""
+        if not token:
+            return None
+        digest = hashlib.blake2b(token.encode(), key=self._hash_key, digest_size=32).digest()
+        salt, known = self._records.salt, self._known.get(digest)
+        salted = known or self.salted(token)
+        entry = await self.find(salted)
+        if entry is None:
+            self._known.pop(digest, None)
+            return None
+        if known is None and self._records.salt is salt:  # else the state was replaced meanwhile
+            if len(self._known) >= CACHE_SIZE:
+                self._known.popitem(last=False)
+            self._known[digest] = salted
+            remember(token)
+        if entry.bound_cidrs and not holds(entry.bound_cidrs, address):
+            return None
+        if not entry.num_uses or not count:
+            return Client(entry, salted)
+        async with self._queues.turn(salted):
+            for _ in range(_ATTEMPTS):
+                loaded = await self._records.load(salted)
+                if loaded is None or loaded[0].num_uses < 1:
+                    return None
+                entry, version = loaded
+                entry.num_uses = entry.num_uses - 1 or SPENT
+                try:
+                    await self._records.store((salted, entry, version))
+                except PreconditionFailed:
+                    continue
+                return Client(entry, salted, spent=entry.num_uses < 0)
+        raise ApiError(409, "the token is being used by too many requests at once; try again")
+
+    async def create(self, token: str, entry: TokenEntry) -> str:
+        """Store a new token; returns its salted id. Raises ApiError 400 when the id or the accessor is taken."""
+        salted = self.salted(token)
+        if not await self._created(salted, entry):
+            # The parent has been renewed. Its children do not wait for each other, but now for those who change it.
+            async with self._queues.turn(entry.parent):
+                for _ in range(_ATTEMPTS):
+                    if await self._created(salted, entry):
+                        break
+                else:
+                    raise ApiError(409, "the parent token kept changing; try again")
+        self.revocations.watch(salted, entry)
+        remember(token)
+        return salted
+
+    async def _created(self, salted: str, entry: TokenEntry) -> bool:
+        """False when the parent was changed meanwhile: it must be what it was, or the child would outlive it."""
+        conditions, values = {ID_PREFIX + salted: ABSENT}, self._records.values(salted, entry)
+        if entry.parent:
+            parent = await self._records.load(entry.parent)
+            if parent is None or parent[0].num_uses < 0 or parent[0].expired():
+                raise ApiError(400, "parent token lookup failed: no parent found")
+            conditions[ID_PREFIX + entry.parent] = parent[1]
+        try:
+            await self._barrier.transaction(conditions, values)
+        except PreconditionFailed as error:
+            if error.key == ID_PREFIX + salted:
+                raise ApiError(400, "cannot create a token with a duplicate ID") from None
+            return False
+        return True
+
+    async def add(
+        self,
+        token: str,
+        entry: TokenEntry,
+        conditions: Mapping[str, Version],
+        puts: Mapping[str, bytes],
+        deletes: Collection[str],
+    ) -> None:
+        """Store a token without a parent, whose id was made at random, in one transaction with other changes."""
+        salted = self.salted(token)
+        await self._barrier.transaction(conditions, {**puts, **self._records.values(salted, entry)}, deletes)
+        self.revocations.watch(salted, entry)
+
+    async def take(self, salted: str, commit: Callable[[Mapping[str, Version], list[str]], Awaitable[object]]) -> bool:
+        """Remove a token that has one use in one transaction, which `commit(conditions, deletes)` makes. False when that use is
+        gone: nothing is changed then."""
+        loaded = await self._records.load(salted)
+        if loaded is None or loaded[0].num_uses != 1 or loaded[0].expired():
+            return False
+        try:
+            await commit({ID_PREFIX + salted: loaded[1]}, await self.revocations.keys_of(salted, loaded[0]))
+        except PreconditionFailed:
+            return False
+        self.revocations.removed(salted)
+        return True
+
+    async def update(self, salted: str, change: Callable[[TokenEntry], None]) -> TokenEntry:
+        """Load, change and store an entry on condition that nobody else did. Raises ApiError 403 when it is gone."""
+        async with self._queues.turn(salted):
+            for _ in range(_ATTEMPTS):
+                loaded = await self._records.load(salted)
+                if loaded is None or loaded[0].expired() or loaded[0].num_uses < 0:
+                    raise ApiError(403, "bad token")
+                entry, version = loaded
+                change(entry)
+                try:
+                    await self._records.store((salted, entry, version))
+                except PreconditionFailed:
+                    continue
+                self.revocations.watch(salted, entry)
+                return entry
+        raise ApiError(409, "the token kept changing; try again")

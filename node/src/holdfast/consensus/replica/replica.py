@@ -1,0 +1,558 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The face of the Raft layer: an asyncio server with proposals, linearizable reads, membership, transfer and restore.
+
+Its parts do what can be done apart: proposals.py, disk_space.py, watch.py. What waits for a callback of stock code has its own
+time-out, for such a callback may never come; loading at start takes as long as it takes, the copying of a restore as long as it
+goes on.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+import os
+import random
+import socket
+import time
+from collections.abc import Awaitable, Callable
+from dataclasses import dataclass, replace
+from pathlib import Path
+from typing import Any
+
+from holdfast.consensus import types as t
+from holdfast.consensus.raft import membership, quorum
+from holdfast.consensus.raft.log import RaftLog
+from holdfast.consensus.raft.raft import Raft
+from holdfast.consensus.replica import admission, memory_limit
+from holdfast.consensus.replica import restore as replica_restore
+from holdfast.consensus.replica.bootstrap import SEGMENT
+from holdfast.consensus.replica.deadlines import Deadlines
+from holdfast.consensus.replica.driver import Driver
+from holdfast.consensus.replica.fsm import StateMachine
+from holdfast.consensus.replica.peer_health import Watch
+from holdfast.consensus.replica.proposals import Proposals
+from holdfast.consensus.replica.restore import Progress
+from holdfast.consensus.transport import certificates, clone_guard, transport
+from holdfast.consensus.transport import credentials as transport_credentials
+from holdfast.consensus.transport.hello import Hello
+from holdfast.consensus.transport.stream_client import Pool
+from holdfast.consensus.transport.stream_server import StreamServer
+from holdfast.consensus.types import Configuration, Member, NotLeaderError, Role, Timing
+from holdfast.consensus.wal import replay
+from holdfast.consensus.wal.disk import FileDisk
+from holdfast.consensus.wal.disk_space import DiskSpace
+from holdfast.consensus.wal.repair_hints import last_configuration, what_to_do
+from holdfast.consensus.wal.resource_errors import RESERVE
+from holdfast.eventloop import clock
+from holdfast.state.files import StateFileError
+from holdfast.state.leaves import Frozen
+
+log = logging.getLogger("holdfast.raft")
+
+_READ_TIMEOUT = 10.0
+_ANSWER_TIMEOUT = 1.0  # until a server that follows has applied what its leader had committed
+_RECORD = 16  # bytes of a record in a state file beside key and value, about
+_WORTH = 4 * 1024 * 1024  # bytes that a snapshot must give back to be written early
+
+
+@dataclass(frozen=True, slots=True)
+class Addresses:
+    """What this server tells others of itself. `advertise` is host:port, `seals`: see `ServerHealth`."""
+
+    advertise: str
+    api_addr: str
+    version: str
+    seals: tuple[str, ...] = ()
+
+
+class Replica:
+    """One running Raft server on a data directory. `changed()` is called when leadership or membership may have changed."""
+
+    def __init__(
+        self,
+        path: Path,
+        node_id: str,
+        addresses: Addresses,
+        timing: Timing,
+        fatal: Callable[[str], None],
+        kept: tuple[str, ...] = (),
+    ) -> None:
+        """`kept`: beginnings of the keys that can be read while the state is being replaced. Raises JournalError."""
+        if not (path / "raft").is_dir():
+            raise t.JournalError(
+                f"{path / 'identity'} says that this server has data, but the directory {path / 'raft'} is missing: restore it; "
+                f"{what_to_do(node_id, None)}"
+            )
+        self.node_id = node_id
+        self.disk = FileDisk(path / "raft")
+        self._addresses = addresses
+        self._timing = timing
+        self._on_fatal = fatal
+        self.changed: Callable[[], None] = lambda: None
+        self.replaced: Callable[[], None] = lambda: None
+        self.was_removed_callback: Callable[[], None] = lambda: None
+        self._identity = path / "identity"
+        self._credentials = transport_credentials.load(self._identity)
+        self._changes = self._running = False
+        self._reads = Deadlines(_READ_TIMEOUT, _no_quorum)
+        self._questions = Deadlines(_ANSWER_TIMEOUT, _no_answer)
+        self._kept = kept
+        stat = os.stat(self.disk.path)
+        self._directory = (stat.st_dev, stat.st_ino)
+        self.certificates: certificates.Certificates
+        self.raft: Raft
+        self.machine: StateMachine
+        self.driver: Driver
+        self.transport: transport.Transport
+        self.has_space: DiskSpace
+        self.proposals: Proposals
+        self.watch: Watch
+
+    # --- life ---
+
+    async def start(self, sockets: list[socket.socket]) -> None:
+        """Recover and run, on these listening sockets. Raises JournalError, OSError; nothing runs then."""
+        try:
+            await self._start(sockets)
+        except BaseException:
+            await self.stop()
+            raise
+
+    async def _start(self, sockets: list[socket.socket]) -> None:
+        credentials = self._credentials
+        if credentials is None:
+            raise t.JournalError(
+                f"there is a Raft journal in {self.disk.path} but no {transport_credentials.NAME} in the directory identity beside it: "
+                f"restore it; {what_to_do(self.node_id, None)}"
+            )
+        if credentials.node_id != self.node_id:
+            raise t.JournalError(
+                f"the data directory belongs to server {credentials.node_id}, not to {self.node_id}: "
+                "set node_id to that, or use another path"
+            )
+        journal, recovered = await asyncio.to_thread(replay.recover, self.disk, SEGMENT)
+        await asyncio.to_thread(journal.keep_reserve)
+        for warning in recovered.warnings:
+            log.warning("journal recovered", extra={"fields": {"detail": warning}})
+        if (recovered.cluster_id, recovered.node_id) != (credentials.cluster_id, self.node_id):
+            raise t.JournalError(
+                f"the Raft journal belongs to server {recovered.node_id} of cluster {recovered.cluster_id}, the identity beside "
+                f"it to {self.node_id} of {credentials.cluster_id}: restore the directory as it was"
+            )
+        self.machine = StateMachine(self.disk, self.fatal, lambda: self.replaced(), self._kept)
+        kept = {recovered.snapshot.file} if recovered.snapshot else set()
+        for name in self.disk.list():
+            if name.startswith(("tmp-", "new-")) or (name.startswith("snap-") and name not in kept):
+                self.disk.remove(name)
+        if recovered.snapshot is not None:
+            try:
+                await asyncio.to_thread(self.machine.load, recovered.snapshot)
+            except (OSError, StateFileError) as error:
+                reason = f"{recovered.snapshot.file}: {error.strerror}" if isinstance(error, OSError) else str(error)
+                raise t.JournalError(
+                    f"the snapshot cannot be loaded: {reason}; "
+                    f"{what_to_do(self.node_id, last_configuration(recovered))}"
+                ) from None
+        hello = Hello(
+            self.node_id,
+            credentials.cluster_id,
+            self._addresses.advertise,
+            self._addresses.api_addr,
+            self._addresses.version,
+            life=clone_guard.LIFE,
+            answers=1,
+            seals=self._addresses.seals,
+        )
+        self.transport = transport.Transport(
+            hello,
+            certificates.contexts(credentials),
+            lambda peer, message: self.driver.receive(peer, message),
+            self._connected,
+            self._lost,
+            lambda peer, key, since: admission.refusal(self.raft, peer, key, since),
+        )
+        self.certificates = certificates.Certificates(self._identity, credentials, self.transport)
+        self.raft = Raft(
+            self.node_id,
+            RaftLog(journal, recovered),
+            recovered,
+            clock=clock.now,
+            random=random.Random(),
+            network=self.transport,
+            machine=self.machine,
+            disk=self.disk,
+            observer=self,
+            timing=self._timing,
+        )
+        self.has_space = DiskSpace(
+            self.disk,
+            self.raft.log.wal.capacity,
+            self._next_snapshot,
+            self._majority_has_room,
+            self._state_fits,
+            lambda: self.disk.exists(RESERVE) and not self.machine.outgrown,
+        )
+        self.raft.has_space, self.raft.roomy = self.has_space.last, self._roomy
+        self.raft.wall_clock = time.time
+        self.machine.raft = self.raft
+        self.driver = Driver(self.raft, self._after_step)
+        self.machine.post = self.driver.post
+        self.proposals = Proposals(self.raft, self.driver.post)
+        self.watch = Watch(self.raft, self.transport)
+        self._follow_configuration()
+        self.transport.start(sockets)
+        self._running = True
+        self.driver.start()
+        self.raft.step()  # what is known to be committed is applied before anybody looks at the state
+        while (self.raft.unapplied() or self.raft.loading()) and not self.raft.stopped:
+            await asyncio.sleep(0.005)
+
+    async def stop(self) -> None:
+        """Flush, close, forget."""
+        if self._running:
+            await self.driver.stop()
+            await self.machine.stop()
+            await self.transport.stop()
+        self._running = False
+        self.disk.close()
+
+    def fatal(self, reason: str) -> None:
+        """Raft's observer: nothing more may be promised."""
+        self.raft.stopped = True
+        log.critical("Raft has stopped", extra={"fields": {"reason": reason}})
+        self._on_fatal(reason)
+
+    # --- Raft's observer ---
+
+    def state_changed(self) -> None:
+        """Something that `changed` should look at, after this step."""
+        self._changes = True
+
+    def was_removed(self) -> None:
+        """This server is no longer a member."""
+        log.warning("this server was removed from its cluster")
+        self._changes = True
+        self.was_removed_callback()
+
+    def _after_step(self) -> None:
+        self.has_space.stepped()
+        if self._changes:
+            self._changes = False
+            self._follow_configuration()
+            self.changed()
+
+    def _follow_configuration(self) -> None:
+        if self.raft.removed:
+            self.transport.addresses = {}
+            return
+        latest = self.raft.history.latest
+        own = latest.member(self.node_id)
+        if own is not None and own.since != self.transport.hello.since:
+            self.transport.hello = replace(self.transport.hello, since=own.since)
+        known = {m.node_id: m.address for m in latest.members}
+        self.transport.addresses = known or dict(self._credentials.addresses if self._credentials else {})
+
+    def _next_snapshot(self) -> int:
+        """Bytes that the next snapshot will take, 0 while one is being written."""
+        return 0 if self.raft.saving else self.machine.state.size + _RECORD * len(self.machine.state)
+
+    def _state_fits(self) -> bool:
+        return memory_limit.fits(self.machine.state.size, len(self.machine.state))
+
+    def _majority_has_room(self) -> bool:
+        """Whether a majority has room for what clients write, as far as this server leads and has to know."""
+        return self.raft.leadership is None or not self.raft.leadership.lacks_room(clock.now())
+
+    def _roomy(self) -> bool:
+        """Whether this server can write. A leader without a descriptor stays: it could pass no request on to another one."""
+        return self.has_space.roomy() and (self.raft.is_leader or not self.raft.log.wal.lacking)
+
+    def _connected(self, _peer: str) -> None:
+        self._changes = True
+
+    def _lost(self, peer: str) -> None:
+        self.raft.disconnected(peer)
+
+    def look(self) -> None:
+        """Call it a few times a second: when the directory is not the one that was opened, Raft stops, for what is written goes
+        nowhere any more."""
+        try:
+            stat = os.stat(self.disk.path)
+        except OSError as error:
+            self.fatal(f"the Raft directory {self.disk.path} can no longer be read: {error.strerror}")
+            return
+        if (stat.st_dev, stat.st_ino) != self._directory:
+            self.fatal(f"the Raft directory {self.disk.path} was replaced under the running server")
+        if not self.has_space.roomy():
+            snapshot = self.raft.snapshot
+            there = max(0, self.raft.log.bytes - self._timing.keep_bytes) + (
+                snapshot.size if snapshot is not None else 0
+            )
+            if there - self._next_snapshot() > max(
+                _WORTH, there // 10
+            ):  # much of what is on the disk has been deleted since
+                self.raft.request_snapshot()
+
+    # --- what is known ---
+
+    @property
+    def leads(self) -> bool:
+        """True when this server leads and its state is complete."""
+        raft = self.raft
+        leading = raft.leadership
+        return leading is not None and bool(raft.applied >= leading.noop_index)  # `ready`, without a call
+
+    @property
+    def holds_office(self) -> bool:
+        """True when this server leads, whether its state is complete or not."""
+        return self.raft.is_leader
+
+    @property
+    def lacking(self) -> str:
+        """What the journal waits for now beside room, when the others cannot do without it; "" for nothing."""
+        journal, leading = self.raft.log.wal, self.raft.leadership
+        if not journal.lacking or journal.full or (leading is not None and leading.has_room(clock.now(), own=False)):
+            return ""
+        return journal.lacking
+
+    @property
+    def term(self) -> int:
+        """Current term."""
+        return self.raft.current_term
+
+    @property
+    def commit_index(self) -> int:
+        """Highest committed index known here."""
+        return self.raft.commit
+
+    @property
+    def applied_index(self) -> int:
+        """Highest applied index."""
+        return self.raft.applied
+
+    @property
+    def written(self) -> int:
+        """Index of the last entry that wrote a key of `kept`."""
+        return self.machine.state.written
+
+    @property
+    def removed(self) -> bool:
+        """True when this server was removed from its cluster."""
+        return self.raft.removed
+
+    @property
+    def replacing(self) -> bool:
+        """True while there is no whole state to read."""
+        return self.machine.replacing
+
+    async def whole(self) -> None:
+        """Wait a bounded time until there is a whole state. Raises ReplacingError when there is none by then."""
+        await self.machine.whole()
+
+    def on_request(self, serve: Callable[[str, bytes], Awaitable[bytes]]) -> None:
+        """`serve(peer, body)` answers requests of other servers from now on."""
+        self.transport.on_request = serve
+
+    async def request(self, peer: str, body: bytes, timeout: float = transport.REQUEST_TIMEOUT) -> bytes:
+        """Ask another server, within `timeout` seconds. Raises TransportError."""
+        return await self.transport.request(peer, body, timeout)
+
+    def give_up(self, peer: str, why: str, moment: float = 0.0) -> None:
+        """Who waits now for an answer of another server, and has none in a `moment` (seconds), gets a TransportError."""
+        self.transport.give_up(peer, why, moment)
+
+    def pool(self, peer: str) -> Pool:
+        """Connections to another server for requests with bodies."""
+        return self.transport.pool(peer)
+
+    def serve_streams(self, server: StreamServer) -> None:
+        """`server` takes the connections of others for requests with bodies."""
+        self.transport.streams = server
+
+    @property
+    def leader_silent(self) -> bool:
+        """True when nothing is heard from the leader that this server follows."""
+        return not self.raft.is_leader and self.raft.election.silent(clock.now())
+
+    def majority_connected(self) -> bool:
+        """Whether a majority of the voters is connected to this server, itself counted."""
+        voters = self.configuration.voters
+        return quorum.reached(voters, {v for v in voters if v == self.node_id or self.transport.connected(v)})
+
+    async def flushed(self) -> None:
+        """Make the commit index durable now."""
+        await self.driver.flushed()
+
+    @property
+    def leader_id(self) -> str | None:
+        """The leader as known here."""
+        return self.raft.leader_id
+
+    @property
+    def configuration(self) -> Configuration:
+        """The configuration in force."""
+        return self.raft.history.latest
+
+    @property
+    def configuration_index(self) -> int:
+        """The index of that configuration's entry."""
+        return self.raft.history.latest_index
+
+    @property
+    def cluster_id(self) -> str:
+        """The cluster's UUID."""
+        return self.transport.hello.cluster_id
+
+    def wrote(self, key: str) -> bool:
+        """Whether `key` is in the state or may be written by an entry of the log."""
+        known = self.machine.state.get(key) is not None
+        return known or any(key.encode() in entry.command for entry in self.raft.log[0:])
+
+    def figures(self) -> dict[str, Any]:
+        """For logs and metrics."""
+        raft = self.raft
+        return {
+            "term": raft.current_term,
+            "state": ("follower", "candidate", "leader")[raft.state],
+            "last_index": raft.log.last,
+            "commit_index": raft.commit,
+            "applied_index": raft.applied,
+            "log_bytes": raft.log.bytes,
+            "keys": len(self.machine.state),
+            "state_bytes": self.machine.state.size,
+        }
+
+    def freeze(self) -> tuple[Frozen, int, int, int]:
+        """The state as it is now, its index and term, and the index of its configuration. Raises ReplacingError.
+
+        Give the state to `machine.release` afterwards.
+        """
+        raft = self.raft
+        index, _ = raft.history.at(raft.applied)
+        return self.machine.freeze(), raft.applied, raft.log.term_at(raft.applied), index
+
+    # --- membership ---
+
+    async def add(self, member: Member) -> None:
+        """Add or replace a learner or non-voter; what an earlier self of it acknowledged counts no more.
+
+        When it returns the change is committed: until then a wiped server must not run again.
+        """
+        if not await self.proposals.change(lambda old: membership.add(old, self._dated(old, member))):
+            await self.read_barrier()  # it was so already: as far as a leader knows that a majority still follows
+        self.transport.drop(member.node_id)  # what its earlier self has under way must not be taken for its answers
+        if self.raft.leadership is not None:
+            self.raft.leadership.restart(member.node_id, clock.now())
+
+    def _dated(self, old: Configuration, member: Member) -> Member:
+        """`member` as it is added now; one that was so already stays what it is."""
+        known = old.member(member.node_id)
+        same = known is not None and known.key == member.key
+        return replace(member, since=known.since if known is not None and same else self.raft.log.last + 1)
+
+    async def remove(self, node_id: str) -> bool:
+        """Remove a server; False when it is not there. Raises as `Proposals.change`."""
+        return await self.proposals.change(lambda old: membership.remove(old, node_id))
+
+    async def give_role(self, node_id: str, role: Role) -> bool:
+        """Make a server a voter, learner or non-voter; False when it is one. Raises as `Proposals.change`."""
+        return await self.proposals.change(lambda old: membership.with_role(old, node_id, role))
+
+    async def give_format(self, node_id: str, reads: int) -> bool:
+        """Note the highest format that a server reads. Raises as `Proposals.change`."""
+        return await self.proposals.change(lambda old: membership.with_format(old, node_id, reads))
+
+    async def trust(self, ca: tuple[str, ...]) -> bool:
+        """Have all servers trust these CA certificates (PEM); False when it is so. Raises as `Proposals.change`."""
+        return await self.proposals.change(lambda old: replace(old, ca=ca))
+
+    async def finish_upgrade(self) -> bool:
+        """Write the highest format that all members read from now on; False when it is so. Raises as `Proposals.change`."""
+        return await self.proposals.change(membership.finished)
+
+    async def give_address(self, node_id: str, address: str) -> bool:
+        """Change a server's address. Raises as `Proposals.change`."""
+        return await self.proposals.change(lambda old: membership.with_address(old, node_id, address))
+
+    # --- reads ---
+
+    async def read_barrier(self) -> None:
+        """ReadIndex. Raises NotLeaderError."""
+        future: asyncio.Future[bool] = self._reads.future()
+        self.raft.read_index(lambda ok: None if future.done() else future.set_result(ok))
+        if not await future:
+            raise _no_quorum()
+
+    @property
+    def leader_answers(self) -> bool:
+        """Whether `ask_index` can be used: this server follows a leader of a version that answers."""
+        leader = self.raft.leader_id
+        if leader is None or not self.transport.connected(leader):
+            return False
+        return self.transport.peers[leader].answers > 0
+
+    async def ask_index(self) -> float:
+        """`read_barrier` of a server that follows; by how many seconds the leader's wall clock is ahead. Raises NotLeaderError."""
+        future: asyncio.Future[bool] = self._questions.future()
+        self.raft.ask_index(lambda ok: None if future.done() else future.set_result(ok))
+        if not await future:
+            raise _no_answer()
+        return self.raft.leader_time - time.time()
+
+    # --- leadership ---
+
+    async def transfer(self, to: str | None, timeout: float) -> None:
+        """Hand leadership over. Raises NotLeaderError or RefusedError."""
+        leading = self.raft.leadership
+        if leading is None:
+            raise NotLeaderError("this server is not the leader")
+        target = leading.begin_transfer(to, clock.now(), timeout)
+        if target is None:
+            who = f"server {to} cannot" if to else "no other voter can"
+            raise t.RefusedError(
+                f"{who} take over now: the target must be an unsealed voter that is connected and caught up"
+            )
+        self.driver.post()
+        deadline = time.monotonic() + timeout
+        while self.raft.leadership is leading:
+            if time.monotonic() >= deadline or leading.transfer_target is None:
+                leading.transfer_target = None
+                raise t.RefusedError(f"server {target} did not take over")
+            await asyncio.sleep(0.005)
+        while self.raft.leader_id is None and time.monotonic() < deadline:
+            await asyncio.sleep(0.005)
+
+    def resign(self) -> None:
+        """Stop leading at once, whoever follows."""
+        if self.raft.leadership is not None:
+            self.raft.resign()
+            self.driver.post()
+
+    def set_eligible(self, eligible: bool) -> None:
+        """Whether this server may campaign."""
+        if eligible and not self.raft.eligible:
+            self.raft.election.soon(clock.now())
+        self.raft.eligible = eligible
+        self.driver.post()
+
+    def campaign(self) -> None:
+        """Become the leader now, if this is the only voter."""
+        self.raft.campaign_now()
+        self.driver.post()
+
+    def hold_off(self, seconds: float) -> None:
+        """Do not campaign for so long while others may."""
+        self.raft.hold_off_until = clock.now() + seconds
+
+    async def restore(self, name: str, sha256: str, size: int, progress: Progress) -> int:
+        """Replace the state everywhere by the file `name`. The RESTORE entry's index. Raises as `restoring.restore`."""
+        file = t.RestoreFile(name, sha256, size)
+        return await replica_restore.restore(self.raft, self.proposals, self.driver, file, progress)
+
+
+def _no_answer() -> Exception:
+    return NotLeaderError("the leader did not say how far it is, or that did not arrive here in time")
+
+
+def _no_quorum() -> Exception:
+    return NotLeaderError("this server is not the leader, or has lost its quorum")

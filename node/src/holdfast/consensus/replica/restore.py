@@ -1,0 +1,72 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The leader's part of a restore (architecture.md: restores): a majority holds the file before the log says to take it up."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable
+
+import msgpack
+
+from holdfast.consensus import types as t
+from holdfast.consensus.raft.leader import Leadership
+from holdfast.consensus.raft.raft import Raft
+from holdfast.consensus.replica.driver import Driver
+from holdfast.consensus.replica.proposals import Proposals
+from holdfast.eventloop import clock
+
+STALLED = 30.0  # seconds without progress after which a restore that is being copied is given up
+
+# What is being done, and how many bytes of how many.
+Progress = Callable[[str, int, int], None]
+
+
+async def restore(raft: Raft, proposals: Proposals, driver: Driver, file: t.RestoreFile, progress: Progress) -> int:
+    """Replace the state everywhere by `file`, which is in the leader's directory. The RESTORE entry's index.
+
+    Raises NotLeaderError, NoRoomError, RefusedError, and as `Proposals.command`.
+    """
+    leading = raft.leadership
+    if leading is None or not leading.ready:
+        raise t.NotLeaderError("this server is not the leader")
+    if leading.restore is not None:
+        raise t.RefusedError("another restore is under way: wait until it is done")
+    leading.distribute(file)
+    try:
+        try:
+            await _copied(raft, driver, leading, file.size, progress)
+        except BaseException:
+            raft.abandon_restore(file.file)
+            raise
+        progress("applying", 0, file.size)
+        command = bytes([t.RESTORE]) + msgpack.packb([file.file, file.sha256, file.size])
+        index: int = await proposals.command(command, 60.0 + file.size / 1_000_000)
+        await driver.flushed()  # the new state may have other keys: a restart must not ask for the old ones
+        progress("done", file.size, file.size)
+        return index
+    finally:
+        if raft.leadership is leading:
+            leading.end_restore()
+
+
+async def _copied(raft: Raft, driver: Driver, leading: Leadership, size: int, progress: Progress) -> None:
+    """Return when a majority holds the file that `leading` distributes. Raises as `restore`; nothing was changed then."""
+    held, since = -1, clock.now()
+    while not leading.restore_held():
+        if raft.leadership is not leading:
+            raise t.NotLeaderError("leadership was lost while the snapshot was copied; nothing was changed")
+        if full := leading.without_room():
+            raise t.NoRoomError(
+                f"the disks of {', '.join(full)} have no room for the {size:,} bytes of the snapshot; make room there and "
+                "restore it again; nothing was changed"
+            )
+        if (now := leading.restore_progress()) != held:
+            held, since = now, clock.now()
+        elif clock.now() - since > STALLED:
+            raise t.RefusedError(
+                f"the servers have taken nothing of the snapshot for {STALLED:.0f} s: see that a majority of them can be "
+                "reached and has working disks, and restore it again; nothing was changed"
+            )
+        progress("copying", held, size)
+        driver.post()
+        await asyncio.sleep(0.02)

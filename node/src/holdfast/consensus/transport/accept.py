@@ -1,0 +1,176 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Accepts connections on the cluster port. asyncio's own server says nothing when a TLS handshake fails; here it is a log line.
+
+At most `MAX_HANDSHAKES` connections are between TCP and TLS at a time, each for a limited time, and new ones push out the oldest: a
+peer without a certificate can neither fill the memory nor keep members out.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import socket
+import ssl
+from collections import Counter
+from collections.abc import Callable, Collection, Coroutine
+from typing import Any
+
+from holdfast.consensus.transport.reject_log import refusals
+from holdfast.eventloop.fair_share import Rounds
+
+MAX_HANDSHAKES = 256
+PER_ADDRESS = 192  # of them; the rest is always there for others
+
+
+def listening(host: str, port: int) -> list[socket.socket]:
+    """Non-blocking listening sockets on every address of `host`. Raises OSError when one cannot be had."""
+    found = socket.getaddrinfo(host or None, port, type=socket.SOCK_STREAM, flags=socket.AI_PASSIVE)
+    sockets: list[socket.socket] = []
+    try:
+        for family, kind, protocol, _, address in dict.fromkeys(found):
+            item = socket.socket(family, kind, protocol)
+            sockets.append(item)
+            item.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+            if family == socket.AF_INET6:
+                item.setsockopt(socket.IPPROTO_IPV6, socket.IPV6_V6ONLY, 1)
+            item.bind(address)
+            item.listen(1024)
+            item.setblocking(False)
+    except OSError:
+        for item in sockets:
+            item.close()
+        raise
+    return sockets
+
+
+class Handshakes:
+    """Which handshakes are under way, from where, and which one gives way to a new one. Pure; `T` stands for a handshake.
+
+    An address has a limit of its own, and beyond the limit for all the address with most of them gives way: always its oldest,
+    for a real one takes milliseconds. Those of members' addresses stay, except for others from there.
+    """
+
+    def __init__(self, members: Callable[[], Collection[str]] = tuple) -> None:
+        self._members = members
+        self._open: dict[Any, str] = {}  # handshake -> address, oldest first
+
+    def __len__(self) -> int:
+        return len(self._open)
+
+    def enter(self, new: Any, source: str) -> Any:
+        """One more; returns the one that has to end for it, or None."""
+        count = Counter(self._open.values())
+        gives = source if count[source] >= PER_ADDRESS else ""
+        if not gives and len(self._open) >= MAX_HANDSHAKES:
+            members = self._members()
+            gives = max((a for a in count if a not in members), key=count.__getitem__, default=source)
+        victim = next((item for item, address in self._open.items() if address == gives), None) if gives else None
+        self._open.pop(victim, None)
+        self._open[new] = source
+        return victim
+
+    def leave(self, item: Any) -> None:
+        """It is over."""
+        self._open.pop(item, None)
+
+
+class Acceptor:
+    """Hands every connection that has shown a good certificate to a protocol of `factory()`. `members()`: their IP addresses."""
+
+    def __init__(
+        self,
+        factory: Callable[[], asyncio.Protocol],
+        context: ssl.SSLContext,
+        handshake: float,
+        members: Callable[[], Collection[str]] = tuple,
+    ) -> None:
+        self._factory = factory
+        self.context = context
+        self._handshake = handshake  # seconds
+        self._sockets: list[socket.socket] = []
+        self._tasks: set[asyncio.Task[None]] = set()
+        self._handshakes = Handshakes(members)
+        self._rounds = Rounds()
+
+    def start(self, sockets: list[socket.socket]) -> None:
+        """Accept on these; they are closed by `stop`."""
+        self._sockets = sockets
+        for item in self._sockets:
+            self._spawn(self._accept(item))
+
+    async def stop(self) -> None:
+        """Listen no more and drop handshakes under way."""
+        for task in self._tasks:
+            task.cancel()
+        await asyncio.gather(*self._tasks, return_exceptions=True)
+        for item in self._sockets:
+            item.close()
+
+    def _spawn(self, work: Coroutine[Any, Any, None]) -> asyncio.Task[None]:
+        task = asyncio.get_running_loop().create_task(work)
+        self._tasks.add(task)
+        task.add_done_callback(self._tasks.discard)
+        return task
+
+    async def _accept(self, listener: socket.socket) -> None:
+        loop = asyncio.get_running_loop()
+        while True:
+            try:
+                connection, address = await loop.sock_accept(listener)
+            except OSError as error:  # out of descriptors, or the peer was gone before it was accepted
+                refusals.note("", "", f"cannot accept: {error.strerror}")
+                await asyncio.sleep(0.1)
+                continue
+            task = self._spawn(self._greet(connection, address))
+            task.add_done_callback(self._handshakes.leave)
+            victim = self._handshakes.enter(task, address[0])
+            if victim is not None:
+                victim.cancel("too many handshakes under way")
+
+    async def _greet(self, connection: socket.socket, source: tuple[Any, ...]) -> None:
+        address = str(source)
+        try:
+            await self._shake_hands(connection, source[0])
+        except ssl.SSLError as error:  # its verify_message says what is wrong with a certificate
+            refusals.note("", address, getattr(error, "verify_message", "") or (error.reason or str(error)).lower())
+        except TimeoutError:
+            refusals.note("", address, f"no handshake in {self._handshake:.0f} s")
+        except OSError as error:
+            refusals.note("", address, f"no handshake: {error or 'the connection was closed'}")
+        except asyncio.CancelledError as error:
+            refusals.note("", address, str(error))
+            raise
+
+    async def _shake_hands(self, connection: socket.socket, host: str) -> None:
+        try:
+            async with asyncio.timeout(self._handshake):
+                await readable(connection)  # TLS takes 300 KiB for its buffers: not for those who say nothing
+                await self._rounds.turn(host)
+                await hand_over(connection, self._factory(), self.context)
+        except BaseException:
+            connection.close()
+            raise
+
+
+async def hand_over(connection: socket.socket, protocol: Any, context: ssl.SSLContext | None) -> None:
+    """Give a connection that was accepted to `protocol`, with TLS after the handshake.
+
+    When this is cancelled just after the handshake asyncio would close the transport, which waits for the other side while its
+    descriptor is another connection's already. It ends at once instead.
+    """
+    try:
+        await asyncio.get_running_loop().connect_accepted_socket(lambda: protocol, connection, ssl=context)
+    except BaseException:
+        if protocol.transport is not None:
+            protocol.transport.abort()
+        raise
+
+
+async def readable(connection: socket.socket) -> None:
+    """Return once the other side has said something, or has gone."""
+    loop = asyncio.get_running_loop()
+    future: asyncio.Future[None] = loop.create_future()
+    loop.add_reader(connection, lambda: None if future.done() else future.set_result(None))
+    try:
+        await future
+    finally:
+        loop.remove_reader(connection)

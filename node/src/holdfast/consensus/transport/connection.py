@@ -1,0 +1,165 @@
+# SPDX-License-Identifier: Apache-2.0
+"""One connection of the cluster port: its hello, its frames, and how it ends (consensus/transport/transport.py)."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import logging
+import socket
+from typing import Any, Protocol
+
+from holdfast.consensus.transport import codec, frames
+from holdfast.consensus.transport.frames import HELLO, RAFT
+from holdfast.consensus.transport.hello import Hello, common_names, shown_mark
+from holdfast.consensus.transport.reject_log import refusals
+from holdfast.consensus.transport.streams import StreamConnection
+from holdfast.consensus.types import Message
+from holdfast.eventloop.watchdog import watched
+
+HELLO_TIMEOUT = 5.0  # seconds
+MAX_HELLO = 65536  # bytes
+_MAX_KINDS = 20  # of unknown frames and messages that a connection names in the log
+_HALF_FRAME = 10.0  # seconds in which a frame that has begun has to be complete
+_FAREWELL = 1.0  # seconds for a peer that is turned away to read why
+
+log = logging.getLogger("holdfast.cluster")
+
+
+class Owner(Protocol):
+    """Who has the connections."""
+
+    hello: Hello
+
+    def pending(self, connection: Connection) -> bool:
+        """A connection waits for its hello. False when too many of this peer do."""
+
+    def on_frame(self, connection: Connection, kind: int, payload: bytes) -> None:
+        """A frame came. Raises WireError when it is not acceptable: the connection is closed."""
+
+    def on_lost(self, connection: Connection) -> None:
+        """A connection is gone."""
+
+
+class Connection(asyncio.Protocol):
+    """One TLS connection, either way round."""
+
+    def __init__(self, owner: Owner, dialled: str | None) -> None:
+        self._owner = owner
+        self.dialled = dialled
+        self._cutter = frames.Cutter(MAX_HELLO)
+        self._timer: asyncio.TimerHandle | None = None
+        self.transport: Any = None
+        self._next: StreamConnection | None = None  # whose connection it is from now on
+        self.peer = self.key = ""  # node_id and mark of the key in the certificate
+        self.hello: Hello | None = None
+        self._read_over: set[str] = set()
+        self._half_since: float | None = None  # loop time; since when the rest of a frame is waited for
+        self.since = self.heard = 0.0  # loop times: when the hello was accepted, and of the last byte
+        self.until: float | None = None  # loop time at which it ends: another one takes its place
+
+    def connection_made(self, transport: Any) -> None:
+        """The handshake is done: the peer has a certificate of our CA."""
+        self.transport = transport
+        names = common_names(transport)
+        self.peer = names[0] if len(names) == 1 else ""
+        self.key = shown_mark(transport)
+        if not self.peer or (self.dialled is not None and self.peer != self.dialled):
+            self.refuse(f"certificate names {self.peer or 'nobody'}, expected {self.dialled or 'a node_id'}")
+            return
+        raw = transport.get_extra_info("socket")
+        if raw is not None:
+            with contextlib.suppress(OSError):
+                raw.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+                raw.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
+                raw.setsockopt(socket.IPPROTO_TCP, socket.TCP_USER_TIMEOUT, 5000)
+        if not self._owner.pending(self):
+            self.refuse("too many connections without a hello")
+            return
+        if self.dialled is not None:  # who was dialled answers when it has heard who we are
+            self.say_hello()
+        self._timer = asyncio.get_running_loop().call_later(HELLO_TIMEOUT, self.refuse, "no hello in time")
+
+    def data_received(self, data: bytes) -> None:
+        """Cut frames out of the stream."""
+        if self.transport.is_closing():
+            return
+        self.heard = asyncio.get_running_loop().time()
+        try:
+            for kind, payload in self._cutter.feed(data):
+                self._half_since = None
+                self._owner.on_frame(self, kind, payload)
+                if self.transport.is_closing():
+                    return
+                if self._next is not None:
+                    break
+        except codec.WireError as error:
+            self.refuse(str(error))
+            return
+        if self._next is not None:
+            self.transport.set_protocol(watched(self._next))
+            self._next.connection_made(self.transport)
+            self._next.received(self._cutter.rest())
+        elif not self._cutter.partial:
+            self._half_since = None
+        elif self._half_since is None:
+            self._half_since = asyncio.get_running_loop().time()
+
+    def look(self, now: float) -> None:
+        """Call it now and then: a frame that is not finished holds memory, and keeps back those behind it."""
+        if self._half_since is not None and now - self._half_since > _HALF_FRAME:
+            self.refuse("a frame was not finished in time")
+        elif self.until is not None and now > self.until:
+            self.transport.abort()
+
+    def say_hello(self) -> None:
+        """Send the hello."""
+        self.send(HELLO, self._owner.hello.pack())
+
+    def hand_over(self, protocol: StreamConnection) -> None:
+        """The peer wants something else than Raft: from its next frame on the connection is this protocol's."""
+        self._stop_timer()
+        self._next = protocol
+
+    def greeted(self, hello: Hello) -> None:
+        """The peer's hello was accepted."""
+        self.hello, self.since = hello, asyncio.get_running_loop().time()
+        self._cutter.limit = codec.MAX_FRAME
+        self._stop_timer()
+
+    def _stop_timer(self) -> None:
+        if self._timer is not None:
+            self._timer.cancel()
+
+    def send(self, kind: int, payload: bytes) -> None:
+        """Queue a frame."""
+        self.transport.write(frames.frame(kind, payload))
+
+    def read_over(self, what: str) -> None:
+        """What a later version sends and this one does not know: one log line for each kind."""
+        if what not in self._read_over and len(self._read_over) < _MAX_KINDS:
+            self._read_over.add(what)
+            log.info("not known to this version, left out", extra={"fields": {"peer": self.peer, "what": what}})
+
+    @property
+    def backlog(self) -> int:
+        """Bytes queued."""
+        size: int = self.transport.get_write_buffer_size()
+        return size
+
+    def refuse(self, why: str, message: Message | None = None) -> None:
+        """Log and close; the peer can read `message` before."""
+        refusals.note(self.peer, str(self.transport.get_extra_info("peername")), why)
+        if message is None:
+            self.transport.abort()
+            return
+        if self.hello is None and self.dialled is None:
+            self.say_hello()
+        self.send(RAFT, codec.encode(message))
+        self.transport.close()
+        asyncio.get_running_loop().call_later(_FAREWELL, self.transport.abort)
+
+    def connection_lost(self, exc: Exception | None) -> None:
+        """Tell the owner."""
+        self._stop_timer()
+        self._owner.on_lost(self)

@@ -1,0 +1,162 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A server's own credentials on the cluster port, on its own disk: `identity/` in the data directory, 0600.
+
+`identity.json` says that this server has data: it comes when the first journal is complete, and without a journal beside it the
+server does not start. Until then it is called `identity.json.new`, and what is beside it counts for nothing.
+"""
+
+from __future__ import annotations
+
+import json
+import os
+import ssl
+from dataclasses import dataclass
+from pathlib import Path
+
+from holdfast.consensus.types import JournalError
+from holdfast.consensus.wal.repair_hints import what_to_do
+
+NAME = "identity.json"
+_NEW = NAME + ".new"
+_PART = ".part"
+_CERTIFICATE, _KEY = "node.crt", "node.key"
+# X509_V_FLAG_NO_CHECK_TIME: who is removed from the membership has lost its access. Times would only add that a wrong clock, or a
+# member that was away when certificates were renewed, keeps the others from talking to each other.
+_NO_CHECK_TIME = ssl.VerifyFlags(0x200000)
+
+
+@dataclass(frozen=True, slots=True)
+class Credentials:
+    """What is on disk. `addresses`: the members when this server joined (to dial until it knows better)."""
+
+    cluster_id: str
+    node_id: str
+    ca_pem: str
+    certificate: Path
+    key: Path
+    addresses: dict[str, str]
+
+    def tls(self, server: bool) -> ssl.SSLContext:
+        """A TLS 1.3 context that shows our certificate and demands one of the cluster's CA. Raises JournalError."""
+        context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER if server else ssl.PROTOCOL_TLS_CLIENT)
+        context.minimum_version = ssl.TLSVersion.TLSv1_3
+        context.check_hostname = False  # the name in the certificate is the node_id, compared after the handshake
+        context.verify_mode = ssl.CERT_REQUIRED
+        context.verify_flags |= _NO_CHECK_TIME
+        for path in (self.certificate, self.key):
+            try:
+                path.read_bytes()
+            except OSError as error:
+                raise JournalError(
+                    f"{path} cannot be read: {error.strerror}; restore it; {what_to_do('', None)}"
+                ) from None
+        try:
+            context.load_verify_locations(cadata=self.ca_pem)
+            context.load_cert_chain(self.certificate, self.key)
+        except (ssl.SSLError, ValueError):
+            raise JournalError(
+                f"{self.certificate}, {self.key.name} and the CA in {NAME} beside them are damaged or do not belong together: "
+                f"restore them; {what_to_do('', None)}"
+            ) from None
+        return context
+
+
+def save(
+    folder: Path, cluster_id: str, node_id: str, ca_pem: str, cert_pem: str, key_pem: str, addresses: dict[str, str]
+) -> None:
+    """Write everything durably, to be confirmed. An earlier identity in the folder is replaced file by file."""
+    folder.mkdir(mode=0o700, parents=True, exist_ok=True)
+    about = {"format": 1, "cluster_id": cluster_id, "node_id": node_id, "ca": ca_pem, "addresses": addresses}
+    revoke(folder)
+    for name, text in ((_NEW, json.dumps(about)), (_CERTIFICATE, cert_pem), (_KEY, key_pem)):
+        _write(folder, name, text)
+    _sync(folder)
+
+
+def _write(folder: Path, name: str, text: str) -> None:
+    temporary = folder / (name + _PART)
+    descriptor = os.open(temporary, os.O_WRONLY | os.O_CREAT | os.O_TRUNC | os.O_CLOEXEC, 0o600)
+    with os.fdopen(descriptor, "w", encoding="utf-8") as file:
+        file.write(text)
+        file.flush()
+        os.fsync(file.fileno())
+    os.rename(temporary, folder / name)
+
+
+def trust(folder: Path, ca_pem: str) -> Credentials:
+    """A confirmed identity with other trusted CAs; what a later version has stored beside stays. Raises OSError, JournalError."""
+    about = json.loads((folder / NAME).read_text(encoding="utf-8"))
+    _write(folder, NAME, json.dumps({**about, "ca": ca_pem}))
+    return _changed(folder)
+
+
+def renew(folder: Path, cert_pem: str) -> Credentials:
+    """A confirmed identity with another certificate for its key. Raises OSError, JournalError."""
+    _write(folder, _CERTIFICATE, cert_pem)
+    return _changed(folder)
+
+
+def _changed(folder: Path) -> Credentials:
+    _sync(folder)
+    credentials = load(folder)
+    assert credentials is not None
+    return credentials
+
+
+def confirm(folder: Path) -> None:
+    """The first journal is complete: from now on this server has data. Raises OSError."""
+    os.rename(folder / _NEW, folder / NAME)
+    _sync(folder)
+
+
+def revoke(folder: Path) -> None:
+    """This server's data count for nothing any more, and may go. Raises OSError."""
+    if (folder / NAME).exists():
+        os.rename(folder / NAME, folder / _NEW)
+        _sync(folder)
+
+
+def stands(folder: Path) -> bool | None:
+    """Whether this server has data; None when there is nothing to tell by."""
+    names = {name for name in _names(folder) if not name.endswith(_PART)}
+    return None if not names else NAME in names or _NEW not in names
+
+
+def discard(folder: Path) -> None:
+    """Remove an identity that was not confirmed. Raises OSError."""
+    for name in sorted(_names(folder), key=_NEW.__eq__):  # what says that it counts for nothing goes last
+        (folder / name).unlink()
+    if folder.is_dir():
+        folder.rmdir()
+
+
+def _names(folder: Path) -> list[str]:
+    return os.listdir(folder) if folder.is_dir() else []
+
+
+def _sync(folder: Path) -> None:
+    descriptor = os.open(folder, os.O_RDONLY | os.O_CLOEXEC)
+    try:
+        os.fsync(descriptor)
+    finally:
+        os.close(descriptor)
+
+
+def load(folder: Path) -> Credentials | None:
+    """The identity on disk, or None. Raises JournalError when it is unreadable."""
+    path = folder / NAME
+    try:
+        about = json.loads(path.read_text(encoding="utf-8"))
+        return Credentials(
+            about["cluster_id"],
+            about["node_id"],
+            about["ca"],
+            folder / _CERTIFICATE,
+            folder / _KEY,
+            dict(about["addresses"]),
+        )
+    except FileNotFoundError:
+        return None
+    except (OSError, ValueError, KeyError, TypeError) as error:
+        reason = getattr(error, "strerror", None) or str(error) or type(error).__name__
+        raise JournalError(f"{path} cannot be used ({reason}): restore it; {what_to_do('', None)}") from None

@@ -1,0 +1,106 @@
+# SPDX-License-Identifier: Apache-2.0
+"""What a server says of itself in the first frame of a connection, and what its certificate says."""
+
+from __future__ import annotations
+
+import hashlib
+from dataclasses import dataclass
+from typing import Any
+
+import msgpack
+from cryptography import x509
+from cryptography.hazmat.primitives import serialization
+
+from holdfast.consensus.transport import codec
+from holdfast.consensus.types import BASE, FORMAT
+
+
+@dataclass(frozen=True, slots=True)
+class Hello:
+    """What a server says of itself. `format`: the highest that it reads; `since`: that of its `Member`, as far as it knows;
+    `life`: see consensus/transport/clone_guard.py; `answers`: 1 when it takes `ReadIndex` and small requests of
+    clients while it leads, which earlier
+    versions do not; `seals`: what `ServerHealth.seals` says.
+
+    A later version may say more behind it.
+    """
+
+    node_id: str
+    cluster_id: str
+    address: str
+    api_addr: str
+    version: str
+    format: int = FORMAT
+    since: int = 0
+    life: int = 0
+    answers: int = 0
+    seals: tuple[str, ...] = ()
+
+    def pack(self) -> bytes:
+        """Payload of a hello frame."""
+        packed: bytes = msgpack.packb(
+            [
+                self.format,
+                self.node_id,
+                self.cluster_id,
+                self.address,
+                self.api_addr,
+                self.version,
+                self.since,
+                self.life,
+                self.answers,
+                self.seals,
+            ]
+        )
+        return packed
+
+    @staticmethod
+    def unpack(payload: bytes) -> Hello:
+        """Inverse of `pack`; raises WireError."""
+        try:
+            fields = msgpack.unpackb(payload)
+        except (ValueError, TypeError, msgpack.UnpackException):
+            raise codec.WireError("hello is not msgpack") from None
+        if not isinstance(fields, list) or len(fields) < 6 or type(fields[0]) is not int:
+            raise codec.WireError("hello of an unknown form")
+        if not BASE <= fields[0] <= codec.MAX_NUMBER:
+            raise codec.WireError("hello of a version before the first release: install a newer one there")
+        if not all(isinstance(f, str) for f in fields[1:6]):
+            raise codec.WireError("hello with a field of the wrong type")
+        node_id, cluster_id, address, api_addr, version = fields[1:6]
+        numbers = [n if type(n) is int and 0 <= n <= codec.MAX_NUMBER else 0 for n in (*fields[6:9], 0, 0, 0)]
+        seals = fields[9] if len(fields) > 9 and isinstance(fields[9], list) else []
+        known = tuple(name for name in seals if isinstance(name, str))
+        since, life, answers = numbers[:3]
+        return Hello(node_id, cluster_id, address, api_addr, version, fields[0], since, life, answers, known)
+
+    def check(self, peer: str, cluster_id: str) -> None:
+        """Raises WireError unless this is the hello of `peer`, which its certificate names, in the cluster `cluster_id`."""
+        if self.node_id != peer:
+            raise codec.WireError(f"hello of {self.node_id} with the certificate of {peer}")
+        if self.cluster_id != cluster_id:
+            raise codec.WireError("hello of another cluster")
+
+
+def key_mark(public_key: bytes) -> str:
+    """What tells the key of a certificate from others; `public_key` is a SubjectPublicKeyInfo (DER)."""
+    return hashlib.sha256(public_key).hexdigest()[:32]
+
+
+def mark_of(certificate: x509.Certificate) -> str:
+    """The mark of a certificate's key."""
+    form = serialization.PublicFormat.SubjectPublicKeyInfo
+    return key_mark(certificate.public_key().public_bytes(serialization.Encoding.DER, form))
+
+
+def shown_mark(transport: Any) -> str:
+    """The mark of the key that the peer has proven to have, "" without a certificate."""
+    tls = transport.get_extra_info("ssl_object")
+    certificate = tls.getpeercert(binary_form=True) if tls is not None else None
+    return mark_of(x509.load_der_x509_certificate(certificate)) if certificate else ""
+
+
+def common_names(transport: Any) -> list[str]:
+    """Every common name in the subject of the peer's certificate."""
+    certificate = transport.get_extra_info("peercert") or {}
+    return [value for rdn in certificate.get("subject", ()) for key, value in rdn if key == "commonName"]

@@ -1,0 +1,312 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The asking end of consensus/transport/streams.py: a few connections to one server, each with one request at a time."""
+
+from __future__ import annotations
+
+import asyncio
+import ssl
+from collections import deque
+from collections.abc import AsyncIterator, Awaitable, Callable
+
+from holdfast.consensus.transport import frames, streams
+from holdfast.consensus.transport.codec import WireError
+from holdfast.consensus.transport.hello import Hello, common_names
+from holdfast.consensus.transport.streams import (
+    MAX_HEAD,
+    NOT_LEADER,
+    PER_PEER,
+    PIECE,
+    Incoming,
+    StreamConnection,
+    StreamError,
+    Whole,
+)
+
+_GREETING = 3.0  # seconds from the end of the handshake to the other server's hello
+_AT_ONCE = 4  # connections that are made: of many at once none would be there in time on a busy machine
+_IDLE = 30.0  # seconds that a connection is kept without a request
+
+
+class Answer:
+    """The body of an answer: an asynchronous iterator of bytes, to be read to its end or closed.
+
+    Raises StreamError when it will not be complete, and what the request's body has raised.
+    """
+
+    __slots__ = ("_asking", "_incoming")
+
+    def __init__(self, asking: Asking, incoming: Incoming) -> None:
+        self._asking = asking
+        self._incoming = incoming
+
+    def __aiter__(self) -> Answer:
+        return self
+
+    async def __anext__(self) -> bytes:
+        return await self._incoming.__anext__()
+
+    async def aclose(self) -> None:
+        """The rest is not wanted: the other server's work ends."""
+        if not self._incoming.ended:
+            self._asking.fail(StreamError("the answer is no longer wanted", sent=True))
+
+
+class Asking(StreamConnection):
+    """One connection."""
+
+    def __init__(self, peer: str, pool: Pool) -> None:
+        super().__init__(peer)
+        self._pool = pool
+        self._limit: asyncio.TimerHandle | None = None
+        self._head: asyncio.Future[bytes] | None = None  # until the answer's head
+        self._incoming: Incoming | None = None  # until the answer's END
+        self._sending = False  # until the request's END
+        self._sender: asyncio.Task[None] | None = None
+        self._greeted = False  # the certificate was checked; it has not said yet that it accepts requests
+        self.ready: asyncio.Future[None] = self._loop.create_future()
+
+    def connection_made(self, transport: asyncio.BaseTransport) -> None:
+        """The handshake is done: say what the connection is for."""
+        super().connection_made(transport)
+        names = common_names(transport)
+        if names != [self.peer]:
+            self.fail(StreamError(f"server {', '.join(names) or 'without a name'} answers there", sent=False))
+            return
+        self.put(frames.FORWARD, self._pool.hello.pack())
+
+    def on_frame(self, kind: int, payload: bytes) -> None:
+        """A frame came. Raises WireError."""
+        if not self.ready.done():
+            self._on_greeting(kind, payload)
+        elif kind == frames.ABORT and self._incoming is not None:
+            code, reason = streams.unpack_abort(payload)
+            self.fail(StreamError(reason, sent=code != NOT_LEADER or self._head is None))
+        elif kind == frames.HEAD and self._head is not None and not self._head.done():
+            self._head.set_result(payload)
+            self._head = None
+        elif kind == frames.DATA and self._incoming is not None and self._head is None:
+            self._incoming.put(payload)
+        elif kind == frames.END and self._incoming is not None and self._head is None:
+            self._incoming.end()
+            self._incoming = None
+            if self._sender is not None:  # what is still to be sent is of no use
+                self._sender.cancel()
+                self._sender = None
+                self._sent()
+            self._rest()
+        else:
+            self.out_of_turn(kind)
+
+    def _on_greeting(self, kind: int, payload: bytes) -> None:
+        if kind == frames.HELLO and not self._greeted:
+            Hello.unpack(payload).check(self.peer, self._pool.hello.cluster_id)
+            self._greeted = True
+        elif kind == frames.FORWARD and self._greeted:
+            self.ready.set_result(None)
+        else:
+            raise WireError(f"frame of kind {kind} instead of a greeting")
+
+    async def ask(self, head: bytes, body: AsyncIterator[bytes], time_left: float | None) -> tuple[bytes, Answer]:
+        """Ask; head and body of the answer. Raises StreamError, and what `body` raises; the request has ended then."""
+        if self.transport.is_closing():
+            raise StreamError(f"the connection to {self.peer} broke", sent=False)
+        packed = streams.pack_request(head, time_left)
+        self.idle_since = None
+        answered = self._head = self._loop.create_future()
+        incoming = self._incoming = Incoming(self.flow)
+        self._sending = True
+        if time_left is not None:
+            self._limit = self._loop.call_later(time_left, self._expire, time_left)
+        if isinstance(body, Whole) and len(body.piece) <= PIECE:
+            self._sending = False
+            self.put_whole(packed, body.piece)
+        else:
+            self.put(frames.HEAD, packed)
+            self._sender = asyncio.create_task(self._send(body))
+        try:
+            return await answered, Answer(self, incoming)
+        except asyncio.CancelledError:
+            self.fail(StreamError("the answer is no longer wanted", sent=True))
+            raise
+
+    async def _send(self, body: AsyncIterator[bytes]) -> None:
+        try:
+            async for piece in body:
+                await self.put_body(piece)
+        except Exception as error:
+            self.fail(error)
+        else:
+            self._sender = None
+            self._sent()
+            self._rest()
+        finally:
+            await streams.close(body)
+
+    def _sent(self) -> None:
+        self._sending = False
+        self.put(frames.END)
+
+    def _rest(self) -> None:
+        if self._incoming is None and not self._sending and not self.transport.is_closing():
+            self._stop_timer()
+            self._pool.release(self)
+
+    def _expire(self, seconds: float) -> None:
+        self.fail(StreamError(f"{self.peer} did not answer in {seconds:.0f} s", sent=True))
+
+    def _stop_timer(self) -> None:
+        if self._limit is not None:
+            self._limit.cancel()
+            self._limit = None
+
+    def fail(self, error: Exception) -> None:
+        """Break the connection; whoever waits for an answer on it gets `error`."""
+        self._stop_timer()
+        head, self._head = self._head, None
+        incoming, self._incoming = self._incoming, None
+        if head is not None and not head.done():
+            head.set_exception(error)
+        elif incoming is not None:
+            incoming.fail(error)
+        if not self.ready.done():
+            self.ready.set_exception(error)
+            self.ready.exception()  # whether anybody waits for it or not
+        sender, self._sender = self._sender, None
+        if sender is not None and sender is not asyncio.current_task():
+            sender.cancel()
+        if self.transport is not None:
+            self.transport.abort()
+
+    def connection_lost(self, exc: Exception | None) -> None:
+        """What was asked will not be answered."""
+        super().connection_lost(exc)
+        self.fail(StreamError(f"the connection to {self.peer} broke", sent=True))
+        self._pool.gone(self)
+
+
+class Pool:
+    """Connections to `peer`. `dial(protocol)` makes one of them, or raises OSError, ssl.SSLError, TimeoutError or ValueError."""
+
+    def __init__(self, peer: str, hello: Hello, dial: Callable[[StreamConnection], Awaitable[None]]) -> None:
+        self.peer = peer
+        self.hello = hello
+        self._dial = dial
+        self._closed = ""  # why
+        self._connections: set[Asking] = set()
+        self._idle: list[Asking] = []
+        self._waiting: deque[asyncio.Future[Asking]] = deque()
+        self._dials: set[asyncio.Task[None]] = set()
+        self._outdated: set[Asking] = set()
+
+    def renew(self) -> None:
+        """Use the connections that there are for no further request."""
+        self._outdated = self._connections - set(self._idle)
+        for connection in list(self._idle):
+            connection.transport.abort()
+
+    async def ask(self, head: bytes, body: AsyncIterator[bytes], time_left: float | None) -> tuple[bytes, Answer]:
+        """Ask the server; head and body of the answer. The head has at most MAX_HEAD bytes.
+
+        `time_left`: seconds in which the whole answer is of use, None without a limit. Raises StreamError, and what `body` raises.
+        """
+        if len(head) > MAX_HEAD:
+            raise StreamError(
+                f"the head of the request has {len(head)} bytes, and {MAX_HEAD} may be sent on", sent=False
+            )
+        if self._closed:
+            raise StreamError(self._closed, sent=False)
+        while self._idle:
+            connection = self._idle.pop()
+            if not connection.transport.is_closing():
+                return await connection.ask(head, body, time_left)
+        loop = asyncio.get_running_loop()
+        end = None if time_left is None else loop.time() + time_left
+        try:
+            async with asyncio.timeout(time_left):
+                connection = await self._connection(loop)
+        except TimeoutError:
+            raise StreamError(f"there was no connection to {self.peer} in {time_left:.0f} s", sent=False) from None
+        return await connection.ask(head, body, None if end is None else max(0.0, end - loop.time()))
+
+    async def _connection(self, loop: asyncio.AbstractEventLoop) -> Asking:
+        waiter: asyncio.Future[Asking] = loop.create_future()
+        self._waiting.append(waiter)
+        self._dial_more()
+        try:
+            return await waiter
+        except asyncio.CancelledError:
+            if waiter.done() and not waiter.cancelled() and waiter.exception() is None:
+                self.release(waiter.result())
+            raise
+
+    def _dial_more(self) -> None:
+        wanted = min(len(self._waiting), PER_PEER - len(self._connections), _AT_ONCE)
+        while len(self._dials) < wanted:
+            task = asyncio.create_task(self._connect())
+            self._dials.add(task)
+            task.add_done_callback(self._dialled)
+
+    async def _connect(self) -> None:
+        connection = Asking(self.peer, self)
+        try:
+            await self._dial(connection)
+            self._connections.add(connection)
+            async with asyncio.timeout(_GREETING):
+                await connection.ready
+        except (OSError, ssl.SSLError, TimeoutError, ValueError, StreamError) as error:
+            reason = str(error) or type(error).__name__
+            connection.fail(StreamError(reason, sent=False))
+            self._refuse_all(reason)
+        else:
+            self.release(connection)
+
+    def _dialled(self, task: asyncio.Task[None]) -> None:
+        self._dials.discard(task)
+        if not task.cancelled():
+            task.result()
+        if not self._closed:
+            self._dial_more()
+
+    def _refuse_all(self, reason: str) -> None:
+        while self._waiting:
+            waiter = self._waiting.popleft()
+            if not waiter.done():
+                waiter.set_exception(StreamError(reason, sent=False))
+
+    def release(self, connection: Asking) -> None:
+        """A connection has nothing to do."""
+        if connection in self._outdated:
+            connection.transport.abort()
+            return
+        while self._waiting:
+            waiter = self._waiting.popleft()
+            if not waiter.done():
+                waiter.set_result(connection)
+                return
+        connection.idle_since = asyncio.get_running_loop().time()
+        self._idle.append(connection)
+
+    def gone(self, connection: Asking) -> None:
+        """A connection is lost."""
+        self._connections.discard(connection)
+        self._outdated.discard(connection)
+        if connection in self._idle:
+            self._idle.remove(connection)
+        if not self._closed:
+            self._dial_more()
+
+    def look(self) -> None:
+        """Call it a few times a second: connections that rest, or that do not go on, are closed."""
+        now = asyncio.get_running_loop().time()
+        for connection in list(self._connections):
+            if connection.overdue(now) or (connection.idle_since is not None and now - connection.idle_since > _IDLE):
+                connection.transport.abort()
+
+    def close(self, why: str) -> None:
+        """End everything; requests that wait fail with `why`."""
+        self._closed = why
+        for task in self._dials:
+            task.cancel()
+        self._refuse_all(why)
+        for connection in list(self._connections):
+            connection.fail(StreamError(why, sent=True))

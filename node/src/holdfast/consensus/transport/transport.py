@@ -1,0 +1,464 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The cluster port: TLS 1.3 with certificates of the cluster's own CA on both sides, length-framed messages, members only.
+
+Every server dials every member it knows; a message goes out on whichever connection to the peer is alive, so a server that lags
+in its configuration is still reached by a leader it does not know yet. A peer is who its certificate says (CN = node_id); the first
+frame is a hello that must agree. It also says what the connection is for: Raft, or requests with bodies
+(consensus/transport/streams.py).
+Who is no member any more is told so and gets no further; of the others each has one connection here, the last that it made.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+import socket
+import ssl
+import weakref
+from collections.abc import Awaitable, Callable
+
+import msgpack
+
+from holdfast.consensus.transport import clone_guard, codec
+from holdfast.consensus.transport.accept import Acceptor
+from holdfast.consensus.transport.connection import HELLO_TIMEOUT, Connection
+from holdfast.consensus.transport.frames import ADDRESSES, FORWARD, HELLO, LINKS, LIVES, RAFT, REPLY, REQUEST
+from holdfast.consensus.transport.hello import Hello, common_names, shown_mark
+from holdfast.consensus.transport.peer_map import Links
+from holdfast.consensus.transport.stream_client import Pool
+from holdfast.consensus.transport.stream_server import StreamServer
+from holdfast.consensus.transport.streams import PER_PEER, StreamConnection
+from holdfast.consensus.types import Message
+
+_DIAL_EVERY = 0.2  # seconds between looks at the servers that are not connected
+_DIAL_TIMEOUT = 3.0
+_LINKS_EVERY = 1.0  # seconds between two frames that say whom this server is connected to
+_UNREACHED = 5.0  # seconds without a connection after which a peer is named in the log
+_BACKLOG = 32 * 1024 * 1024  # bytes that may wait for one peer; Raft messages beyond are dropped (and repeated by Raft)
+REQUEST_TIMEOUT = 90.0
+_MAX_REQUEST = 65536  # bytes
+_MAX_GREETING = 2 * PER_PEER  # connections of one peer that have not said what they are for
+_SETTLED = 10.0  # seconds after which all servers show certificates of the same CA
+_TURNED_AWAY = 1.0  # seconds until a server is dialled again that has closed the connection without a hello
+
+Refusal = tuple[str, Message | None]  # why a peer is not heard, and what it is told
+
+log = logging.getLogger("holdfast.cluster")
+
+
+class TransportError(Exception):
+    """A request to a peer could not be delivered or answered. `sent`: it may have been carried out."""
+
+    def __init__(self, reason: str, *, sent: bool) -> None:
+        super().__init__(reason)
+        self.sent = sent
+
+
+class Transport:
+    """All connections of one server. `receive(peer, message)` gets Raft messages, `lost(peer)` is told of breaks."""
+
+    def __init__(
+        self,
+        hello: Hello,
+        contexts: tuple[ssl.SSLContext, ssl.SSLContext],
+        receive: Callable[[str, Message], None],
+        connected: Callable[[str], None],
+        lost: Callable[[str], None],
+        refusal: Callable[[str, str, int], Refusal | None],
+    ) -> None:
+        """`refusal(peer, key, since)`: None for who may speak. `key`: the mark of its certificate's key, "" where only the name is
+        asked about; `since`: what its hello says, 0 before that."""
+        self.hello = hello
+        self._server_context, self._client_context = contexts
+        self._receive = receive
+        self._connected = connected
+        self._lost = lost
+        self._refusal = refusal
+        self._out: set[str] = set()  # who was connected at the last look and may not speak any more
+        self._later: dict[str, float] = {}  # peer -> loop time before which it is not dialled again
+        self.addresses: dict[str, str] = {}
+        self.peers: dict[str, Hello] = {}
+        self._links = Links(hello.node_id)
+        self._lives = clone_guard.Lives()
+        self._unreached: dict[str, float] = {}  # peer -> since when it is not connected; inf once that is logged
+        self._connections: dict[str, list[Connection]] = {}
+        self._pending: set[Connection] = set()
+        self._acceptor: Acceptor | None = None
+        self._dialling: dict[str, asyncio.Task[None]] = {}
+        self._dialler: asyncio.Task[None] | None = None
+        self._pools: weakref.WeakSet[Pool] = weakref.WeakSet()
+        self._renewal = 0.0  # loop time from which connections that are to end are replaced
+        self._answers: dict[int, asyncio.Future[bytes]] = {}
+        self._asked: dict[int, Connection] = {}  # which connection a request went out on: its answer comes on the same
+        self._next = 0
+        self._tasks: set[asyncio.Task[None]] = set()
+        self.on_request: Callable[[str, bytes], Awaitable[bytes]] | None = None
+        self.streams: StreamServer | None = None  # takes the connections that are for requests with bodies
+
+    def use(self, contexts: tuple[ssl.SSLContext, ssl.SSLContext]) -> None:
+        """New connections go by these from now on: for those that are accepted, and for those that are made."""
+        self._server_context, self._client_context = contexts
+        if self._acceptor is not None:
+            self._acceptor.context = self._server_context
+
+    def renew(self) -> None:
+        """The certificates that were shown until now may be worth nothing any more: other connections take the place of those that
+        there are, which end when nothing can be under way on them."""
+        self._renewal = asyncio.get_running_loop().time() + _SETTLED
+        for connection in [c for many in self._connections.values() for c in many]:
+            connection.until = self._renewal + REQUEST_TIMEOUT + _SETTLED
+        for pool in self._pools:
+            pool.renew()
+        if self.streams is not None:
+            self.streams.renew()
+
+    def start(self, sockets: list[socket.socket]) -> None:
+        """Accept connections on these listening sockets and keep dialling."""
+        self._acceptor = Acceptor(
+            lambda: Connection(self, None), self._server_context, HELLO_TIMEOUT, self._member_addresses
+        )
+        self._acceptor.start(sockets)
+        self._dialler = asyncio.create_task(self._keep_dialling())
+
+    async def stop(self) -> None:
+        """Close everything."""
+        tasks = [t for t in (self._dialler, *self._dialling.values(), *self._tasks) if t is not None]
+        for task in tasks:
+            task.cancel()
+        await asyncio.gather(*tasks, return_exceptions=True)
+        if self._acceptor is not None:
+            await self._acceptor.stop()
+        for connection in [c for many in self._connections.values() for c in many] + list(self._pending):
+            connection.transport.abort()
+        self._connections.clear()
+        if self.streams is not None:
+            await self.streams.stop()
+
+    # --- connections ---
+
+    async def _keep_dialling(self) -> None:
+        said = float("-inf")
+        while True:
+            now = asyncio.get_running_loop().time()
+            if now - said >= _LINKS_EVERY:
+                said = now
+                self._say_links()
+                self._name_unreached(now)
+                self._review(now)
+            for peer, address in list(self.addresses.items()):
+                if peer == self.hello.node_id or now < self._later.get(peer, now):
+                    continue
+                if self._wanted(peer, now) and peer not in self._dialling:
+                    task = asyncio.create_task(self._dial(peer, self._links.where(peer, address)))
+                    self._dialling[peer] = task
+                    task.add_done_callback(lambda _task, peer=peer: self._dialling.pop(peer, None))  # type: ignore[misc]
+            await asyncio.sleep(_DIAL_EVERY)
+
+    def _wanted(self, peer: str, now: float) -> bool:
+        there = self._connections.get(peer, ())
+        return not there or (now >= self._renewal and all(connection.until is not None for connection in there))
+
+    async def _dial(self, peer: str, address: str) -> None:
+        try:
+            await self._connect(lambda: Connection(self, peer), address)
+        except (OSError, ssl.SSLError, TimeoutError, ValueError) as error:
+            log.debug("dial failed", extra={"fields": {"peer": peer, "address": address, "error": str(error)}})
+            await asyncio.sleep(_DIAL_EVERY * 2)
+
+    async def _connect(self, factory: Callable[[], asyncio.BaseProtocol], address: str) -> asyncio.BaseTransport:
+        host, _, port = address.rpartition(":")
+        async with asyncio.timeout(_DIAL_TIMEOUT):
+            transport, _ = await asyncio.get_running_loop().create_connection(
+                factory,
+                host.strip("[]"),
+                int(port),
+                ssl=self._client_context,
+                server_hostname="holdfast",
+                ssl_handshake_timeout=_DIAL_TIMEOUT,
+            )
+        return transport
+
+    async def unreachable(self, peer: str, address: str) -> str:
+        """Why `peer` cannot be reached at `address` (host:port) from here; "" when it answers there with its certificate."""
+        try:
+            transport = await self._connect(asyncio.Protocol, address)
+        except (OSError, ssl.SSLError, TimeoutError, ValueError) as error:
+            return str(error) or type(error).__name__
+        names, key = common_names(transport), shown_mark(transport)
+        transport.close()
+        if names != [peer]:
+            return f"server {', '.join(names) or 'without a name'} answers there"
+        refused = self._refusal(peer, key, 0)
+        return refused[0] if refused else ""
+
+    def _member_addresses(self) -> set[str]:
+        """IP addresses of members, as far as known."""
+        names = {address.rpartition(":")[0].strip("[]") for address in self.addresses.values()}
+        connected = [many[0].transport.get_extra_info("peername") for many in self._connections.values()]
+        return names | {name[0] for name in connected if name}
+
+    def _review(self, now: float) -> None:
+        """End connections that do not go on, and those of servers that are out since the last look: answers may be under way."""
+        out = {
+            peer
+            for peer in (*self._connections, *(self.streams.peers() if self.streams else ()))
+            if self._refusal(peer, "", 0)
+        }
+        for connection in [c for many in self._connections.values() for c in many]:
+            if connection.peer in self._out & out:
+                connection.refuse(*(self._refusal(connection.peer, "", 0) or ("",)))
+            else:
+                connection.look(now)
+        for peer in self._out & out:
+            if self.streams is not None:
+                self.streams.drop(peer)
+        self._out = out
+
+    def _say_links(self) -> None:
+        payload: bytes = msgpack.packb(sorted(self._connections))
+        places: bytes = msgpack.packb({peer: self.peers[peer].address for peer in self._connections})
+        met = clone_guard.pack(
+            {peer: self._met(peer) for peer in self._connections if self.peers[peer].life and self._heard(peer)}
+        )
+        for connections in self._connections.values():
+            if connections[0].backlog < _BACKLOG:
+                connections[0].send(LINKS, payload)
+                connections[0].send(ADDRESSES, places)
+                connections[0].send(LIVES, met)
+
+    def _name_unreached(self, now: float) -> None:
+        """One log line for a peer that is not reached, and one when it is again."""
+        wanted = self.addresses.keys() - {self.hello.node_id}
+        for peer in self._unreached.keys() - wanted:
+            del self._unreached[peer]
+        for peer in wanted:
+            if peer in self._connections:
+                if self._unreached.pop(peer, now) == float("inf"):
+                    log.info("a server can be reached again", extra={"fields": {"peer": peer}})
+            elif now - self._unreached.setdefault(peer, now) >= _UNREACHED:
+                self._unreached[peer] = float("inf")
+                log.warning(
+                    "a server cannot be reached at its cluster address",
+                    extra={"fields": {"peer": peer, "address": self.addresses[peer]}},
+                )
+
+    def pending(self, connection: Connection) -> bool:
+        """A connection waits for its hello. False when too many of this peer do."""
+        if sum(other.peer == connection.peer for other in self._pending) >= _MAX_GREETING:
+            return False
+        self._pending.add(connection)
+        return True
+
+    def on_frame(self, connection: Connection, kind: int, payload: bytes) -> None:
+        """A frame came. Raises WireError when it is not acceptable: the connection is closed."""
+        if connection.hello is None:
+            if kind not in (HELLO, FORWARD):
+                raise codec.WireError("the first frame is not a hello")
+            hello = Hello.unpack(payload)
+            hello.check(connection.peer, self.hello.cluster_id)
+            self._pending.discard(connection)
+            refused = self._refusal(connection.peer, connection.key, hello.since) or self._copied(
+                connection.peer, hello
+            )
+            if refused is not None:
+                connection.refuse(*refused)
+            elif kind == HELLO:
+                self._on_hello(connection, hello)
+            elif self.streams is None:
+                raise codec.WireError("requests are not accepted yet")
+            else:
+                following = self.streams.connection(connection.peer)
+                connection.say_hello()
+                connection.hand_over(following)
+        elif kind == RAFT:
+            try:
+                message = codec.decode(payload)
+            except codec.UnknownKindError as error:
+                connection.read_over(str(error))
+                return
+            self._receive(connection.peer, message)
+        elif kind == REQUEST:
+            if len(payload) > _MAX_REQUEST:
+                raise codec.WireError(f"request of {len(payload)} bytes")
+            task = asyncio.create_task(self._serve(connection, payload))
+            self._tasks.add(task)
+            task.add_done_callback(self._tasks.discard)
+        elif kind == REPLY:
+            number, body = _unpack_pair(payload)
+            if self._asked.get(number) is connection and not self._answers[number].done():
+                self._answers[number].set_result(body)
+        elif kind == LINKS:
+            self._links.heard(connection.peer, payload)
+        elif kind == ADDRESSES:
+            self._links.heard_addresses(connection.peer, payload)
+        elif kind == LIVES:
+            self._lives.heard(connection.peer, payload)
+            self._turn_away_copies()
+        elif kind <= FORWARD:
+            raise codec.WireError(f"frame of kind {kind} out of turn")
+        else:
+            connection.read_over(f"frame of kind {kind}")
+
+    def _met(self, peer: str) -> tuple[int, float]:
+        """The life of a connected server, and for how many seconds it has been connected."""
+        life, now = self.peers[peer].life, asyncio.get_running_loop().time()
+        # Of an earlier life connections may be left that are about to end.
+        since = [c.since for c in self._connections[peer] if c.hello is not None and c.hello.life == life]
+        return life, now - min(since, default=now)
+
+    def _heard(self, peer: str) -> bool:
+        """Whether a server has said something lately: one that hangs must not keep out the one that replaces it."""
+        now = asyncio.get_running_loop().time()
+        return any(now - connection.heard < clone_guard.SILENT for connection in self._connections.get(peer, ()))
+
+    def _copied(self, peer: str, hello: Hello) -> Refusal | None:
+        """The refusal of a server while another one runs under its name."""
+        there = self._heard(peer)
+        known = self.peers[peer].life if there else 0
+        if hello.life and ((known and known != hello.life) or self._lives.other(peer, hello.life)):
+            where = self.peers[peer].address if there else "another address"
+            return (
+                f"a server runs as {peer} at {where}, and this is another one, at {hello.address}: stop the copy",
+                None,
+            )
+        return None
+
+    def _turn_away_copies(self) -> None:
+        """End the connections to those of which others have known another life for longer."""
+        for peer, connections in list(self._connections.items()):
+            life, age = self._met(peer)
+            if life and self._lives.other(peer, life, age):
+                for connection in list(connections):
+                    connection.refuse(f"another server has run as {peer} for longer: stop the copy")
+
+    def _on_hello(self, connection: Connection, hello: Hello) -> None:
+        connection.greeted(hello)
+        self.peers[connection.peer] = hello
+        others = self._connections.setdefault(connection.peer, [])
+        for other in others:
+            if other.hello is not None and other.hello.life != hello.life:  # it ended without a word, or is paused
+                other.transport.abort()
+        if connection.dialled is None:
+            connection.say_hello()
+            for other in others:  # both sides dial; a second one from there is made when the first has broken
+                if other.dialled is None and other.until is None:
+                    other.transport.abort()
+        others.insert(0 if others and others[0].until is not None else len(others), connection)
+        self._say_links()
+        self._connected(connection.peer)
+
+    def on_lost(self, connection: Connection) -> None:
+        """A connection is gone."""
+        self._pending.discard(connection)
+        if connection.dialled is not None and connection.hello is None:
+            self._later[connection.dialled] = asyncio.get_running_loop().time() + _TURNED_AWAY
+        many = self._connections.get(connection.peer)
+        if many is None or connection not in many:
+            return
+        many.remove(connection)
+        numbers = [number for number, asked in self._asked.items() if asked is connection]
+        self._unanswered(numbers, f"the connection to {connection.peer} broke")
+        if not many:
+            del self._connections[connection.peer]
+            self._links.forget(connection.peer)
+            self._lives.forget(connection.peer)
+            self._say_links()
+            if self.streams is not None:
+                self.streams.drop(connection.peer)
+            self._lost(connection.peer)
+
+    def give_up(self, peer: str, why: str, moment: float) -> None:
+        """Wait only a `moment` (seconds) longer for the answers that `peer` owes."""
+        numbers = [number for number, asked in self._asked.items() if asked.peer == peer]
+        asyncio.get_running_loop().call_later(moment, self._unanswered, numbers, why)
+
+    def _unanswered(self, numbers: list[int], why: str) -> None:
+        for number in numbers:
+            answer = self._answers.get(number)
+            if answer is not None and not answer.done():
+                answer.set_exception(TransportError(why, sent=True))
+
+    def connected(self, peer: str) -> bool:
+        """True while there is a connection."""
+        return peer in self._connections
+
+    def linked(self, one: str, other: str) -> bool:
+        """Whether these two servers are connected, as far as each of them has told this one (which knows its own links)."""
+        return self._links.between(one, other, self._connections.keys())
+
+    def announced(self, node_id: str) -> str:
+        """The cluster address that a connected server says it has, or this one's own; "" for others."""
+        if node_id == self.hello.node_id:
+            return self.hello.address
+        return self.peers[node_id].address if node_id in self._connections else ""
+
+    def drop(self, peer: str) -> None:
+        """Break every connection to `peer`; nothing that is still under way on them is taken any more."""
+        for connection in list(self._connections.get(peer, ())):
+            connection.transport.abort()
+
+    # --- messages ---
+
+    def send(self, peer: str, message: Message) -> None:
+        """Best effort."""
+        connections = self._connections.get(peer)
+        if connections and connections[0].backlog < _BACKLOG:
+            connections[0].send(RAFT, codec.encode(message))
+
+    def pool(self, peer: str) -> Pool:
+        """Connections to `peer` for requests with bodies."""
+
+        async def dial(protocol: StreamConnection) -> None:
+            known = self.announced(peer) or self.addresses.get(peer)
+            if not known:
+                raise OSError(f"the address of {peer} is not known")
+            transport = await self._connect(lambda: protocol, known)
+            refused = self._refusal(peer, shown_mark(transport), 0)
+            if refused:
+                transport.close()
+                raise OSError(f"who answers at {known} is not heard: {refused[0]}")
+
+        pool = Pool(peer, self.hello, dial)
+        self._pools.add(pool)
+        return pool
+
+    async def request(self, peer: str, body: bytes, timeout: float = REQUEST_TIMEOUT) -> bytes:
+        """Ask a peer something small and return its answer within `timeout` seconds. Raises TransportError."""
+        connections = self._connections.get(peer)
+        if not connections:
+            raise TransportError(f"there is no connection to {peer}", sent=False)
+        self._next += 1
+        number = self._next
+        future: asyncio.Future[bytes] = asyncio.get_running_loop().create_future()
+        self._answers[number], self._asked[number] = future, connections[0]
+        connections[0].send(REQUEST, msgpack.packb([number, body]))
+        try:
+            async with asyncio.timeout(timeout):
+                return await future
+        except TimeoutError:
+            raise TransportError(f"{peer} did not answer in {timeout:.0f} s", sent=True) from None
+        finally:
+            self._answers.pop(number, None)
+            self._asked.pop(number, None)
+
+    async def _serve(self, connection: Connection, payload: bytes) -> None:
+        try:
+            number, body = _unpack_pair(payload)
+        except codec.WireError as error:
+            connection.refuse(str(error))
+            return
+        if self.on_request is None:
+            return
+        answer = await self.on_request(connection.peer, body)
+        if not connection.transport.is_closing():
+            connection.send(REPLY, msgpack.packb([number, answer]))
+
+
+def _unpack_pair(payload: bytes) -> tuple[int, bytes]:
+    try:
+        number, body, *_ = msgpack.unpackb(payload)
+    except (ValueError, TypeError, msgpack.UnpackException):
+        raise codec.WireError("malformed request frame") from None
+    if type(number) is not int or type(body) is not bytes:
+        raise codec.WireError("malformed request frame")
+    return number, body

@@ -1,0 +1,142 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The audit devices of one process: what its configuration says of them, and those that are in use at its audit point."""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+from collections.abc import Iterable, Sequence
+from functools import partial
+
+from holdfast.audit.types import AuditSettings, Device, Sink
+from holdfast.core.audit.broker import AuditPoint, Outcome, Written
+from holdfast.core.audit.format import Entries, MountOf, probe
+from holdfast.core.audit.hashing import Salt
+from holdfast.core.request import Request
+from holdfast.telemetry.rate_limit import Rationed
+
+_LOGGER = logging.getLogger("holdfast.audit")
+_CLOSING = 1.0  # seconds that the end of the process waits for lines that another device has written already
+
+
+class Running:
+    """A device in use; an `AuditDevice`. One that this server cannot have fails at every entry, and says why."""
+
+    def __init__(self, device: Device, salt: Salt | None, owner: Devices, mount_of: MountOf) -> None:
+        self.device, self.salt = device, salt
+        self._sink: Sink | None = None
+        self._lacks = "its salt is not stored yet"
+        self._told = ""  # the failure that was logged last
+        self._log = Rationed(_LOGGER, burst=10, rate=0.2, level=logging.ERROR)
+        self._retired = False
+        self.last: Written | None = None
+        if salt is not None:
+            try:
+                self._sink, style = owner.settings.parts(device)
+                self._entries = Entries(salt, style, mount_of, owner.point)
+            except ValueError as error:
+                self._lacks = str(error)
+
+    async def request(self, request: Request) -> Written:
+        """See `AuditDevice`."""
+        if self._sink is None:
+            return self._failed()
+        return self._write(self._sink, await self._entries.request(request))
+
+    async def response(self, request: Request, outcome: Outcome) -> Written:
+        """See `AuditDevice`. What was refused before its handler gets both entries now."""
+        if self._sink is None:
+            return self._failed()
+        early = not request.audited and outcome.status >= 400
+        first = await self._entries.request(request, outcome) if early else []
+        return self._write(self._sink, first + await self._entries.response(request, outcome))
+
+    def reopen(self) -> None:
+        """Go on in whatever is at its place now."""
+        if self._sink is not None:
+            self._sink.close()
+            self._sink.open().add_done_callback(partial(self._note, wrote=False))
+
+    def retire(self) -> None:
+        """It is in use no longer, but for the ends of requests that it has."""
+        self._retired = True
+        if self._sink is not None:
+            self._sink.close()
+
+    def _write(self, sink: Sink, line: Sequence[bytes]) -> Written:
+        self.last = written = sink.write(line)
+        written.add_done_callback(self._note)
+        if self._retired:
+            sink.close()
+        return written
+
+    def _failed(self) -> Written:
+        written: Written = asyncio.get_running_loop().create_future()
+        written.set_result(self._lacks)
+        self._note(written)
+        return written
+
+    def _note(self, written: Written, *, wrote: bool = True) -> None:
+        if written.cancelled() or (failure := written.result()) == self._told or not (failure or wrote):
+            return
+        self._told = failure
+        if failure:
+            self._log.line("an audit device cannot write", {"path": self.device.path, "error": failure})
+        else:
+            _LOGGER.info("an audit device writes again", extra={"fields": {"path": self.device.path}})
+
+
+class Devices:
+    """Of one server. `settings` may be replaced; `AuditTable` says which devices follow from them."""
+
+    def __init__(self, settings: AuditSettings | None = None) -> None:
+        self.settings = settings or AuditSettings()
+        self.point = AuditPoint()
+        self.running: dict[str, Running] = {}
+
+    def use(self, wanted: Iterable[tuple[Device, Salt | None]], mount_of: MountOf) -> None:
+        """Have these at the audit point, and no others. One that stays as it is stays open."""
+        before, now = self.running, {}
+        for device, salt in wanted:
+            known = before.get(device.path)
+            if known is not None and (known.device, known.salt) == (device, salt):
+                now[device.path] = known
+            else:
+                now[device.path] = Running(device, salt, self, mount_of)
+                _LOGGER.info("audit device in use", extra={"fields": {"path": device.path, "type": device.type}})
+        for path in before.keys() - now.keys():
+            _LOGGER.warning("audit device is in use no longer", extra={"fields": {"path": path}})
+        self._replace(now)
+
+    def drop(self) -> None:
+        """The server is sealed."""
+        self._replace({})
+
+    def _replace(self, now: dict[str, Running]) -> None:
+        before, self.running = self.running, now
+        if before != now:
+            self.point.devices = list(now.values())
+        for path, running in before.items():
+            if now.get(path) is not running:
+                running.retire()
+
+    def reopen(self) -> None:
+        """Logs have been rotated."""
+        for running in self.running.values():
+            running.reopen()
+
+    async def drain(self) -> None:
+        """Wait a moment for what is still being written."""
+        if last := [running.last for running in self.running.values() if running.last is not None]:
+            await asyncio.wait(last, timeout=_CLOSING)
+
+    async def test(self, device: Device) -> None:
+        """Have a new device write a line. Raises ValueError with a sentence."""
+        sink, style = self.settings.parts(device)
+        try:
+            if failure := await sink.open():
+                raise ValueError(f"sanity check failed; {failure}")
+            if not style.skip_test and (failure := await sink.write(probe(style))):
+                raise ValueError(f"audit backend failed test message: {failure}")
+        finally:
+            sink.close()

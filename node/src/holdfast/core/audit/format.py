@@ -1,0 +1,226 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The entries of an audit log, one line of JSON each, with OpenBao's fields. What is empty is left out."""
+
+from __future__ import annotations
+
+import base64
+import hashlib
+import uuid
+from collections.abc import Callable, Container, Mapping
+from datetime import UTC, datetime
+from typing import Any, NamedTuple
+
+from holdfast.audit.types import Style
+from holdfast.core.audit.broker import AuditPoint, Outcome
+from holdfast.core.audit.hashing import Salt, hashed
+from holdfast.core.mounts.entry import AUTH_PATH, MountEntry
+from holdfast.core.request import MOST_FIELDS, Request
+from holdfast.core.router import Token
+from holdfast.logical.numbers import Encoded, encode, encode_line
+from holdfast.logical.response import Answer, Operation, wrapped
+
+MountOf = Callable[[str], MountEntry | None]
+
+_HERE = b"\0"  # where data belong; JSON has no such byte
+_NAMESPACE = {"id": "root"}
+# The text of such a refusal may repeat what was sent: `error` names its kind, and the text is data, which are hashed.
+_KINDS = {400: "invalid request", 403: "permission denied", 404: "unsupported path", 405: "unsupported operation"}
+_ISSUED = ("id", "role_id", "secret_id")  # credentials in responses, which a user may have chosen to look like a time
+_NO_CREDENTIALS = ("bool", "duration", "int")  # kinds of parameters
+
+
+class _Data(NamedTuple):
+    """The data of a request or a response, with the arguments for `hashed`."""
+
+    value: Any
+    clear: Container[str]
+    credential: Callable[[str], bool] | None = None
+
+
+class Entries:
+    """Makes the lines of one device, in pieces."""
+
+    def __init__(self, salt: Salt, style: Style, mount_of: MountOf, point: AuditPoint) -> None:
+        self._point = point
+        self._hash_header = salt.hash  # also where all else is raw
+        self._salt = None if style.raw else salt
+        self._style = style
+        self._mount_of = mount_of
+
+    async def request(self, request: Request, refusal: Outcome | None = None) -> list[bytes]:
+        """The entry of a request; `refusal`: it has not come as far as its handler."""
+        mount = self._mount_of(request.path)
+        entry = self._entry("request", request, mount, refusal)
+        if refusal is not None:
+            entry["error"] = wrapped(_error(refusal)) if request.client else _error(refusal)
+        return await self._line(entry, self._sent(request, mount))
+
+    async def response(self, request: Request, outcome: Outcome) -> list[bytes]:
+        """The entry of its end."""
+        mount, answer = self._mount_of(request.path), outcome.answer or Answer()
+        entry = self._entry("response", request, mount, outcome)
+        data = {"error": "; ".join(outcome.errors)} if outcome.errors and outcome.status in _KINDS else answer.data
+        if data and self._style.elide_lists and request.operation is Operation.LIST:
+            counted = {name: data.get(name) for name in ("keys", "key_info")}
+            data = data | {name: len(value) for name, value in counted.items() if isinstance(value, list | dict)}
+        sent = self._sent(request, mount)
+        # A warning would repeat such a name.
+        hidden = sent.value is not request.data and sent.value.keys() != request.data.keys()
+        if request.login is not None and request.login.auth:
+            entry["auth"] = self._issued(request.login)
+            entry["auth"].pop("num_uses", None)
+        entry["response"] = _filled(
+            auth=answer.auth and self._issued(answer),
+            **_mount(mount, "mount_running_plugin_version"),
+            secret=_filled(lease_id=answer.lease_id),
+            data=_place(data),
+            warnings=[self._hash(text) for text in answer.warnings or ()] if hidden else answer.warnings,
+            wrap_info=answer.wrap_info and self._wrapping(answer.wrap_info),
+        )
+        if outcome.errors or outcome.status >= 500:
+            login = request.inner is not None and request.inner.login
+            entry["error"] = _error(outcome) if login else wrapped(_error(outcome))
+        credential = _ISSUED.__contains__ if request.path.startswith(AUTH_PATH) else None
+        return await self._line(entry, sent, _Data(data, _clear(mount, "response"), credential))
+
+    async def _line(self, entry: dict[str, Any], *data: _Data) -> list[bytes]:
+        """`entry` with the `data` that are not empty in their places."""
+        first, *others = encode_line(entry).split(_HERE)
+        line = [self._style.prefix.encode(), first]
+        for item, after in zip((item for item in data if item.value), others, strict=True):
+            line += [*await hashed(item.value, self._salt, item.clear, item.credential), after]
+        return line
+
+    def _entry(self, kind: str, request: Request, mount: MountEntry | None, outcome: Outcome | None) -> dict[str, Any]:
+        token = self._hash(request.token)
+        caller = request.client.entry if request.client is not None else None
+        accessor = self._accessor(caller.accessor) if caller is not None else ""
+        auth: dict[str, Any] = {"token_type": "default"}
+        if caller is not None:
+            counted = bool(caller.num_uses) and request.acl is not None and request.asks is Token.REQUIRED
+            allowed = outcome is None or bool(request.audited)
+            judged = allowed or (outcome is not None and outcome.status == 403)
+            auth = _filled(
+                client_token=token,
+                accessor=accessor,
+                display_name=caller.display_name,
+                policies=caller.policies,
+                token_policies=caller.policies,
+                policy_results=judged and {"allowed": allowed or request.acl is not None},
+                metadata=caller.meta,
+                remaining_uses=max(caller.num_uses, 0) + counted,  # with this one
+                token_type="service",  # noqa: S106
+                token_ttl=int(caller.ttl),
+                token_issue_time=_time(datetime.fromtimestamp(int(caller.creation_time), UTC)),
+            )
+        about = _filled(
+            id=request.request_id,
+            client_id=caller and _client_id(caller.policies),
+            operation="create" if request.creates else request.operation and request.operation.value,
+            **_mount(mount, "mount_running_version"),
+            client_token=token,
+            client_token_accessor=accessor,
+            namespace=_NAMESPACE,
+            path=request.path,
+            data=_place(request.data),
+            remote_address=request.remote_addr,
+            wrap_ttl=int(request.wrap_ttl),
+            headers=self._point.headers and self._headers(request),
+        )
+        return {"time": _time(datetime.now(UTC)), "type": kind, "auth": auth, "request": about}
+
+    def _sent(self, request: Request, mount: MountEntry | None) -> _Data:
+        """Return the data of a request. An unknown name without a value is hashed: a form makes that of a wrongly quoted body."""
+        row, data = request.inner or request.route, request.data
+        kinds = {item.name: item.kind for item in row.parameters} if row is not None else {}
+        if self._salt is not None and row is not None and not row.any_fields and len(data) <= MOST_FIELDS:
+            data = {
+                self._salt.hash(name) if value == "" and name not in kinds else name: value
+                for name, value in data.items()
+            }
+        # A mistyped path may have been meant for an auth method, and a mistyped name for a credential.
+        routed = request.inner is not None or (request.route is not None and not request.route.mounted)
+        clear = _clear(mount, "request")
+        if not routed or request.path.startswith(AUTH_PATH):
+            return _Data(data, clear, lambda name: kinds.get(name) not in _NO_CREDENTIALS)
+        if row is not None and row.any_fields:  # the data of a secret
+            return _Data(data, clear)
+        return _Data(data, clear, lambda name: kinds.get(name, "string") == "string")
+
+    def _headers(self, request: Request) -> dict[str, list[str]]:
+        texts = {name: value.decode(errors="replace") for name, value in self._point.sent(request).items()}
+        return {name: [self._hash_header(text) if self._point.headers[name] else text] for name, text in texts.items()}
+
+    def _issued(self, answer: Answer) -> dict[str, Any]:
+        """Describe the token that an answer brings."""
+        auth = answer.auth or {}
+        return _filled(
+            client_token=self._hash(auth.get("client_token")),
+            accessor=self._accessor(auth.get("accessor")),
+            display_name=answer.display_name,
+            **{
+                name: auth.get(name)
+                for name in ("policies", "token_policies", "metadata", "num_uses", "entity_id", "token_type")
+            },
+            token_ttl=auth.get("lease_duration"),
+        )
+
+    def _wrapping(self, info: Mapping[str, Any]) -> dict[str, Any]:
+        return _filled(
+            ttl=info.get("ttl"),
+            token=self._hash(info.get("token")),
+            accessor=self._accessor(info.get("accessor")),
+            creation_time=info.get("creation_time"),
+            creation_path=info.get("creation_path"),
+            wrapped_accessor=self._accessor(info.get("wrapped_accessor")),
+        )
+
+    def _hash(self, text: str | None) -> str | None:
+        return self._salt.hash(text) if text and self._salt is not None else text
+
+    def _accessor(self, text: str | None) -> str | None:
+        return self._hash(text) if self._style.hmac_accessor else text
+
+
+def probe(style: Style) -> list[bytes]:
+    """The line with which a new device is tried."""
+    about = {"id": str(uuid.uuid4()), "operation": "update", "namespace": _NAMESPACE, "path": "sys/audit/test"}
+    entry = {"time": _time(datetime.now(UTC)), "type": "request", "auth": {"token_type": "default"}, "request": about}
+    return [style.prefix.encode(), encode(entry), b"\n"]
+
+
+def _client_id(policies: list[str]) -> str:
+    """OpenBao counts tokens without an entity as one client when they have the same policies."""
+    return base64.b64encode(hashlib.sha256(("\x7f".join(sorted(policies)) + "\0root").encode()).digest()).decode()
+
+
+def _filled(**fields: Any) -> dict[str, Any]:
+    return {name: value for name, value in fields.items() if value}
+
+
+def _place(data: Any) -> Encoded | None:
+    return Encoded(_HERE) if data else None
+
+
+def _time(moment: datetime) -> str:
+    return moment.isoformat().replace("+00:00", "Z")
+
+
+def _mount(mount: MountEntry | None, version: str) -> dict[str, str]:
+    if mount is None:
+        return {}
+    return {
+        "mount_point": mount.prefix,
+        "mount_type": mount.type,
+        "mount_accessor": mount.accessor,
+        version: mount.info()["running_plugin_version"],
+        "mount_class": "auth" if mount.table == "auth" else "secret",
+    }
+
+
+def _clear(mount: MountEntry | None, side: str) -> Container[str]:
+    return frozenset(mount.config.get(f"audit_non_hmac_{side}_keys") or ()) if mount is not None else ()
+
+
+def _error(outcome: Outcome) -> str:
+    return outcome.cause or _KINDS.get(outcome.status) or "; ".join(outcome.errors) or "internal error"

@@ -1,0 +1,63 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Raft as `ha_storage`: forming its cluster and joining it, with what is in the shared storage (reference/api.md: Bootstrap)."""
+
+from __future__ import annotations
+
+import contextlib
+import uuid
+from dataclasses import replace
+
+from holdfast.cluster.ca import ClusterCa
+from holdfast.cluster.params import JoinParams
+from holdfast.core.lifecycle import leader_record
+from holdfast.core.lifecycle.initialize import identity
+from holdfast.core.lifecycle.unsealed import Unsealed
+from holdfast.logical.response import ApiError
+from holdfast.storage.types import Backend, StorageError
+
+_NO_LEADER = "unable to fetch leadership entry"
+_SAME = "check that it is the one of the other servers (a directory has to be on a file system that they share)"
+_NOT_FORMED = "could not bootstrap clustered storage: error bootstrapping cluster"
+
+
+async def with_leader(opened: Unsealed | None, params: JoinParams, *, stored: bool) -> JoinParams:
+    """The join, with the address that the leader has left in the storage. Raises ApiError 500 as OpenBao, and StorageError.
+
+    `stored`: the storage is initialised.
+    """
+    if not stored:
+        raise ApiError(500, f"{_NO_LEADER}: the storage is empty; {_SAME}")
+    if opened is None:
+        raise ApiError(500, "node must be unsealed before joining")
+    if params.address or params.auto_join:
+        raise ApiError(
+            500, "leader API address and auto-join metadata must be unset when raft is used exclusively for HA"
+        )
+    address = await leader_record.address(opened.barrier)
+    if not address:
+        raise ApiError(500, f"{_NO_LEADER}: no server has led on this storage; {_SAME}, and that one of them leads")
+    return replace(params, address=address)
+
+
+async def bootstrap(storage: Backend, opened: Unsealed | None) -> None:
+    """Form the cluster with this server as its only voter. Raises ApiError 400 on a sealed server, 500 for a second cluster."""
+    cluster = storage.membership
+    assert cluster is not None
+    if opened is None:
+        raise ApiError(400, "node must be unsealed to bootstrap")
+    if cluster.has_state() or not storage.shared:
+        raise ApiError(500, f"{_NOT_FORMED}: cluster already has state")
+    cluster_id = str(uuid.uuid4())  # of the Raft cluster; another one on these values has another
+    ca = opened.stored_ca or ClusterCa.generate(opened.cluster_id)
+    first_server = identity(cluster.node_id, cluster_id, ca)
+    try:
+        await storage.reserve(cluster_id)
+    except StorageError as error:
+        raise ApiError(500, f"{_NOT_FORMED}: {error}") from None
+    try:
+        opened.ca = ca  # stored by the first leader where it is new
+        await cluster.bootstrap(first_server)
+    except StorageError as error:
+        with contextlib.suppress(StorageError):
+            await storage.give_back(cluster_id)
+        raise ApiError(500, f"{_NOT_FORMED}: {error}") from None

@@ -1,0 +1,375 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Everything that exists only while the node is unsealed. Dropping it is what sealing means."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import json
+import logging
+from collections.abc import Awaitable, Callable
+from dataclasses import dataclass, field, replace
+from functools import partial
+
+from holdfast.auth.lockout import Lockouts
+from holdfast.auth.token.paths import TokenPaths
+from holdfast.auth.token.records import SALT_KEY
+from holdfast.auth.token.store import TokenStore
+from holdfast.barrier.barrier import Barrier, BarrierSealed
+from holdfast.barrier.key_upgrades import KeysReplaced, follow
+from holdfast.barrier.keyring import Keyring
+from holdfast.barrier.memory import Key
+from holdfast.cluster.ca import RAFT_TLS_KEY, CertificateError, ClusterCa
+from holdfast.cluster.challenger import Challenger
+from holdfast.cluster.rotation import Rotation
+from holdfast.core.audit.devices import Devices
+from holdfast.core.audit.table import AuditTable
+from holdfast.core.lifecycle.autopilot_config import AUTOPILOT_KEY, autopilot_config
+from holdfast.core.lifecycle.leader_record import announce
+from holdfast.core.login.issuer import Logins
+from holdfast.core.login.lockout import LockedUsers
+from holdfast.core.mounts.entry import MountEntry, read_tables
+from holdfast.core.mounts.table import MountTable
+from holdfast.core.paths import Paths
+from holdfast.core.policy.store import PolicyStore
+from holdfast.core.seal import rekey_response
+from holdfast.core.seal.configured import OwnSeals
+from holdfast.core.seal.generate_root import RootGeneration
+from holdfast.core.seal.key_holders import Keyholders
+from holdfast.core.seal.migration import SealChange
+from holdfast.core.seal.rekey import Rekey
+from holdfast.core.seal.rotation import DataKeys
+from holdfast.core.wrapping import Wrapping
+from holdfast.framework.view import View
+from holdfast.logical.ttl import Limits
+from holdfast.seals.registry import SHARED, seal_of_shares
+from holdfast.seals.types import (
+    SEAL_CONFIG_KEY,
+    SEAL_KEY_KEY,
+    UNSEAL_KEYS_KEY,
+    Seal,
+    SealConfig,
+    SealError,
+    open_root_key,
+)
+from holdfast.storage.types import (
+    ABSENT,
+    AutopilotConfig,
+    HighAvailability,
+    Item,
+    PreconditionFailed,
+    RaftMembership,
+    Storage,
+    StorageError,
+    Version,
+)
+
+CLUSTER_INFO_KEY = "core/cluster/local/info"
+_AGAIN = 10.0  # seconds until background work that the storage has refused is tried again
+_TEND = 300.0  # seconds between two rounds of what mounts do in the background
+
+
+@dataclass(frozen=True, slots=True)
+class Contents:
+    """What is kept in memory of the stored state: read by `Unsealed.read`, used from `Unsealed.adopt` on."""
+
+    keyring: Keyring | None = field(repr=False)  # None from `adopt` on: the barrier has it
+    keyring_version: Version
+    before: Version  # of the keyring that was open when the reading began
+    changes: int  # of the mount table then
+    salt: Key | None = field(repr=False)
+    unseal_key: Key | None = field(repr=False)  # None under auto-unseal, and from `adopt` on
+    mounts: list[MountEntry]
+    auth: list[MountEntry]
+    name: str
+    cluster_id: str
+    ca: ClusterCa | None  # the stored one
+    ca_version: Version
+    autopilot: AutopilotConfig
+
+
+class Unsealed:
+    """The open barrier and what is built on it. `used` is the seal that it was unsealed with.
+
+    It starts empty: `adopt` gives it what `read` has found, and nothing is served before (core/lifecycle/loader.py).
+    """
+
+    def __init__(
+        self,
+        storage: Storage,
+        cluster: RaftMembership | None,
+        keyring: Keyring,
+        used: Seal,
+        seals: OwnSeals,
+        paths: Paths,
+        devices: Devices,
+        *,
+        logger: logging.Logger,
+        api_addr: str = "",
+        limits: Limits | None = None,
+        lockouts: Lockouts | None = None,
+        ha: HighAvailability | None = None,
+        migrate: bool = False,
+    ) -> None:
+        """`api_addr`: what a leader says of itself in the storage, where that is shared by several servers. `migrate`: operators
+        have agreed to another kind of seal."""
+        self._storage = storage
+        self._cluster = cluster
+        self._used: Seal | None = used
+        self._followed = ABSENT  # the version of the keyring when `_used` was last brought up to date
+        self._seals = seals
+        self._keyring: Keyring | None = keyring  # while the barrier is closed: it leads to the one that is stored
+        self._logger = logger
+        self._api_addr = api_addr
+        self.ca: ClusterCa | None = None
+        self.name = self.cluster_id = ""
+        self._contents: Contents | None = None
+        self._tasks: set[asyncio.Task[None]] = set()
+        self.barrier = Barrier(storage)
+        self.policies = PolicyStore(self.barrier, paths, cluster)
+        self.mounts = MountTable(
+            self.barrier, self._retire, limits or Limits(), lambda: self._spawn(self._unmount), self._token_paths
+        )
+        self.tokens = TokenStore(self.barrier, self.mounts)
+        self.logins = Logins(self.mounts, self.tokens, LockedUsers(self.barrier, lockouts or Lockouts()))
+        self.wrapping = Wrapping(self.barrier, self.tokens, self.mounts)
+        self.audit = AuditTable(self.barrier, self.mounts, devices, cluster, lambda: ha is None or ha.is_leader())
+        self.data_keys = DataKeys(storage, self.barrier, cluster, logger)
+        self.keyholders = Keyholders(storage, self.seal)
+        self.root_generation = RootGeneration(self.keyholders, self.tokens)
+        self.rekey = Rekey(storage, self.keyholders, self.data_keys, self.barrier, self.seal)
+        self.recovery_rekey = Rekey(storage, self.keyholders, self.data_keys, self.barrier, self.seal, recovery=True)
+        self._seal_change = SealChange(storage, self.barrier, self.data_keys, seals, cluster, logger, agreed=migrate)
+        self.challenger: Challenger | None = None
+        self.rotation: Rotation | None = None
+        if cluster is not None and ha is not None:
+            self.challenger = Challenger(cluster, self.seal_config, self.seal, lambda: self.ca)
+            self.rotation = Rotation(cluster, lambda: self.ca, self._read_ca, self._replace_ca, ha.transfer_leadership)
+
+    async def _retire(self, entry: MountEntry) -> None:
+        """What a mount has left elsewhere: tokens of logins and of wrapped answers, and lockouts."""
+        await self.tokens.revocations.revoke_issued_by(entry.prefix, entry.accessor)
+        await self.logins.locked.retire(entry)
+
+    def _token_paths(self, view: View, limits: Limits) -> TokenPaths:
+        return TokenPaths(view, limits, self.tokens, self.policies.get, self.logins.renewal)
+
+    async def _tend(self) -> None:
+        await asyncio.sleep(_AGAIN)  # a new leader has more urgent things to do
+        while True:
+            await self.mounts.tend()
+            await self.logins.tend()
+            await rekey_response.remove_expired(self._storage)
+            await asyncio.sleep(_TEND)
+
+    async def _unmount(self) -> None:
+        """What an interrupted unmount has left."""
+        await asyncio.sleep(_AGAIN)
+        await self.mounts.finish()
+
+    async def seal_config(self) -> SealConfig | None:
+        """The stored seal configuration."""
+        item = await self._storage.get(SEAL_CONFIG_KEY)
+        return None if item is None else SealConfig.from_bytes(item.value)
+
+    async def seal(self) -> Seal:
+        """The cluster's current seal, which may be another one than at our unseal. Raises SealError when it cannot be used here."""
+        used, config = self._used, await self.seal_config()
+        if used is None:
+            raise BarrierSealed
+        if config is not None and config.type != SHARED:
+            return await self._seals.usable(config.type)
+        key = await self.barrier.secret(SEAL_KEY_KEY)
+        seal = used if key is None else seal_of_shares(key)
+        if self._used is used:
+            self._used = seal
+        return seal
+
+    async def follow(self) -> None:
+        """Take up keys that were replaced. Raises BarrierError and StorageError."""
+        await self.barrier.follow()
+        if self._followed != self.barrier.opened:
+            version = self.barrier.opened
+            with contextlib.suppress(SealError):
+                await self.seal()  # Remembers the current unseal key for `_stored_keyring`.
+            self._followed = version
+
+    async def _stored_keyring(self) -> tuple[Keyring, Version]:
+        """Open the stored keyring with the keys in memory, or else with the seal. Raises KeysReplaced and StorageError."""
+        known = self._keyring or self.barrier.keyring
+        try:
+            return await follow(self._storage, known)
+        except KeysReplaced as error:
+            try:
+                config, item = await self.seal_config(), await self._storage.get(UNSEAL_KEYS_KEY)
+                seal = self._used if config is None or config.type == SHARED else await self._seals.usable(config.type)
+                if seal is None or item is None:
+                    raise
+                root_key = await open_root_key(seal, item.value)
+            except SealError:
+                raise error from None
+        return await follow(self._storage, known.rooted(root_key))
+
+    async def read(self) -> Contents:
+        """What is stored now, with the keyring that is stored now. Changes nothing here but the audit devices.
+
+        Raises BarrierError when the keys that are known do not lead to it, ApiError 500 for an unknown form, StorageError.
+        """
+        changes, before = self.mounts.changes, self.barrier.opened
+        keyring, keyring_version = await self._stored_keyring()
+        barrier = Barrier(self._storage)
+        barrier.open(keyring, keyring_version)
+        salt = await barrier.secret(SALT_KEY)
+        unseal_key = await barrier.secret(SEAL_KEY_KEY)
+        mounts, auth = await read_tables(barrier)
+        info = await barrier.get(CLUSTER_INFO_KEY)
+        about = json.loads(info.value) if info else {}
+        ca = await barrier.get(RAFT_TLS_KEY)
+        autopilot = autopilot_config(await barrier.get(AUTOPILOT_KEY))
+        await self.audit.load(barrier)  # last: whether this server leads is the same for it and for `adopt`
+        return Contents(
+            barrier.keyring,
+            barrier.opened,
+            before,
+            changes,
+            salt,
+            unseal_key,
+            mounts,
+            auth,
+            str(about.get("name", "")),
+            str(about.get("id", "")),
+            _ca_of(ca),
+            ca.version if ca else ABSENT,
+            autopilot,
+        )
+
+    async def claim(self) -> None:
+        """This server serves from now on: a database has to be its own before anything is read. Raises StorageError."""
+        if not self._storage.steady:
+            await self._storage.read_barrier()
+
+    def adopt(self, contents: Contents, *, went_on: bool) -> bool:
+        """Take what was read for what is so; False when it is out of date already: read again.
+
+        `went_on`: no other server has led since the last time.
+        """
+        now, keyring = self.barrier.opened, contents.keyring
+        if (contents.changes, contents.before) != (self.mounts.changes, now) or keyring is None:
+            return False
+        self._contents, self._keyring = replace(contents, keyring=None, unseal_key=None), None
+        if contents.unseal_key is not None:
+            self._used = seal_of_shares(contents.unseal_key)
+        if not went_on or contents.keyring_version != now:  # else the barrier knows the uses better than the storage
+            self.barrier.open(keyring, contents.keyring_version)
+        self.policies.forget()
+        self.tokens.forget(contents.salt)
+        self.mounts.adopt(contents.mounts, contents.auth)
+        self.name, self.cluster_id = contents.name, contents.cluster_id
+        self.ca = self._trusted(contents.ca)
+        return True
+
+    def suspend(self) -> None:
+        """The state has been replaced: nothing may be read or written with the old keys any more."""
+        self.stop()
+        self.data_keys.went_back()
+        with contextlib.suppress(BarrierSealed):  # it was replaced again
+            self._keyring = self.barrier.keyring
+        self.barrier.close()
+
+    def _trusted(self, stored: ClusterCa | None) -> ClusterCa | None:
+        """A CA that the cluster trusts: after a forced restore the stored one is another cluster's."""
+        trusted = self._cluster.ca_pem() if self._cluster is not None else ""
+        known = (candidate for candidate in (stored, self.ca) if candidate is not None)
+        return next((candidate for candidate in known if candidate.trusted_by(trusted)), None) if trusted else None
+
+    def start(self) -> None:
+        """Begin what only the leader does: autopilot, expiry, unfinished unmounts, the CA and its rotation."""
+        self.stop()
+        contents = self._contents
+        if contents is None:
+            return
+        self._spawn(self.data_keys.run)  # first: what it stores covers what the others write
+        if self._cluster is not None:
+            self._cluster.set_autopilot(contents.autopilot)
+            if self.rotation is not None:
+                self._spawn(self.rotation.run)
+            if self._api_addr:
+                self._spawn(partial(announce, self.barrier, self._cluster.node_id, self._api_addr))
+        self._spawn(self._seal_change.run)
+        self._spawn(self.tokens.revocations.sweep)
+        self._spawn(self._check_policies)
+        self._spawn(self.mounts.finish)
+        self._spawn(self._tend)
+        if self.ca is not None and self.ca != contents.ca:
+            self._spawn(partial(self._store_ca, self.ca, contents.ca_version))
+
+    @property
+    def stored_ca(self) -> ClusterCa | None:
+        """The CA that is stored, whether this server is in a cluster that trusts it or in none."""
+        return self._contents.ca if self._contents is not None else None
+
+    async def _check_policies(self) -> None:
+        """Have what cannot be read logged now, not when the first of its tokens is refused."""
+        await self.policies.unreadable(pause=3.0)
+
+    async def _read_ca(self) -> None:
+        item = await self.barrier.get(RAFT_TLS_KEY)
+        self.ca = self._trusted(_ca_of(item))
+
+    async def _replace_ca(self, ca: ClusterCa) -> None:
+        item = await self.barrier.get(RAFT_TLS_KEY)
+        await self._store_ca(ca, item.version if item else ABSENT)
+        self.ca = ca
+
+    async def _store_ca(self, ca: ClusterCa, before: Version) -> None:
+        await self.barrier.transaction({RAFT_TLS_KEY: before}, {RAFT_TLS_KEY: ca.to_bytes()})
+
+    def _spawn(self, job: Callable[[], Awaitable[None]]) -> None:
+        async def run() -> None:
+            told = ""
+            while True:
+                try:
+                    return await job()
+                except PreconditionFailed as error:  # somebody else has done it
+                    self._logger.warning("background work stopped: %s", error)
+                    return
+                except StorageError as error:  # such as a full disk; when leadership is lost, `stop` ends this
+                    if str(error) != told:
+                        told = str(error)
+                        self._logger.warning("background work is interrupted and tried again: %s", error)
+                await asyncio.sleep(_AGAIN)
+
+        task = asyncio.get_running_loop().create_task(run())
+        self._tasks.add(task)
+        task.add_done_callback(self._finished)
+
+    def _finished(self, task: asyncio.Task[None]) -> None:
+        self._tasks.discard(task)
+        if not task.cancelled() and (error := task.exception()) is not None:
+            self._logger.error("background work failed: %s", type(error).__name__)
+
+    def stop(self) -> None:
+        """End the leader's work."""
+        for attempts in (self.root_generation, self.rekey, self.recovery_rekey):
+            attempts.forget()
+        self.logins.stop()
+        for task in list(self._tasks):
+            task.cancel()
+        self._tasks.clear()
+
+    def close(self) -> None:
+        """Drop the keys."""
+        self.stop()
+        self.audit.close()
+        self.barrier.close()
+        self.policies.forget()
+        self.tokens.forget()
+        self._contents = self._used = self._keyring = None  # whoever may still refer to this has no key then
+
+
+def _ca_of(item: Item | None) -> ClusterCa | None:
+    """None where there is none, or one of another kind."""
+    try:
+        return ClusterCa.from_bytes(item.value) if item else None
+    except CertificateError:
+        return None

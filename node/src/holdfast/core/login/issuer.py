@@ -1,0 +1,130 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Between the auth methods and the tokens: a login becomes a token, and its method is asked again at each renewal."""
+
+from __future__ import annotations
+
+import asyncio
+import time
+from collections.abc import Collection, Mapping
+
+from holdfast.auth.token.entry import WRAPPING, TokenEntry, auth_body, random_text
+from holdfast.auth.token.store import TokenStore
+from holdfast.auth.types import Authentication, AuthMethod, AuthRequest, Lifetime, LoggedIn, WrongCredentials
+from holdfast.core.login.lockout import LockedUsers, identifier
+from holdfast.core.mounts.table import Mount, MountTable
+from holdfast.logical.response import Answer, ApiError, StandbyError, client_gone, denied
+from holdfast.logical.ttl import Limits, time_to_live
+from holdfast.storage.types import Version
+
+
+class Logins:
+    """Of one unsealed server."""
+
+    def __init__(self, mounts: MountTable, tokens: TokenStore, locked: LockedUsers) -> None:
+        self._mounts = mounts
+        self._tokens = tokens
+        self.locked = locked
+        self._checks: set[asyncio.Task[Answer | None]] = set()
+
+    def stop(self) -> None:
+        """This server leads no longer. Who waits for a password to be checked is passed on at once: a standby does not wait long."""
+        self.locked.forget()
+        for check in self._checks:
+            check.cancel()
+
+    async def _checked(self, method: AuthMethod, request: AuthRequest) -> Answer | None:
+        check, waiting = asyncio.create_task(method.handle(request)), asyncio.current_task()
+        self._checks.add(check)
+        try:
+            return await check
+        except asyncio.CancelledError:
+            if waiting is None or waiting.cancelling():
+                raise
+            raise StandbyError from None
+        finally:
+            self._checks.remove(check)
+
+    async def login(self, mount: Mount, method: AuthMethod, request: AuthRequest) -> Answer | None:
+        """The answer of a path that needs no token, with a new one where the method has recognised somebody. Raises ApiError."""
+        alias = (claimed := method.alias(request)) and identifier(claimed)
+        await self._check(mount, alias)
+        # Once more afterwards: of passwords that are tried all at once, no more are judged than of those that come one by one.
+        try:
+            answer = await self._checked(method, request)
+        except WrongCredentials:
+            await self._check(mount, alias)
+            if alias:
+                await self.locked.failed(mount.entry, alias)
+            raise
+        await self._check(mount, alias)
+        if request.gone():
+            raise client_gone()
+        self.locked.succeeded(mount.entry, alias)
+        if not isinstance(answer, LoggedIn):
+            return answer
+        entry, warnings = _token_for(answer.who, mount, request.path)
+        token = "s." + random_text()
+        below = mount.entry.data
+
+        async def commit(expected: Mapping[str, Version], puts: Mapping[str, bytes], deletes: Collection[str]) -> None:
+            if request.gone():  # It may have waited for other uses of its secret id.
+                raise client_gone()
+            conditions = {below + key: version for key, version in expected.items()}
+            values = {below + key: value for key, value in puts.items()}
+            await self._tokens.add(token, entry, conditions, values, [below + key for key in deletes])
+
+        await (answer.spend(commit) if answer.spend is not None else commit({}, {}, ()))
+        return Answer(
+            auth=auth_body(token, entry),
+            warnings=[*(answer.warnings or ()), *warnings] or None,
+            display_name=entry.display_name,
+        )
+
+    async def _check(self, mount: Mount, alias: str) -> None:
+        if alias and await self.locked.locked(mount.entry, alias):
+            raise denied()
+
+    async def tend(self) -> None:
+        """Background work: remove lockouts that are over."""
+        for mount in list(self._mounts.auth.values()):
+            await self.locked.tidy(mount.entry)
+
+    async def renewal(self, token: TokenEntry) -> tuple[Limits, Lifetime]:
+        """What the mount that has issued `token` allows it now. Raises ApiError 400 when it is not to be renewed."""
+        mount = self._mounts.match_auth(token.path)
+        if mount is None or not isinstance(mount.engine, AuthMethod) or not token.issued_by(mount.entry.accessor):
+            raise ApiError(400, "the auth method of this token has been disabled; log in again")
+        return mount.limits, await mount.engine.renewal(token)
+
+
+def _token_for(who: Authentication, mount: Mount, path: str) -> tuple[TokenEntry, list[str]]:
+    """The entry of a token without a parent, and what was shortened. Raises ApiError 400."""
+    names = {name.strip().lower() for name in who.policies if name.strip()}
+    if "root" in names:
+        raise ApiError(400, "auth methods cannot create root tokens")
+    if WRAPPING in names:
+        raise ApiError(400, f'cannot assign policy "{WRAPPING}"')
+    if not who.no_default_policy:
+        names.add("default")
+    life, now = who.lifetime, time.time()
+    ttl, warnings = time_to_live(
+        mount.limits, wanted=life.ttl, period=life.period, max_ttl=life.max_ttl, explicit_max=who.explicit_max_ttl
+    )
+    entry = TokenEntry(
+        accessor=random_text(),
+        parent="",
+        policies=sorted(names),
+        path=mount.entry.prefix + path,
+        display_name=(mount.entry.path.replace("/", "-") + who.name).removesuffix("-"),
+        creation_time=now,
+        ttl=ttl,
+        explicit_max_ttl=who.explicit_max_ttl,
+        period=life.period,
+        num_uses=who.num_uses,
+        renewable=True,
+        meta=dict(who.metadata) or None,
+        expires=now + ttl,
+        bound_cidrs=list(who.bound_cidrs) or None,
+        internal_meta={"mount_accessor": mount.entry.accessor},
+    )
+    return entry, warnings

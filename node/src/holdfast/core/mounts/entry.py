@@ -1,0 +1,243 @@
+# SPDX-License-Identifier: Apache-2.0
+"""What is stored of a mount: one barrier entry each, as OpenBao keeps it (reference/formats.md: Barrier)."""
+
+from __future__ import annotations
+
+import json
+import re
+import secrets
+import uuid
+import zlib
+from collections.abc import Iterable
+from dataclasses import dataclass, field
+from typing import Any
+
+from holdfast.auth import lockout
+from holdfast.barrier.barrier import Barrier
+from holdfast.eventloop.time_slice import Turns
+from holdfast.logical.response import ApiError
+from holdfast.storage.types import Item
+
+MOUNT_PREFIX = "core/mounts/"
+LOCAL_PREFIX = "core/local-mounts/"
+AUTH_PREFIX = "core/auth/"
+DATA_PREFIX, AUTH_DATA_PREFIX = "logical/", "auth/"
+UNMOUNTED_PREFIX = "core/unmounted/"  # <uuid>: our own unmount has begun to delete the data of this mount
+TABLES = ("core/mounts", "core/local-mounts", "core/auth")  # whole tables: the layout of Vault and older OpenBao
+PROTECTED_AUTH = ("token/",)
+AUTH_PATH = "auth/"
+BUILT_IN = ("cubbyhole", "identity", "system", "token")  # types of the mounts that are there from the start
+PROTECTED = ("audit/", "auth/", "sys/", "cubbyhole/", "identity/")
+_PATH = re.compile(r"[^\s/][^/\x00-\x1f\x7f]*(?:/[^/\x00-\x1f\x7f]+)*/")
+_VERSION = "v0+builtin.holdfast"
+_TOKEN_TYPES = ("default", "service", "batch", "default-service", "default-batch")  # by the numbers that OpenBao stores
+_STORED = frozenset(
+    (
+        "table",
+        "path",
+        "type",
+        "description",
+        "uuid",
+        "accessor",
+        "config",
+        "options",
+        "local",
+        "seal_wrap",
+        "namespace_id",
+    )
+)  # fields of an entry
+
+
+@dataclass(slots=True)
+class MountEntry:
+    """A mount. `path` ends in "/"; `config` holds ttls in whole seconds and texts as the API shows them."""
+
+    path: str
+    type: str
+    description: str = ""
+    uuid: str = field(default_factory=lambda: str(uuid.uuid4()))
+    accessor: str = ""
+    options: dict[str, str] | None = None
+    config: dict[str, Any] = field(default_factory=dict)
+    local: bool = False
+    seal_wrap: bool = False
+    table: str = "mounts"
+    more: dict[str, Any] = field(default_factory=dict, repr=False)  # what a later version has stored beside; it is kept
+
+    def __post_init__(self) -> None:
+        self.accessor = self.accessor or f"{'auth_' if self.table == 'auth' else ''}{self.type}_{secrets.token_hex(4)}"
+
+    @property
+    def key(self) -> str:
+        """Where the entry is stored."""
+        if self.table == "auth":
+            return AUTH_PREFIX + self.uuid
+        return (LOCAL_PREFIX if self.local and self.path == "cubbyhole/" else MOUNT_PREFIX) + self.uuid
+
+    @property
+    def prefix(self) -> str:
+        """What the paths of its requests begin with."""
+        return AUTH_PATH + self.path if self.table == "auth" else self.path
+
+    @property
+    def data(self) -> str:
+        """Where its data are: what the keys begin with."""
+        return f"{AUTH_DATA_PREFIX if self.table == 'auth' else DATA_PREFIX}{self.uuid}/"
+
+    def to_bytes(self) -> bytes:
+        """The stored form; field names are OpenBao's, its durations nanoseconds."""
+        config = dict(self.config)
+        for name in ("default_lease_ttl", "max_lease_ttl"):
+            if config.get(name):
+                config[name] = int(config[name]) * 10**9
+        if (
+            "token_type" in config and self.type != "token"
+        ):  # that one has the text, which earlier versions show as it is
+            config["token_type"] = _TOKEN_TYPES.index(config["token_type"])
+        return json.dumps(
+            {
+                **self.more,
+                "table": self.table,
+                "path": self.path,
+                "type": self.type,
+                "description": self.description,
+                "uuid": self.uuid,
+                "accessor": self.accessor,
+                "config": config,
+                "options": self.options,
+                "local": self.local,
+                "seal_wrap": self.seal_wrap,
+                "namespace_id": "root",
+            }
+        ).encode()
+
+    @classmethod
+    def from_bytes(cls, value: bytes) -> MountEntry:
+        """The inverse of `to_bytes`. Raises ApiError 500 for a form that we do not know."""
+        try:
+            return cls.from_dict(json.loads(value))
+        except ValueError:
+            raise ApiError(500, "a mount table entry has an unknown form") from None
+
+    @classmethod
+    def from_dict(cls, stored: dict[str, Any]) -> MountEntry:
+        """An entry from its stored JSON object. Raises ApiError 500 for a form that we do not know."""
+        try:
+            config = dict(stored.get("config") or {})
+            for name in ("default_lease_ttl", "max_lease_ttl"):
+                if config.get(name):
+                    config[name] = int(config[name]) // 10**9
+            if isinstance(config.get("token_type"), int):
+                config["token_type"] = _TOKEN_TYPES[config["token_type"]]
+            return cls(
+                stored["path"],
+                stored["type"],
+                stored.get("description", ""),
+                stored["uuid"],
+                stored.get("accessor", ""),
+                stored.get("options"),
+                config,
+                stored.get("local", False),
+                stored.get("seal_wrap", False),
+                stored.get("table", "mounts"),
+                {name: value for name, value in stored.items() if name not in _STORED},
+            )
+        except (ValueError, LookupError, TypeError, AttributeError):
+            raise ApiError(500, "a mount table entry has an unknown form") from None
+
+    def info(self) -> dict[str, Any]:
+        """The entry as sys/mounts and sys/auth show it."""
+        config = {"default_lease_ttl": 0, "force_no_cache": False, "max_lease_ttl": 0, **self.config}
+        if lockout.TUNED in config:
+            config[lockout.TUNED] = lockout.shown(config[lockout.TUNED] or {})
+        return {
+            "accessor": self.accessor,
+            "config": config,
+            **({"deprecation_status": "supported"} if self.type not in BUILT_IN else {}),
+            "description": self.description,
+            "external_entropy_access": False,
+            "local": self.local,
+            "options": self.options,
+            "plugin_version": "",
+            "running_plugin_version": _VERSION,
+            "running_sha256": "",
+            "seal_wrap": self.seal_wrap,
+            "type": self.type,
+            "uuid": self.uuid,
+        }
+
+
+def built_in(*, dev: bool = False) -> list[MountEntry]:
+    """The mounts of a new cluster; `secret/` (kv 2) only for development servers."""
+    entries = [
+        MountEntry("cubbyhole/", "cubbyhole", "per-token private secret storage", local=True),
+        MountEntry(
+            "identity/", "identity", "identity store", config={"passthrough_request_headers": ["Authorization"]}
+        ),
+        MountEntry(
+            "sys/",
+            "system",
+            "system endpoints used for control, policy and debugging",
+            config={"passthrough_request_headers": ["Accept"]},
+            seal_wrap=True,
+        ),
+        MountEntry(
+            "token/", "token", "token based credentials", config={"token_type": "default-service"}, table="auth"
+        ),
+    ]
+    if dev:
+        entries.append(MountEntry("secret/", "kv", "key/value secret storage", options={"version": "2"}))
+    return entries
+
+
+def initial(*, dev: bool = False) -> dict[str, bytes]:
+    """What init stores."""
+    return {entry.key: entry.to_bytes() for entry in built_in(dev=dev)}
+
+
+async def read_tables(barrier: Barrier) -> tuple[list[MountEntry], list[MountEntry]]:
+    """The stored entries of mounts and of auth methods, in either layout; where a whole table is stored, it stands.
+
+    Raises ApiError 500 for a form that we do not know.
+    """
+    return (
+        await _entries(barrier, TABLES[:2], (MOUNT_PREFIX, LOCAL_PREFIX)),
+        await _entries(barrier, TABLES[2:], (AUTH_PREFIX,)),
+    )
+
+
+async def _entries(barrier: Barrier, tables: Iterable[str], prefixes: Iterable[str]) -> list[MountEntry]:
+    stored = [whole_table(key, await barrier.get(key)) for key in tables]
+    if any(table is not None for table in stored):
+        return [MountEntry.from_dict(raw) for table in stored for raw in table or ()]
+    found = []
+    with Turns() as rest:
+        for prefix in prefixes:
+            async for page in barrier.scan(prefix):
+                for key in page:
+                    await rest()
+                    if (item := await barrier.get(key)) is not None:
+                        found.append(MountEntry.from_bytes(item.value))
+    return found
+
+
+def whole_table(key: str, item: Item | None) -> list[dict[str, Any]] | None:
+    """The entries of a whole table, None when there is none at `key`. Raises ApiError 500 for an unknown form."""
+    if item is None:
+        return None
+    value = item.value
+    try:
+        if value[:1] == b"G":  # the mark of a compressed value; a gzip stream follows
+            value = zlib.decompress(value[1:], 31)
+        return list(json.loads(value)["entries"] or ())
+    except (ValueError, LookupError, TypeError, zlib.error):
+        raise ApiError(500, f"the mount table {key} has an unknown form") from None
+
+
+def check_path(entry: MountEntry) -> None:
+    """Raises ApiError 400 when a mount cannot be where `entry` says."""
+    path, protected = entry.path, PROTECTED_AUTH if entry.table == "auth" else PROTECTED
+    if any(path == name or path.startswith(name) for name in protected):
+        raise ApiError(400, f'cannot mount "{path}"')
+    if not _PATH.fullmatch(path) or "*" in path or "+" in path or "//" in path or path.startswith("."):
+        raise ApiError(400, f'"{path}" cannot be the path of a mount')

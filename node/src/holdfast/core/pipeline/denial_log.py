@@ -1,0 +1,56 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Log lines of what was refused for the sake of security: tokens, shares, joins. Rationed by kind, and without secrets."""
+
+from __future__ import annotations
+
+import logging
+
+from holdfast.core.request import Request
+from holdfast.logical.response import ApiError, denied
+from holdfast.telemetry.rate_limit import Rationed
+from holdfast.telemetry.redact import MASK, SHORTEST
+
+_LOGGER = logging.getLogger("holdfast.core")
+_TOKEN = "a token was refused"  # noqa: S105
+_NO_TOKEN = "a request without a token was refused"  # noqa: S105
+_POLICY = "the policies of a token do not permit a request"
+_SHARE = "an unseal share was refused"
+_JOIN = "a join was refused"
+_BY_PATH = {
+    "sys/unseal": _SHARE,
+    "sys/storage/raft/join": _JOIN,
+    "sys/storage/raft/bootstrap/challenge": _JOIN,
+    "sys/storage/raft/bootstrap/answer": _JOIN,
+}
+_DENIED = denied(by_policy=True).errors
+_MAX_TEXT = 300  # characters
+
+
+class Refusals:
+    """Of one server."""
+
+    def __init__(self) -> None:
+        self._lines = {kind: Rationed(_LOGGER) for kind in (_TOKEN, _NO_TOKEN, _POLICY, _SHARE, _JOIN)}
+
+    def note(self, request: Request, error: Exception) -> None:
+        """Log how a request ended, if it is of these kinds."""
+        if not isinstance(error, ApiError):
+            return
+        kind = ""
+        if error.status == 403:
+            kind = _POLICY if error.errors == _DENIED else _TOKEN if request.token else _NO_TOKEN
+        elif 400 <= error.status < 500:
+            kind = _BY_PATH.get(request.path, "")
+        if not kind:
+            return
+        fields = {"path": request.path, "operation": request.operation.value if request.operation else ""}
+        if request.remote_addr:
+            fields["remote_address"] = request.remote_addr
+        if request.client is not None:
+            fields["display_name"] = request.client.entry.display_name
+        if kind is _JOIN and request.data.get("server_id"):
+            fields["server_id"] = str(request.data["server_id"])
+        if kind not in (_POLICY, _NO_TOKEN):
+            fields["reason"] = "; ".join(error.errors)
+        secret = request.token if len(request.token) >= SHORTEST else MASK
+        self._lines[kind].line(kind, {name: text.replace(secret, MASK)[:_MAX_TEXT] for name, text in fields.items()})

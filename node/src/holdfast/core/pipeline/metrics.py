@@ -1,0 +1,110 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The figures of the requests that a server has answered itself. Of a request only its operation, mount and status are kept."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from time import perf_counter
+from typing import Protocol
+
+from holdfast.core.request import Request
+from holdfast.core.router import Token, Where
+from holdfast.logical.response import Operation
+from holdfast.telemetry.metrics import INTERVAL, Family, Kind, Tally, add, flat, interval_at
+
+MOST_ROUTES = 5000  # pairs of operation and mount with a summary of their own
+_LONGEST = 200  # characters of a mount's path in a name
+_IDLE = 86_400.0  # seconds without a request after which such a summary goes: its mount may be gone
+_LOOKS = (Operation.READ, Operation.HEADER)
+_USUAL = (200, 204, 400, 403, 404, 500, 503)  # there from the start: Prometheus sees no increase in a new series
+
+
+class Failures(Protocol):
+    """How many requests and answers no audit device has recorded."""
+
+    request_failures: int
+    response_failures: int
+
+
+class Traffic:
+    """Of one pipeline."""
+
+    def __init__(self, audit: Failures) -> None:
+        self._audit = audit
+        self._unaudited = Tally(), Tally()  # requests, answers
+        self._requests, self._logins = Tally(), Tally()
+        self._statuses = {status: Tally() for status in _USUAL}
+        self._routes: dict[str, tuple[str, Tally]] = {}  # by Prometheus's name, which several mounts may share
+        self._known: dict[tuple[Operation | None, str, str], Tally] = {}  # a short way to these
+
+    def note(self, request: Request, status: int, began: float | None = None) -> None:
+        """A request has ended. `began`: its `perf_counter`, None for one that was refused before its body was read, or cut off.
+
+        What a server says of itself does not count: a load balancer is told 429 by every standby, all day.
+        """
+        route, mount, operation = request.route, request.mount, request.operation
+        if route is not None and route.where is Where.HERE:
+            if operation in _LOOKS:
+                return
+            began = None  # init and unseal are no measure of anything
+        now = perf_counter()
+        try:
+            answers = self._statuses[status]
+        except KeyError:
+            answers = self._statuses[status] = Tally()
+        if status >= 500:
+            self._note_audit(now)
+        if began is None or route is None:
+            add((answers,), now)
+            return
+        total = self._logins if mount is not None and request.asks is Token.NONE else self._requests
+        if mount is not None:
+            key = operation, mount.entry.table, mount.entry.path
+        elif route.handlers and not route.mounted:
+            key = operation, "mounts", "sys/"
+        else:
+            add((answers, total), now, (now - began) * 1000)
+            return
+        own = self._known[key] if key in self._known else self._route(*key)
+        add((answers, total, own), now, (now - began) * 1000)
+
+    def _route(self, operation: Operation | None, table: str, path: str) -> Tally:
+        place = f"{'auth/' if table == 'auth' else ''}{path[:-1][:_LONGEST]}/"
+        name = f"vault.route.{operation.value if operation else ''}.{place.replace('/', '-')}"
+        if flat(name) not in self._routes and len(self._routes) >= MOST_ROUTES:
+            return Tally()
+        tally = self._routes.setdefault(flat(name), (name, Tally()))[1]
+        if len(self._known) >= 2 * MOST_ROUTES:
+            self._known.clear()
+        self._known[operation, table, path] = tally
+        return tally
+
+    def _note_audit(self, now: float) -> None:
+        counts = self._audit.request_failures, self._audit.response_failures
+        for tally, count in zip(self._unaudited, counts, strict=True):
+            for _ in range(count - tally.count):
+                add((tally,), now)
+
+    def figures(self, _cluster: str = "") -> Iterator[Family]:
+        """All of them, one by one: requests may come in between."""
+        now = perf_counter()
+        self._note_audit(now)
+        for name, tally in zip(("request", "response"), self._unaudited, strict=True):
+            text = f"{name.capitalize()}s that no audit device has recorded."
+            yield Family(f"vault.audit.log_{name}_failure", Kind.COUNTER, text, [({}, tally)])
+        statuses = [({"code": str(status)}, tally) for status, tally in sorted(self._statuses.items())]
+        yield Family("holdfast.responses_total", Kind.COUNTER, "Answers by HTTP status.", statuses)
+        yield _summary("vault.core.handle_request", "Milliseconds of requests other than logins.", self._requests)
+        yield _summary("vault.core.handle_login_request", "Milliseconds of logins.", self._logins)
+        oldest = interval_at(now) - _IDLE / INTERVAL
+        for key in sorted(self._routes):
+            found = self._routes.get(key)
+            if found is not None and found[1].last.number >= oldest:
+                yield _summary(found[0], "Milliseconds of one operation on one mount.", found[1])
+            elif found is not None:
+                del self._routes[key]
+                self._known.clear()
+
+
+def _summary(name: str, text: str, tally: Tally) -> Family:
+    return Family(name, Kind.SUMMARY, text, [({}, tally)])

@@ -1,0 +1,272 @@
+# SPDX-License-Identifier: Apache-2.0
+"""What a set of policies allows: OpenBao's matching and priority rules, pure (reference/api.md: Tokens and policies, Mounts)."""
+
+from __future__ import annotations
+
+import math
+import time
+from collections.abc import Iterable, Mapping, MutableMapping, Sequence
+from dataclasses import dataclass, field, replace
+from typing import Any, TypeVar
+
+from holdfast.core.paths import Paths
+from holdfast.core.policy.list_filter import fits_page
+from holdfast.core.policy.parameters import Rules, permits
+from holdfast.logical.path_spec import Parameter
+from holdfast.logical.response import Operation
+
+_LISTS = (Operation.LIST, Operation.SCAN)
+_WITH_DATA = (Operation.READ, Operation.UPDATE, Operation.PATCH)
+
+N = TypeVar("N", int, float)
+
+
+@dataclass(slots=True)
+class Permission:
+    """What one path rule grants; parameter names are lower case. `page`: the most keys of a listing, 0 for no limit;
+    `shown`: a template of the path that decides whether a key is listed (core/policy/list_filter.py). `least_wrap`, `most_wrap`:
+    seconds; with either, an answer has to be wrapped."""
+
+    capabilities: frozenset[str]
+    allowed: Rules = field(default_factory=dict)
+    denied: Rules = field(default_factory=dict)
+    required: list[str] = field(default_factory=list)
+    page: int = 0
+    shown: str = ""
+    least_wrap: float = 0.0
+    most_wrap: float = 0.0
+
+    def merged(self, other: Permission) -> Permission:
+        """Two policies that name the same path: capabilities add up, "deny" beats everything."""
+        if "deny" in self.capabilities or "deny" in other.capabilities:
+            return Permission(frozenset({"deny"}))
+        return Permission(
+            self.capabilities | other.capabilities,
+            merged_parameters(self.allowed, other.allowed),
+            merged_parameters(self.denied, other.denied),
+            [*self.required, *(name for name in other.required if name not in self.required)],
+            _lower(self.page, other.page),
+            self.shown or other.shown,
+            _lower(self.least_wrap, other.least_wrap),
+            _lower(self.most_wrap, other.most_wrap),
+        )
+
+    def permits_data(self, data: Mapping[str, Any], parameters: Sequence[Parameter] = ()) -> bool:
+        """Return whether a request passes required_, denied_ and allowed_parameters. Raises as `parameter_rules.permits`.
+
+        `parameters` are those that its route declares. A required one counts only as the handlers read it: in lower case.
+        """
+        if self.required and any(name not in data for name in self.required):
+            return False
+        return not (self.allowed or self.denied) or permits(self.allowed, self.denied, data, parameters)
+
+
+def _lower(one: N, two: N) -> N:
+    """Of two limits, where 0 is none."""
+    return min(one or two, two or one)
+
+
+def merged_parameters(one: Rules, two: Rules) -> Rules:
+    merged = dict(one)
+    for name, values in two.items():
+        known = merged.get(name)
+        if known is None:
+            merged[name] = values
+        else:  # an empty list stands for every value
+            # Both whole: as an element of a list True equals 1, but a rule about the one says nothing of the other.
+            merged[name] = [*known, *values] if known and values else []
+    return merged
+
+
+@dataclass(frozen=True, slots=True)
+class Rule:
+    """A path block. `path` is canonical and, for prefix rules, without the final "*"; `expires` in Unix seconds."""
+
+    path: str
+    prefix: bool
+    segments: bool
+    permission: Permission
+    expires: float = math.inf
+
+
+class Acl:
+    """The compiled rules of all policies of a token. `root` allows everything. Good `since` the last one expired,
+    `until` the next one does: clocks are set back, too."""
+
+    def __init__(self, policies: Iterable[list[Rule]], paths: Paths, *, root: bool = False) -> None:
+        self.root = root
+        self._paths = paths
+        self._exact: dict[str, Permission] = {}
+        self._prefix: dict[str, Permission] = {}
+        self._segments: dict[tuple[str, bool], Permission] = {}
+        self._caseless: dict[int, Acl] = {}
+        self.since, self.until = -math.inf, math.inf
+        now = time.time()
+        for rules in policies:
+            for rule in rules:
+                if rule.expires > now:
+                    self.until = min(self.until, rule.expires)
+                    self._add(rule)
+                else:
+                    self.since = max(self.since, rule.expires)
+        self._lengths = sorted({len(prefix) for prefix in self._prefix}, reverse=True)
+
+    def _add(self, rule: Rule) -> None:
+        if rule.segments:
+            key = (rule.path, rule.prefix)
+            known = self._segments.get(key)
+            self._segments[key] = known.merged(rule.permission) if known else rule.permission
+            return
+        table = self._prefix if rule.prefix else self._exact
+        known = table.get(rule.path)
+        table[rule.path] = known.merged(rule.permission) if known else rule.permission
+
+    def without_case(self, path: str, segment: int) -> tuple[Acl, str]:
+        """These rules and `path`, each with that segment in lower case."""
+        if segment not in self._caseless:
+            rules = [
+                *(Rule(text, False, False, permission) for text, permission in self._exact.items()),
+                *(Rule(text, True, False, permission) for text, permission in self._prefix.items()),
+                *(Rule(text, prefix, True, permission) for (text, prefix), permission in self._segments.items()),
+            ]
+            lowered = [replace(rule, path=_lowered(rule.path, segment)) for rule in rules]
+            self._caseless[segment] = self if lowered == rules else Acl([lowered], self._paths)
+        return self._caseless[segment], _lowered(path, segment)
+
+    def find(self, path: str, *, listing: bool = False) -> Permission | None:
+        """The one rule that decides about a canonical `path`; a listing also matches it without its final slash."""
+        bare = path[:-1] if listing and path.endswith("/") else None
+        found = self._exact.get(path)
+        if found is None and bare is not None:
+            found = self._exact.get(bare)
+        if found is None:
+            found = self._wild(path)
+        if found is None and bare is not None:
+            found = self._wild(bare)
+        return found
+
+    def _wild(self, path: str) -> Permission | None:
+        """The best of the rules with "*" and "+"."""
+        best: tuple[tuple[int, bool, int, int, str], Permission] | None = None
+        for length in self._lengths:
+            if length <= len(path) and (found := self._prefix.get(path[:length])) is not None:
+                best = ((length, False, 0, length, path[:length]), found)
+                break
+        if self._segments:
+            parts, caseless = path.split("/"), self._paths.caseless_from(path)
+            for (pattern, prefix), permission in self._segments.items():
+                segments = pattern.split("/")
+                if caseless is not None:
+                    segments[caseless:] = [segment.lower() for segment in segments[caseless:]]
+                if _segments_match(segments, prefix, parts):
+                    # Later first wildcard wins, then no "*", then fewer "+", then longer, then the greater text.
+                    first = 0 if pattern.startswith("+") else pattern.index("/+") + 1
+                    rank = (first, not prefix, -segments.count("+"), len(pattern) + prefix, "/".join(segments))
+                    if best is None or rank > best[0]:
+                        best = (rank, permission)
+                    elif rank == best[0]:  # two spellings of one rule
+                        best = (rank, best[1].merged(permission))
+        return best[1] if best else None
+
+    def allows(
+        self,
+        operation: Operation,
+        path: str,
+        data: MutableMapping[str, Any],
+        exists: bool | None = None,
+        *,
+        sudo: bool = False,
+        wrap_ttl: float = 0.0,
+        parameters: Sequence[Parameter] = (),
+    ) -> bool:
+        """Whether the operation may run. `exists` False makes an update a "create"; see `asks`. May set the `limit` of a listing."""
+        if self.root:
+            return True
+        permission = self.find(path, listing=operation in (Operation.LIST, Operation.SCAN))
+        if permission is None or (sudo and "sudo" not in permission.capabilities):
+            return False
+        granted = permission.capabilities
+        if operation is Operation.UPDATE:
+            needed = "create" if exists is False and ("create" in granted) != ("update" in granted) else "update"
+        else:
+            needed = operation.value
+        if needed not in granted:
+            return False
+        if wrap_ttl < permission.least_wrap or (permission.most_wrap and not 0 < wrap_ttl <= permission.most_wrap):
+            return False
+        if permission.page and operation in _LISTS:
+            return fits_page(data, permission.page, required="limit" in permission.required)
+        return operation not in _WITH_DATA or permission.permits_data(data, parameters)
+
+    def asks(self, operation: Operation, path: str) -> bool:
+        """Whether it matters to `allows` if there is something at `path` already."""
+        if self.root or operation is not Operation.UPDATE:
+            return False
+        permission = self.find(path)
+        return permission is not None and ("create" in permission.capabilities) != ("update" in permission.capabilities)
+
+    def shown(self, path: str) -> str:
+        """The template by which the keys of a listing of `path` are picked, "" for all."""
+        permission = None if self.root else self.find(path, listing=True)
+        return permission.shown if permission is not None else ""
+
+    def has_sudo(self, path: str) -> bool:
+        """Whether the path's rule carries the sudo capability."""
+        if self.root:
+            return True
+        permission = self.find(path)
+        return permission is not None and "sudo" in permission.capabilities
+
+    def capabilities(self, path: str) -> list[str]:
+        """The sorted answer of sys/capabilities: ["root"], ["deny"] or what is granted."""
+        if self.root:
+            return ["root"]
+        permission = self.find(self._paths.canonical(path, final_slash=True), listing=True)
+        return sorted(permission.capabilities) if permission and permission.capabilities else ["deny"]
+
+    def touches(self, mount: str) -> bool:
+        """Whether any rule grants something at or below `mount` (which ends in "/")."""
+        if self.root:
+            return True
+        for path, permission in self._exact.items():
+            if _grants(permission) and (path.startswith(mount) or path == mount[:-1]):
+                return True
+        for path, permission in self._prefix.items():
+            if _grants(permission) and (path.startswith(mount) or mount.startswith(path)):
+                return True
+        parts = mount[:-1].split("/")
+        return any(
+            _grants(permission) and _reaches(pattern.split("/"), prefix, parts)
+            for (pattern, prefix), permission in self._segments.items()
+        )
+
+
+def _lowered(path: str, segment: int) -> str:
+    parts = path.split("/", segment + 1)
+    return "/".join(part.lower() if at == segment else part for at, part in enumerate(parts))
+
+
+def _grants(permission: Permission) -> bool:
+    return bool(permission.capabilities - {"deny"})
+
+
+def _segments_match(pattern: list[str], prefix: bool, parts: list[str]) -> bool:
+    if len(parts) < len(pattern) or (not prefix and len(parts) != len(pattern)):
+        return False
+    last = len(pattern) - 1
+    for index, segment in enumerate(pattern):
+        if segment == "+" or segment == parts[index]:
+            continue
+        if not (prefix and index == last and parts[index].startswith(segment)):
+            return False
+    return True
+
+
+def _reaches(pattern: list[str], prefix: bool, mount: list[str]) -> bool:
+    for index, part in enumerate(mount):
+        if index >= len(pattern):
+            return prefix
+        segment = pattern[index]
+        if segment not in ("+", part):
+            return prefix and index == len(pattern) - 1 and part.startswith(segment)
+    return True

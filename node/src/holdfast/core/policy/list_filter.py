@@ -1,0 +1,134 @@
+# SPDX-License-Identifier: Apache-2.0
+"""What a policy says of listings: the size of a page, and which keys its tokens see."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, MutableMapping
+from dataclasses import dataclass
+from functools import lru_cache
+from typing import Any
+
+from holdfast.eventloop.time_slice import Turns
+from holdfast.logical.response import Answer, ApiError
+
+# A minus next to a brace, with white space behind it, takes the white space of the text beside the field away, as in Go.
+_SPACE = " \t\r\n"
+_OPEN = re.compile(r"\{\{(-(?=[ \t\r\n]))?[ \t\r\n]*+\.(path|key)")
+_TEXT = r'"([^"\\\n]*+(?:\\["\\][^"\\\n]*+)*)"'  # of Go's other escapes none is known here
+_FUNCTION = re.compile(
+    rf"[ \t\r\n]*+\|[ \t\r\n]*+(?:(lowercase|uppercase)|replace[ \t\r\n]++{_TEXT}[ \t\r\n]++{_TEXT})"
+)
+_CLOSE = re.compile(r"[ \t\r\n]*+((?<=[ \t\r\n])-)?\}\}")
+_ESCAPED = re.compile(r"\\(.)")
+_LONGEST = 65_536  # characters of a path, which functions can make longer
+
+Step = Callable[[str], str]
+
+
+@dataclass(frozen=True, slots=True)
+class Field:
+    """`{{ .key | … }}` or `{{ .path | … }}`."""
+
+    name: str
+    steps: tuple[Step, ...]
+
+
+@lru_cache(maxsize=256)
+def parse(template: str) -> tuple[str | Field, ...]:
+    """The parts of a `list_scan_response_keys_filter_path`. Raises ValueError for what is no such template.
+
+    `{{ .path }}` is that of the listing; `| replace "a" "b"`, `| lowercase` and `| uppercase` may follow. `{{- .key -}}` takes
+    the white space on both sides away. The time that it takes is proportional to the length: it runs on the event loop.
+    """
+    parts: list[str | Field] = []
+    position = 0
+    trimmed = ""  # what goes from the beginning of the next text
+    while (begin := template.find("{{", position)) >= 0:
+        text = template[position:begin].lstrip(trimmed)
+        field = _OPEN.match(template, begin)
+        if field is None:
+            raise ValueError("it may hold {{ .path }} and {{ .key }} only")
+        parts.append(text.rstrip(_SPACE) if field[1] else text)
+        steps, position = [], field.end()
+        while function := _FUNCTION.match(template, position):
+            steps.append(_step(*function.groups()))
+            position = function.end()
+        close = _CLOSE.match(template, position)
+        if close is None:
+            rest = template[position : position + 40].partition("}}")[0].strip()
+            hint = r" (a text may have the escapes \" and \\ only)" if "\\" in rest else ""
+            raise ValueError(f"it has something else than replace, lowercase and uppercase: {rest}{hint}")
+        parts.append(Field(field[2], tuple(steps)))
+        position, trimmed = close.end(), _SPACE if close[1] else ""
+    return (*parts, template[position:].lstrip(trimmed))
+
+
+def _step(case: str | None, old: str, new: str) -> Step:
+    if case:
+        return str.lower if case == "lowercase" else str.upper
+    old, new = _ESCAPED.sub(r"\1", old), _ESCAPED.sub(r"\1", new)
+
+    def replace(value: str) -> str:
+        if value.count(old) * len(new) > _LONGEST:
+            raise OverflowError
+        return value.replace(old, new)
+
+    return replace
+
+
+def keys_path(template: str, path: str, key: str) -> str:
+    """The path that a template names for a key; "" for one that is longer than any path. Raises ValueError as `parse`."""
+    found = []
+    try:
+        for part in parse(template):
+            if isinstance(part, Field):
+                value = path if part.name == "path" else key
+                for step in part.steps:
+                    value = step(value)
+                found.append(value)
+            else:
+                found.append(part)
+    except OverflowError:
+        return ""
+    return "".join(found)
+
+
+def check_filter(template: str) -> None:
+    """Raises ValueError when `template` cannot tell keys from each other, or cannot be read."""
+    if keys_path(template, "a/", "one") == keys_path(template, "a/", "two"):
+        raise ValueError("it has no {{ .key }}")
+
+
+def fits_page(data: MutableMapping[str, Any], longest: int, *, required: bool) -> bool:
+    """Whether a listing keeps to `pagination_limit`. Its `limit` is put to `longest` where it is left out, zero or "max"."""
+    limit = data.get("limit")
+    if limit is None:
+        if required:
+            return False
+    elif str(limit) != "max":
+        if not re.fullmatch(r"\d{1,18}", str(limit), re.ASCII) or int(limit) > longest:
+            return False
+        if int(limit):
+            return True
+    data["limit"] = str(longest)
+    return True
+
+
+async def filtered(answer: Answer | None, template: str, path: str, sees: Callable[[str], bool]) -> Answer | None:
+    """`answer` of a listing with only those keys whose path `sees` allows."""
+    data = answer.data if answer is not None else None
+    if not isinstance(data, dict) or not isinstance(data.get("keys"), list):
+        return answer
+    kept = []
+    with Turns() as rest:
+        for key in data["keys"]:
+            await rest()  # a policy may have thousands of rules
+            if sees(keys_path(template, path, key)):
+                kept.append(key)
+    if not kept and data["keys"]:
+        raise ApiError(404)  # as for a directory that has nothing
+    data["keys"] = kept
+    if isinstance(about := data.get("key_info"), dict):
+        data["key_info"] = {key: about[key] for key in kept if key in about}
+    return answer

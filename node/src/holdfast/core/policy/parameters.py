@@ -1,0 +1,198 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Compares the parameters of a request with `allowed_parameters` and `denied_parameters`. Pure.
+
+Both sides are read as the handler reads that parameter, so no other spelling of a value gets past a rule.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping, Sequence
+from typing import Any
+
+from holdfast.logical import fields
+from holdfast.logical.path_spec import Parameter
+from holdfast.logical.response import ApiError
+
+Rules = dict[str, list[Any]]
+"""The values that a rule names, by lower-case parameter name. An empty list stands for every value."""
+
+_COMPARED = 20_000_000  # characters of a value, times the texts of a rule that it is compared with: some milliseconds
+_PER_ITEM = 1000  # what one more item of a list costs, in such characters
+_READERS: dict[str, Callable[[Mapping[str, Any], str], Any]] = {
+    "bool": fields.boolean,
+    "int": fields.integer,
+    "duration": lambda data, name: fields.duration(data, name, signed=True),
+    "map": fields.pairs,
+}
+_UNREADABLE = object()
+
+
+def permits(allowed: Rules, denied: Rules, data: Mapping[str, Any], parameters: Sequence[Parameter]) -> bool:
+    """Return whether `data` passes both rules. Raises ApiError 400 for a value that is too long to be compared.
+
+    Names are looked up in lower case, so two spellings of one name are both checked.
+    """
+    if not data or not (allowed or denied):
+        return True
+    if "*" in denied:
+        return False
+    declared = {item.name: item for item in parameters}
+    for name, value in data.items():
+        name = name.lower()
+        parameter = declared.get(name)
+        if parameter is not None and parameter.same_as and data.get(parameter.same_as) and value in (None, "", [], 0):
+            others: Mapping[str, Parameter] = {}  # An empty alias beside its main name has no effect.
+        else:
+            others = declared
+        values = _rule_for(denied, name, others)
+        if values is not None and _matches(value, values, parameter, denies=True):
+            return False
+        if allowed and name not in allowed and "*" not in allowed:
+            return False
+        values = _rule_for(allowed, name, others)
+        if values is not None and not _matches(value, values, parameter, denies=False):
+            return False
+    return True
+
+
+def _rule_for(rules: Rules, name: str, declared: Mapping[str, Parameter]) -> list[Any] | None:
+    """Return the rule of a parameter, or else that of its other name. To ban an alias altogether does not ban the main name."""
+    if name in rules or name not in declared:
+        return rules.get(name)
+    if main := declared[name].same_as:
+        return rules.get(main)
+    return next((rules[item.name] for item in declared.values() if item.same_as == name and rules.get(item.name)), None)
+
+
+def _matches(value: Any, values: list[Any], parameter: Parameter | None, *, denies: bool) -> bool:
+    """Return whether a rule names the value. One item of a list is enough to deny it, and all have to be allowed."""
+    if not values:
+        return True
+    _check_size([value], len(values))
+    as_sent = any(_is(value, one, denies) for one in values)
+    if parameter is not None and parameter.kind in ("[]string", "[]int"):
+        named = [_items(one, parameter, denies) for one in values]
+        return (denies and as_sent) or _matches_items(_items(value, parameter, denies), named, denies)
+    if as_sent:
+        return True
+    if parameter is not None:
+        read = _read(value, parameter)
+        if isinstance(read, dict) and read:
+            pairs = [f"{name}={text}" for name, text in read.items()]
+            if _matches_items(pairs, [[one] for one in values if isinstance(one, str)], denies):
+                return True
+        text = _read(value, Parameter(parameter.name, normalize=parameter.normalize))
+        return any(
+            (read is not _UNREADABLE and read == _read(one, parameter))
+            or (isinstance(one, str) and _is(text, one, denies))
+            for one in values
+        )
+    if isinstance(value, list) and value:  # Data of a secret: nothing is split or converted.
+        return _matches_items(value, [[one] for one in values], denies)
+    return False
+
+
+def _matches_items(items: list[Any], named: list[list[Any]], denies: bool) -> bool:
+    """Compare the items of a list. An entry of the rule that has several items names just that combination."""
+    _check_size(items, sum(not _is_literal(one) for combination in named for one in combination))
+    texts = {item for item in items if isinstance(item, str)}
+
+    def fits(item: Any, one: Any, combination: list[Any]) -> bool:
+        return _is(item, one, denies or (one == "*" and len(combination) > 1))
+
+    def present(combination: list[Any]) -> bool:
+        return len(items) >= len(combination) and all(
+            one in texts if _is_literal(one) else any(fits(item, one, combination) for item in items)
+            for one in combination
+        )
+
+    def covers(choices: list[Any], combination: list[Any]) -> bool:
+        literals, others = set(filter(_is_literal, choices)), [one for one in choices if not _is_literal(one)]
+        return all(
+            (isinstance(item, str) and item in literals) or any(fits(item, one, combination) for one in others)
+            for item in items
+        )
+
+    if denies:
+        return any(map(present, named))
+    singles = [combination[0] for combination in named if len(combination) == 1]
+    return covers(singles, []) or any(len(one) > 1 and present(one) and covers(one, one) for one in named)
+
+
+def _is_literal(named: Any) -> bool:
+    return isinstance(named, str) and "*" not in named
+
+
+def _items(value: Any, parameter: Parameter, denies: bool) -> list[Any]:
+    """Return the items of a list or of a comma-separated text. An empty list is the one item "".
+
+    A denial splits at every comma. A permission splits only where the handler does.
+    """
+    splits = denies or (parameter.commas and not isinstance(value, list))
+    given = value if isinstance(value, list) else [] if value is None else [value]
+    fields.check_length(given, parameter.name)
+    found: list[Any] = []
+    for item in given:
+        if isinstance(item, dict | list):
+            found.append(item)
+        else:
+            parts = fields.parts(str(item), parameter.name) if splits else filter(None, [str(item).strip()])
+            found += map(parameter.normalize, parts)
+            fields.check_length(found, parameter.name)
+    if parameter.kind == "[]int":
+        numbers = [_read(item, Parameter(parameter.name, "int")) for item in found]
+        found = [item if number is _UNREADABLE else str(number) for item, number in zip(found, numbers, strict=True)]
+    return found or [""]
+
+
+def _read(value: Any, parameter: Parameter) -> Any:
+    name = parameter.name
+    try:
+        if parameter.kind in _READERS:
+            return _READERS[parameter.kind]({name: value}, name)
+        return parameter.normalize(fields.string({name: value}, name))
+    except ApiError:
+        return _UNREADABLE
+
+
+def _check_size(items: list[Any], count: int) -> None:
+    size = sum(len(item) for item in items if isinstance(item, str))
+    if len(items) == 1 and size * count > _COMPARED:
+        raise ApiError(
+            400, f"a text of {size} characters is too long for a policy that compares it with {count} others"
+        )
+    if (size + _PER_ITEM * (len(items) - 1)) * count > _COMPARED:
+        raise ApiError(
+            400, f"a list of {len(items)} items is too long for a policy that compares it with {count} others"
+        )
+
+
+def _is(value: Any, named: Any, wide: bool) -> bool:
+    """Return whether `named` stands for the value. As in OpenBao a "*" counts at either end of a longer text; `wide`: anywhere."""
+    if isinstance(named, str) and isinstance(value, str) and "*" in named and (wide or named != "*"):
+        return _fits(value, _pieces(named, wide))
+    return bool(named == value) and isinstance(named, bool) == isinstance(value, bool)
+
+
+def _pieces(pattern: str, wide: bool) -> list[str]:
+    """What stands between the "*" that count."""
+    if wide:
+        return pattern.split("*")
+    before, after = pattern.startswith("*"), pattern.endswith("*")
+    return [""] * before + [pattern[before : len(pattern) - after]] + [""] * after
+
+
+def _fits(value: str, pieces: list[str]) -> bool:
+    """Whether `value` is the pieces in their order, with anything between. A regular expression takes a hundred times as long."""
+    first, last = pieces[0], pieces[-1]
+    if len(pieces) == 1:
+        return value == first
+    position, end = len(first), len(value) - len(last)
+    if position > end or not value.startswith(first) or not value.endswith(last):
+        return False
+    for piece in pieces[1:-1]:
+        position = value.find(piece, position, end)
+        if position < 0:
+            return False
+        position += len(piece)
+    return True

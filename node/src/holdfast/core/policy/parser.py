@@ -1,0 +1,175 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A policy text to its rules, or to a sentence for its author. Pure."""
+
+from __future__ import annotations
+
+import math
+import re
+from datetime import datetime
+from typing import Any
+
+from holdfast import durations
+from holdfast.core.paths import Paths
+from holdfast.core.policy.acl import Permission, Rule, merged_parameters
+from holdfast.core.policy.hcl import PolicySyntaxError, parse
+from holdfast.core.policy.list_filter import check_filter
+from holdfast.core.policy.parameters import Rules
+
+CAPABILITIES = frozenset({"create", "read", "update", "patch", "delete", "list", "scan", "sudo", "deny"})
+_LEGACY = {  # from before patch and scan existed: OpenBao does not grant them either
+    "deny": ["deny"],
+    "read": ["read", "list"],
+    "write": ["create", "read", "update", "delete", "list"],
+    "sudo": ["create", "read", "update", "delete", "list", "sudo"],
+}
+_ATTRIBUTES = {
+    "capabilities", "policy", "allowed_parameters", "denied_parameters", "required_parameters", "comment", "expiration",
+    "pagination_limit", "list_scan_response_keys_filter_path", "min_wrapping_ttl", "max_wrapping_ttl",
+}  # fmt: skip
+_MISSING = {
+    "mfa_methods": "there is no multi-factor authentication",
+    "control_group": "there are no control groups",
+}
+
+
+def parse_policy(text: str, paths: Paths) -> list[Rule]:
+    """The rules of a policy text that apply. Raises PolicySyntaxError with a sentence for the author."""
+    return read_policy(text, paths)[0]
+
+
+def read_policy(text: str, paths: Paths) -> tuple[list[Rule], list[str]]:
+    """Return the rules that apply, and a warning for each other one. Raises as `parse_policy`.
+
+    Rules whose path holds an identity template never apply, as for OpenBao's tokens without an entity.
+    """
+    attributes, blocks = parse(text)
+    unknown = set(attributes) - {"name", "comment"}
+    if unknown:
+        raise PolicySyntaxError(f'invalid key "{min(unknown)}"; a policy holds path blocks only')
+    rules = [(path, _rule(path, body, paths)) for path, body in blocks]
+    warnings = [_template_warning(path, rule) for path, rule in rules if "{{" in rule.path]
+    return [rule for _, rule in rules if "{{" not in rule.path], warnings
+
+
+def _template_warning(path: str, rule: Rule) -> str:
+    effect = "denies" if "deny" in rule.permission.capabilities else "grants"
+    return (
+        f'the rule for path "{path}" {effect} nothing: its template needs identity, which this server does not have. '
+        "Write the path out, in a policy for each user"
+    )
+
+
+def _rule(path: str, body: dict[str, Any], paths: Paths) -> Rule:
+    where = f'path "{path}"'
+    for name, reason in _MISSING.items():
+        if name in body:
+            raise PolicySyntaxError(f"{where}: {name} is not supported because {reason}; remove it")
+    unknown = set(body) - _ATTRIBUTES
+    if unknown:
+        raise PolicySyntaxError(f'{where}: invalid key "{min(unknown)}"')
+    capabilities = body.get("capabilities")
+    if "policy" in body:
+        if not isinstance(body["policy"], str) or body["policy"] not in _LEGACY:
+            raise PolicySyntaxError(f'{where}: invalid policy "{body["policy"]}"')
+        capabilities = [*_LEGACY[body["policy"]], *(capabilities or [])]
+    if capabilities is None:
+        capabilities = []
+    if not isinstance(capabilities, list):
+        raise PolicySyntaxError(f"{where}: capabilities must be a list")
+    for capability in capabilities:
+        if not isinstance(capability, str) or capability not in CAPABILITIES:
+            raise PolicySyntaxError(f'{where}: invalid capability "{capability}"')
+    required = body.get("required_parameters", [])
+    if not isinstance(required, list) or any(not isinstance(name, str) for name in required):
+        raise PolicySyntaxError(f"{where}: required_parameters must be a list of names")
+    permission = Permission(
+        frozenset({"deny"}) if "deny" in capabilities else frozenset(capabilities),
+        _parameters(where, body, "allowed_parameters"),
+        _parameters(where, body, "denied_parameters"),
+        [name.lower() for name in required],
+        _page(where, body),
+        _shown(where, body, capabilities),
+        _wrapping_ttl(where, body, "min_wrapping_ttl"),
+        _wrapping_ttl(where, body, "max_wrapping_ttl"),
+    )
+    if 0 < permission.most_wrap < permission.least_wrap:
+        raise PolicySyntaxError(f"{where}: max_wrapping_ttl cannot be less than min_wrapping_ttl")
+    if not _balanced(path):
+        raise PolicySyntaxError(f"{where}: unbalanced templating characters; every {{{{ needs its }}}}")
+    if "+*" in path:
+        raise PolicySyntaxError(f"{where}: invalid use of wildcards ('+*' is forbidden)")
+    prefix = path.endswith("*")
+    if path.startswith("//"):  # one slash may be there; no request's path begins with another
+        return Rule(path, prefix, False, permission, _expires(where, body))
+    path = paths.canonical(path.removesuffix("*") if prefix else path, final_slash=prefix)
+    segments = path.startswith("+/") or "/+" in path or path == "+"
+    return Rule(path, prefix, segments, permission, _expires(where, body))
+
+
+def _balanced(path: str) -> bool:
+    """Whether every "{{" has its "}}", as OpenBao counts them: half a template is a mistake, and the rule may be one that denies."""
+    before, *templates = path.split("{{")
+    return "}}" not in before and all(part.count("}}") == 1 for part in templates)
+
+
+def _page(where: str, body: dict[str, Any]) -> int:
+    value = body.get("pagination_limit", 0)
+    if isinstance(value, str) and re.fullmatch(r"\d{1,18}", value, re.ASCII):
+        value = int(value)
+    if isinstance(value, bool) or not isinstance(value, int) or value < 0:
+        raise PolicySyntaxError(f"{where}: pagination_limit must be a whole number")
+    return value
+
+
+def _wrapping_ttl(where: str, body: dict[str, Any], name: str) -> float:
+    try:
+        seconds = durations.parse(body.get(name))
+    except ValueError as error:
+        raise PolicySyntaxError(f"{where}: error parsing {name}: {error}") from None
+    if seconds < 0:
+        raise PolicySyntaxError(f"{where}: {name} cannot be negative")
+    return seconds
+
+
+def _shown(where: str, body: dict[str, Any], capabilities: list[str]) -> str:
+    name = "list_scan_response_keys_filter_path"
+    value = body.get(name, "")
+    if not isinstance(value, str):
+        raise PolicySyntaxError(f"{where}: {name} must be a text")
+    if value and "list" not in capabilities:
+        raise PolicySyntaxError(f"{where}: {name} needs to be used on a path with the list capability")
+    try:
+        if value:
+            check_filter(value)
+    except ValueError as error:
+        raise PolicySyntaxError(f"{where}: {name} cannot be used: {error}") from None
+    return value
+
+
+def _expires(where: str, body: dict[str, Any]) -> float:
+    """When the rule ends, as a date of RFC 3339 or in Unix seconds."""
+    value = body.get("expiration")
+    if value in (None, ""):
+        return math.inf
+    try:
+        if isinstance(value, bool) or not isinstance(value, int | str):
+            raise TypeError
+        if isinstance(value, str) and not value.isdigit():
+            moment = datetime.fromisoformat(value)
+            if moment.tzinfo is None:
+                raise ValueError
+            return moment.timestamp()
+        return float(value)
+    except (ValueError, TypeError, OverflowError):
+        raise PolicySyntaxError(f"{where}: invalid expiration time; it looks like 2030-01-31T12:00:00Z") from None
+
+
+def _parameters(where: str, body: dict[str, Any], name: str) -> Rules:
+    value = body.get(name) or {}
+    found: Rules = {}
+    for part in value if isinstance(value, list) else [value]:  # JSON may have a list of blocks
+        if not isinstance(part, dict) or any(not isinstance(values, list) for values in part.values()):
+            raise PolicySyntaxError(f"{where}: {name} must map names to lists of values")
+        for key, values in part.items():  # two spellings of one name add up, as in two policies
+            found = merged_parameters(found, {key.lower(): values})
+    return found

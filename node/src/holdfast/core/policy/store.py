@@ -1,0 +1,338 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The policy store: sys/policy/<name> in the barrier, compiled once and kept until a change (reference/api.md: Mounts)."""
+
+from __future__ import annotations
+
+import asyncio
+import json
+import logging
+import time
+from collections.abc import Iterable
+from dataclasses import dataclass, field
+from datetime import UTC, datetime
+from typing import Any
+
+from holdfast.auth.token.entry import WRAPPING
+from holdfast.barrier.barrier import Barrier
+from holdfast.core.paths import Paths
+from holdfast.core.policy.acl import Acl, Rule
+from holdfast.core.policy.hcl import PolicySyntaxError, decode
+from holdfast.core.policy.parser import parse_policy, read_policy
+from holdfast.core.upgrade_guard import SAFEGUARDS, needs_format
+from holdfast.eventloop.keyed_lock import Queues
+from holdfast.logical.response import ApiError
+from holdfast.storage.space_freeing import makes_room
+from holdfast.storage.types import ABSENT, EntryTooLarge, Item, PreconditionFailed, RaftMembership, Version
+
+PREFIX = "sys/policy/"
+_MAX_LOGGED = 100  # policies that get a log line of their own
+_MAX_COMPILED = 10_000
+_ATTEMPTS = 5
+_NO_EXPIRATION = ("", "0001-01-01T00:00:00Z")
+# Fields of a policy. One with an expiration cannot be used here; whoever writes it anew ends that.
+_STORED = frozenset(("DataVersion", "CASRequired", "Raw", "Type", "Templated", "Modified", "Expiration"))
+DEFAULT_POLICY = """
+# Allow tokens to look up their own properties
+path "auth/token/lookup-self" {
+    capabilities = ["read"]
+}
+
+# Allow tokens to renew themselves
+path "auth/token/renew-self" {
+    capabilities = ["update"]
+}
+
+# Allow tokens to revoke themselves
+path "auth/token/revoke-self" {
+    capabilities = ["update"]
+}
+
+# Allow a token to look up its own capabilities on a path
+path "sys/capabilities-self" {
+    capabilities = ["update"]
+}
+
+# Allow a token to manage its own cubbyhole
+path "cubbyhole/*" {
+    capabilities = ["create", "read", "update", "delete", "list", "scan"]
+}
+
+# Allow a token to wrap any value, and to look up and unwrap wrapping tokens
+path "sys/wrapping/wrap" {
+    capabilities = ["update"]
+}
+path "sys/wrapping/lookup" {
+    capabilities = ["update"]
+}
+path "sys/wrapping/unwrap" {
+    capabilities = ["update"]
+}
+"""
+_WRAPPING_POLICY = """
+path "cubbyhole/response" {
+    capabilities = ["create", "read"]
+}
+
+path "sys/wrapping/unwrap" {
+    capabilities = ["update"]
+}
+"""
+
+
+_DEFAULT_RAW = json.dumps(DEFAULT_POLICY).encode()
+
+
+@dataclass(frozen=True, slots=True)
+class Policy:
+    """A stored policy; `modified` is RFC 3339."""
+
+    name: str
+    text: str
+    version: int
+    modified: str
+    cas_required: bool = False
+    more: dict[str, Any] = field(default_factory=dict)  # what a later version has stored beside; it is kept
+
+    def to_bytes(self) -> bytes:
+        """OpenBao's stored form."""
+        fields = {
+            **self.more,
+            "DataVersion": self.version,
+            "CASRequired": self.cas_required,
+            "Raw": self.text,
+            "Type": 0,
+            "Templated": False,
+            "Modified": self.modified,
+        }
+        return json.dumps(fields).encode()
+
+    @classmethod
+    def from_bytes(cls, name: str, value: bytes) -> Policy:
+        """The inverse of `to_bytes`."""
+        fields = json.loads(value)
+        return cls(
+            name,
+            fields.get("Raw") or "",
+            fields.get("DataVersion", 1),
+            fields.get("Modified", ""),
+            fields.get("CASRequired", False),
+            {key: value for key, value in fields.items() if key not in _STORED},
+        )
+
+
+_ROOT = Acl((), Paths(), root=True)
+_NOTHING = Acl((), Paths())
+_UNWRAPS = Acl([parse_policy(_WRAPPING_POLICY, Paths())], Paths())
+_LOGGER = logging.getLogger("holdfast.core")
+
+
+def _now() -> str:
+    return datetime.now(UTC).isoformat().replace("+00:00", "Z")
+
+
+def built_in() -> dict[str, bytes]:
+    """What init stores: the default policy (root needs no text)."""
+    return {PREFIX + "default": Policy("default", DEFAULT_POLICY, 1, _now()).to_bytes()}
+
+
+@dataclass(frozen=True, slots=True)
+class _Compiled:
+    """A policy as of a version; `rules` None: it cannot be read, because of `reason`."""
+
+    version: Version
+    rules: list[Rule] | None
+    reason: str = ""
+
+
+def _compile(version: Version, name: str, stored: bytes, paths: Paths) -> _Compiled:
+    """Never raises: whatever other software has stored, a restore or a downgrade can bring it here."""
+    try:
+        policy = Policy.from_bytes(name, stored)
+        if str(json.loads(stored).get("Expiration") or "") not in _NO_EXPIRATION:
+            return _Compiled(version, None, "it has an expiration, which is not supported")
+        if not policy.text:
+            return _Compiled(version, None, "it has no text")
+        return _Compiled(version, read_policy(policy.text, paths)[0])
+    except PolicySyntaxError as error:
+        return _Compiled(version, None, str(error))
+    except Exception as error:
+        return _Compiled(version, None, f"its stored form is unknown ({type(error).__name__})")
+
+
+class PolicyStore:
+    """Policies by lower-case name. Writes go through the leader's barrier.
+
+    What is compiled counts only while the stored policies have the versions it was made from, so no change can be
+    missed, not even one whose commit was cut off and took effect later.
+    """
+
+    def __init__(self, barrier: Barrier, paths: Paths, cluster: RaftMembership | None = None) -> None:
+        self._barrier = barrier
+        self._cluster = cluster
+        self._paths = paths
+        self._queues = Queues()  # of those who write a policy, by name
+        self._rules: dict[str, _Compiled] = {}
+        self._parsing: dict[tuple[str, Version], asyncio.Task[_Compiled]] = {}
+        self._logged: set[tuple[str, Version]] = set()
+        self._acls: dict[tuple[str, ...], tuple[list[Version], Acl]] = {}
+
+    def forget(self) -> None:
+        """Drop everything compiled: the state below has changed."""
+        self._rules.clear()
+        self._acls.clear()
+
+    async def names(self) -> list[str]:
+        """Every policy, "root" included, sorted."""
+        return sorted({*await self._stored(), "root"} - {WRAPPING})
+
+    async def _stored(self) -> list[str]:
+        """A name may hold slashes."""
+        return [key[len(PREFIX) :] async for page in self._barrier.scan(PREFIX) for key in page]
+
+    async def get(self, name: str) -> Policy | None:
+        """A policy, or None; "root" has an empty text."""
+        name = name.lower()
+        if name == "root":
+            return Policy("root", "", 0, "")
+        if name == WRAPPING:
+            return Policy(WRAPPING, _WRAPPING_POLICY, 0, "")
+        item = await self._barrier.get(PREFIX + name)
+        return None if item is None else Policy.from_bytes(name, item.value)
+
+    async def put(self, name: str, text: str, cas: int | None = None, cas_required: bool = False) -> list[str]:
+        """Store a policy, and return warnings for its author.
+
+        Raises ApiError 400 on bad text, a reserved name and on a wrong `cas` (-1: must not exist), and EntryTooLarge.
+        """
+        name = name.lower()
+        if name in ("root", WRAPPING):
+            raise ApiError(400, f'cannot update "{name}" policy')
+        if not text:
+            raise ApiError(400, "'policy' parameter not supplied or empty")
+        try:
+            text, rules, warnings = await asyncio.to_thread(self._read, text)  # a long text takes seconds
+        except PolicySyntaxError as error:
+            raise ApiError(400, f"failed to parse policy: {error}") from None
+        if any(rule.permission.least_wrap or rule.permission.most_wrap for rule in rules):
+            needs_format(self._cluster, SAFEGUARDS, "a policy that asks for response wrapping")
+        async with self._queues.turn(name):
+            for _ in range(_ATTEMPTS):
+                item = await self._barrier.get(PREFIX + name)
+                known = None if item is None else Policy.from_bytes(name, item.value)
+                if cas is None and (cas_required or (known is not None and known.cas_required)):
+                    raise ApiError(400, "check-and-set parameter required for this call")
+                if cas == -1 and known is not None:
+                    raise ApiError(400, "check-and-set parameter set to -1 on existing entry")
+                if cas not in (None, -1) and cas != (known.version if known else 0):
+                    raise ApiError(400, "check-and-set parameter did not match the current version")
+                number, more = (known.version + 1, known.more) if known else (1, {})
+                policy = Policy(name, text, number, _now(), cas_required, more)
+                expected = {PREFIX + name: item.version if item else ABSENT}
+                try:
+                    version = await self._barrier.transaction(expected, {PREFIX + name: policy.to_bytes()})
+                except PreconditionFailed:
+                    continue
+                self._rules[name] = _Compiled(version, rules)
+                return warnings
+        raise ApiError(409, "the policy kept changing while it was being written; try again")
+
+    def _read(self, text: str) -> tuple[str, list[Rule], list[str]]:
+        """The plain text, its rules and warnings. Raises PolicySyntaxError, and EntryTooLarge before the parser begins."""
+        text, limit = decode(text), self._barrier.value_limit
+        if limit and len(text) > limit:
+            raise EntryTooLarge(
+                f"the policy is too large: it has {len(text)} characters, a value may have {limit} bytes"
+            )
+        return text, *read_policy(text, self._paths)
+
+    @makes_room
+    async def delete(self, name: str) -> None:
+        """Remove a policy; absent is fine. Raises ApiError 400 on the built-in ones."""
+        name = name.lower()
+        if name in ("root", "default", WRAPPING):
+            raise ApiError(
+                400, f"cannot delete {name} policy" if name == "default" else f'cannot delete "{name}" policy'
+            )
+        self._rules.pop(name, None)
+        if await self._barrier.get(PREFIX + name) is not None:
+            await self._barrier.transaction({}, {}, (PREFIX + name,))
+
+    async def acl(self, names: Iterable[str]) -> Acl:
+        """The compiled permissions of a token with these policies; unknown names grant nothing."""
+        key = tuple(names)
+        if "root" in key:
+            return _ROOT
+        if WRAPPING in key:
+            return _UNWRAPS
+        stored = self._barrier.stored
+        items = [await stored(PREFIX + name) for name in key]
+        versions = [ABSENT if item is None else item.version for item in items]
+        known = self._acls.get(key)
+        # Equal versions were there all the time, so together; only of an absent policy nothing says so.
+        good = known is not None and known[0] == versions and (len(key) == 1 or ABSENT not in versions)
+        if known is not None and good and known[1].since <= time.time() < known[1].until:
+            return known[1]
+        for _ in range(_ATTEMPTS):
+            compiled = [await self._compiled(name, version) for name, version in zip(key, versions, strict=True)]
+            items = [await stored(PREFIX + name) for name in key]
+            versions = [ABSENT if item is None else item.version for item in items]
+            if versions == [policy.version for policy in compiled]:
+                break
+        else:
+            raise ApiError(503, "the policies of the token kept changing while they were being read; try again")
+        # What cannot be read may deny something: it denies everything, whatever the other policies allow.
+        readable = [policy.rules for policy in compiled if policy.rules is not None]
+        acl = Acl(readable, self._paths) if len(readable) == len(compiled) else _NOTHING
+        if len(self._acls) > 10_000:
+            self._acls.clear()
+        self._acls[key] = versions, acl
+        return acl
+
+    async def _compiled(self, name: str, version: Version) -> _Compiled:
+        """A policy that had this version a moment ago; a later one, if it has changed since."""
+        known = self._rules.get(name)
+        if known is None or known.version != version:
+            item = await self._barrier.get(PREFIX + name)
+            known = self._keep(name, _Compiled(ABSENT, []) if item is None else await self._parsed(name, item))
+        return known
+
+    async def _parsed(self, name: str, item: Item) -> _Compiled:
+        """Parsed in a thread, once for all who wait: it can take seconds, and after a change of leader everybody asks."""
+        key = name, item.version
+        task = self._parsing.get(key)
+        if task is None:
+            work = asyncio.to_thread(_compile, item.version, name, item.value, self._paths)
+            task = self._parsing[key] = asyncio.get_running_loop().create_task(work)
+            task.add_done_callback(lambda _: self._parsing.pop(key, None))
+        return await asyncio.shield(task)
+
+    def _keep(self, name: str, compiled: _Compiled) -> _Compiled:
+        if len(self._rules) > _MAX_COMPILED:
+            self._rules.clear()
+        self._rules[name] = compiled
+        told = name, compiled.version
+        if compiled.rules is None and told not in self._logged and len(self._logged) < _MAX_LOGGED:
+            self._logged.add(told)
+            _LOGGER.error("%s (%s)", _denies_all(name), compiled.reason)
+        return compiled
+
+    async def unreadable(self, *, pause: float = 0.0) -> list[str]:
+        """A sentence for each stored policy that cannot be read; new ones are logged. `pause`: rest, as a multiple of work."""
+        found: list[str] = []
+        loop = asyncio.get_running_loop()
+        for name in await self._stored():
+            item = await self._barrier.get(PREFIX + name)
+            known = self._rules.get(name)
+            if item is None or _DEFAULT_RAW in item.value:  # this one needs no look
+                continue
+            if known is None or known.version != item.version:
+                begin = loop.time()
+                known = self._keep(name, await self._parsed(name, item))
+                await asyncio.sleep(pause * (loop.time() - begin))
+            if known.rules is None:
+                found.append(_denies_all(name))
+        return found
+
+
+def _denies_all(name: str) -> str:
+    return f'policy "{name}" cannot be read and denies everything to its tokens; write it again'

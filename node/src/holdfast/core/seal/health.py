@@ -1,0 +1,75 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Tests the seal of an unsealed server regularly. Otherwise only its next restart would show that the seal is dead."""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+import time
+
+from holdfast.barrier.memory import wipe
+from holdfast.core.seal.configured import OwnSeals
+from holdfast.seals.registry import SHARED
+from holdfast.seals.types import SEAL_CONFIG_KEY, UNSEAL_KEYS_KEY, SealConfig, SealError
+from holdfast.storage.types import Storage, StorageError
+
+_HEALTHY, _FAILING = 30.0, 5.0  # seconds between two tests
+
+
+class SealHealth:
+    """Runs from `start` to `stop`, on leaders and standbys alike."""
+
+    def __init__(self, storage: Storage, seals: OwnSeals, logger: logging.Logger) -> None:
+        self._storage = storage
+        self._seals = seals
+        self._logger = logger
+        self._task: asyncio.Task[None] | None = None
+        self._since: float | None = None
+        self._reason = ""
+
+    @property
+    def failing_for(self) -> float | None:
+        """Return the seconds since the seal began to fail, or None while it works."""
+        return None if self._since is None else time.monotonic() - self._since
+
+    def start(self) -> None:
+        """Begin to test, also without a seal block: another server may migrate the cluster to one."""
+        self.stop()
+        self._task = asyncio.get_running_loop().create_task(self._run())
+
+    def stop(self) -> None:
+        """End the tests and forget their result."""
+        if self._task is not None:
+            self._task.cancel()
+        self._task, self._since, self._reason = None, None, ""
+
+    async def _run(self) -> None:
+        while True:
+            await asyncio.sleep(_HEALTHY if self._since is None else _FAILING)
+            try:
+                await self._test()
+            except StorageError:
+                continue
+            except SealError as error:
+                self._failed(str(error))
+            else:
+                if self._since is not None:
+                    self._logger.info("the seal works again")
+                self._since, self._reason = None, ""
+
+    async def _test(self) -> None:
+        """Do what a restart and a snapshot need. Raises SealError and StorageError."""
+        config, root_key = await self._storage.get(SEAL_CONFIG_KEY), await self._storage.get(UNSEAL_KEYS_KEY)
+        if config is None or root_key is None or (kind := SealConfig.from_bytes(config.value).type) == SHARED:
+            return
+        seal = await self._seals.usable(kind)
+        await self._seals.check_files(kind)
+        wipe(await seal.unwrap(root_key.value))
+        await seal.wrap(b"test")
+
+    def _failed(self, reason: str) -> None:
+        if self._since is None:
+            self._since = time.monotonic()
+        if reason != self._reason:
+            self._reason = reason
+            self._logger.error("the seal does not work, so this server would stay sealed after a restart: %s", reason)

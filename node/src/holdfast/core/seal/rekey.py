@@ -1,0 +1,423 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Other shares, and a new root key (OpenBao's API documentation: sys/rotate/root, sys/rotate/recovery, sys/rekey).
+
+One transaction stores all that changes: until it the old shares are valid, from it on only the new ones. It
+includes a new data key. The other servers follow by themselves (barrier/key_upgrades.py), so nobody enters a share for it.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import hashlib
+import json
+import uuid
+from collections.abc import Awaitable, Callable, Sequence
+from dataclasses import dataclass, field, replace
+from typing import Any
+
+from holdfast.barrier import shamir
+from holdfast.barrier.barrier import Barrier
+from holdfast.barrier.keyring import BarrierError, Keyring
+from holdfast.barrier.memory import Buffer, Key
+from holdfast.core.seal import rekey_response
+from holdfast.core.seal.key_holders import Keyholders
+from holdfast.core.seal.rotation import DataKeys
+from holdfast.core.seal.shares import ShareCollector, check_length
+from holdfast.logical.response import ApiError, client_gone
+from holdfast.seals import pgp
+from holdfast.seals.registry import seal_of_shares
+from holdfast.seals.types import (
+    KEY_SIZE,
+    RECOVERY_CONFIG_KEY,
+    RECOVERY_KEY_KEY,
+    SEAL_CONFIG_KEY,
+    SEAL_KEY_KEY,
+    UNSEAL_KEYS_KEY,
+    Seal,
+    SealConfig,
+    SealError,
+    seal_root_key,
+)
+from holdfast.storage.types import OutcomeUnknown, Storage, StorageError
+
+_AGAIN = "begin again with the first share"
+_UNSUPPORTED = "recovery keys not supported"
+_PATIENCE = 10.0  # seconds in which a write whose outcome is unknown may still turn up
+_POLL = 0.1
+_KEPT = ("shares", "nonce", "fingerprints", "backup", "digest")  # the fields of Made that are stored
+
+
+@dataclass(frozen=True, slots=True)
+class Wanted:
+    """The new shares: how many, for whom (`pgp_keys`, base64), and whether they are shown before they count (`verify`)."""
+
+    shares: int
+    threshold: int
+    pgp_keys: tuple[str, ...] = ()
+    backup: bool = False
+    verify: bool = False
+
+    def check(self) -> None:
+        """Raises ApiError 400 for what cannot be."""
+        problem = ""
+        if self.shares < 1:
+            problem = "shares must be at least one"
+        elif self.threshold < 1:
+            problem = "threshold must be at least one"
+        elif self.shares > 1 and self.threshold < 2:
+            problem = "threshold must be greater than one for multiple shares"
+        elif self.shares > 255:
+            problem = "shares must be less than 256"
+        elif self.threshold > self.shares:
+            problem = "threshold cannot be larger than shares"
+        elif self.pgp_keys and len(self.pgp_keys) != self.shares:
+            problem = "count mismatch between number of provided PGP keys and number of shares"
+        elif self.backup and not self.pgp_keys:
+            problem = "cannot request a backup of the new keys without providing PGP keys for encryption"
+        if problem:
+            raise ApiError(400, f"invalid rotate seal configuration: {problem}")
+
+
+@dataclass(slots=True)
+class Attempt:
+    """`unseal`: the seal has shares. `key`: the one that was split, while its shares wait to be shown (`verification`).
+
+    `backup` is stored only when those shares become valid.
+    """
+
+    wanted: Wanted
+    unseal: bool
+    fingerprints: list[str]
+    nonce: str = field(default_factory=lambda: str(uuid.uuid4()))
+    given: ShareCollector = field(default_factory=ShareCollector, repr=False)
+    key: Key | None = field(default=None, repr=False)
+    verification: str = ""
+    backup: bytes = b""
+    shown: ShareCollector = field(default_factory=ShareCollector, repr=False)
+
+
+@dataclass(frozen=True, slots=True)
+class Made:
+    """The result of an attempt: its new shares in hex, encrypted if that was asked for. There are none for a new root key.
+
+    `verification`: the nonce with which they have to be shown. `certain`: they are valid, or will be once they were shown.
+    `digest`: SHA-256 of the key that they make.
+    """
+
+    shares: list[str] = field(repr=False)
+    nonce: str
+    fingerprints: list[str]
+    backup: bool
+    digest: str
+    verification: str = ""
+    certain: bool = True
+
+    @classmethod
+    def of(cls, attempt: Attempt, shares: Sequence[bytes], key: Key | None = None) -> Made:
+        """Return the result of `attempt`."""
+        texts = [share.hex() for share in shares]
+        return cls(
+            texts, attempt.nonce, attempt.fingerprints, attempt.wanted.backup, _digest(key), attempt.verification
+        )
+
+
+async def made_before(storage: Storage, share: Key, nonce: str) -> Made | None:
+    """Return the result of the last rekey if this share and nonce completed it. Raises StorageError."""
+    stored: dict[str, Any] | None = await rekey_response.read(storage, share, nonce)
+    return None if stored is None else Made(*(stored[name] for name in _KEPT))
+
+
+class Rekey:
+    """At most one attempt at a time, for the unseal shares or (`recovery`) the recovery shares. It is in the leader's
+    memory only, and ends with its term.
+
+    With auto-unseal the seal has no shares: the holders of the recovery shares get a new root key, and keep theirs.
+    """
+
+    def __init__(
+        self,
+        storage: Storage,
+        keyholders: Keyholders,
+        data_keys: DataKeys,
+        barrier: Barrier,
+        seal: Callable[[], Awaitable[Seal]],
+        *,
+        recovery: bool = False,
+    ) -> None:
+        self._storage = storage
+        self._keyholders = keyholders
+        self._data_keys = data_keys
+        self._barrier = barrier
+        self._seal = seal
+        self._recovery = recovery
+        self._backup = "core/recovery-keys-backup" if recovery else "core/unseal-keys-backup"
+        self._one_at_a_time = asyncio.Lock()
+        self.attempt: Attempt | None = None
+
+    async def required(self) -> int:
+        """How many shares an attempt needs, 0 where nobody has any. Raises ApiError 400 where there can be none."""
+        if self._recovery and await self._keyholders.unseal():
+            raise ApiError(400, _UNSUPPORTED)
+        try:
+            return await self._keyholders.threshold()
+        except ApiError as error:
+            if error.status == 400:
+                return 0
+            raise
+
+    async def begin(self, wanted: Wanted, gone: Callable[[], bool], *, known: bool = False) -> Made | None:
+        """Begin an attempt. `known`: a token permits it; the first recovery shares need no others then, and are returned.
+
+        Raises ApiError 400.
+        """
+        self._data_keys.check("a rekey")
+        unseal = await self._keyholders.unseal()
+        if self._recovery and unseal:
+            raise ApiError(400, _UNSUPPORTED)
+        if not unseal and not self._recovery:
+            if wanted.pgp_keys or wanted.backup or wanted.verify:
+                raise ApiError(
+                    400,
+                    "pgp_keys, backup and require_verification are for shares, and with auto-unseal there are none here",
+                )
+            wanted = Wanted(1, 1)
+        wanted.check()
+        fingerprints = await asyncio.to_thread(_fingerprints, wanted.pgp_keys)
+        async with self._one_at_a_time:
+            if self.attempt is not None:
+                raise ApiError(400, "rotation already in progress")
+            first = self._recovery and not await self.required()
+            if not (first and known):
+                await self._keyholders.threshold()  # somebody has to be able to go on with it
+            attempt = self.attempt = Attempt(wanted, unseal, fingerprints)
+            if not first:
+                return None
+            try:
+                return await self._make(attempt, None, gone)
+            except Exception:
+                self.forget()  # Nobody has a share with which it could go on.
+                raise
+
+    async def cancel(self) -> None:
+        """Forget the attempt. New shares that are just being stored are valid before that."""
+        async with self._one_at_a_time:
+            self.forget()
+
+    def forget(self) -> None:
+        """This server leads no more."""
+        attempt, self.attempt = self.attempt, None
+        if attempt is not None:
+            attempt.given.reset()
+            attempt.shown.reset()
+            attempt.key = None
+
+    async def add(self, share: Key, nonce: str, gone: Callable[[], bool]) -> Made | None:
+        """Take one of the present shares; with the last one that is needed the new ones are made.
+
+        A repeat of that last request returns the same shares. `gone` tells whether the client has closed its connection.
+        Raises ApiError 400 for another attempt's nonce and a wrong share, and StorageError: nothing has changed then.
+        """
+        check_length(share)
+        required = await self._keyholders.threshold()
+        async with self._one_at_a_time:
+            made = await made_before(self._storage, share, nonce)
+            if made is not None and made.digest == _digest(await self._present_key()):  # 0.2.0 leaves a stale one
+                if self.attempt is not None and self.attempt.nonce == nonce:  # Its request was cut off.
+                    self.forget()
+                return made
+            attempt = self._under_way()
+            if attempt.key is not None:
+                raise ApiError(
+                    400,
+                    "rotation already finished; verification must be performed; nonce for the verification operation "
+                    f'is "{attempt.verification}"',
+                )
+            if nonce != attempt.nonce:
+                raise ApiError(400, f'incorrect nonce supplied; nonce for rotation is "{attempt.nonce}"')
+            key = _collect(attempt.given, share, required, "rotation")
+            if key is None:
+                return None
+            await self._keyholders.prove(key)
+            return await self._make(attempt, share, gone)
+
+    async def verify(self, share: Key, nonce: str) -> bool:
+        """Take one of the new shares; True when the last one that is needed has made them valid. Raises as `add`."""
+        check_length(share)
+        async with self._one_at_a_time:
+            attempt = self._under_way()
+            if attempt.key is None:
+                raise ApiError(400, "no rotation verification in progress")
+            if nonce != attempt.verification:
+                raise ApiError(
+                    400, f'incorrect nonce supplied; nonce for this verify operation is "{attempt.verification}"'
+                )
+            key = _collect(attempt.shown, share, attempt.wanted.threshold, "verify operation")
+            if key is None:
+                return False
+            if key != attempt.key:
+                attempt.verification = str(uuid.uuid4())
+                raise ApiError(400, f"rotation verification failed; incorrect key shares supplied; {_AGAIN}")
+            await self._store(attempt, key)
+            return True
+
+    async def verify_again(self) -> None:
+        """Forget the new shares that were shown."""
+        async with self._one_at_a_time:
+            if self.attempt is not None:
+                self.attempt.shown.reset()
+                self.attempt.verification = str(uuid.uuid4())
+
+    async def new_root_key(self) -> None:
+        """Another root key and data key under the same seal, and the same shares. Raises ApiError 400 and StorageError."""
+        self._data_keys.check("a new root key")
+        seal = await self._seal()
+
+        async def values(keyring: Keyring) -> dict[str, bytes]:
+            return {UNSEAL_KEYS_KEY: await seal_root_key(seal, keyring.root_key)}
+
+        expected = {SEAL_CONFIG_KEY: await self._barrier.version(SEAL_CONFIG_KEY)}
+        await self._data_keys.change(Keyring.renewed, values, expected, why="the root key was replaced")
+
+    async def backup(self) -> tuple[str, dict[str, list[str]]]:
+        """Return the nonce and the encrypted shares (hex) by fingerprint. Raises ApiError 400 for none.
+
+        While new shares wait for verification, it returns those: their key holders may have to look them up.
+        """
+        value = self.attempt.backup if self.attempt is not None and self.attempt.key is not None else b""
+        if not value and (item := await self._barrier.get(self._backup)) is not None:
+            value = item.value
+        if not value:
+            raise ApiError(400, "no backed-up keys found")
+        found = json.loads(value)
+        return found["Nonce"], found["Keys"]
+
+    async def remove_backup(self) -> None:
+        """Delete the backup that `backup` returns, and the stored response of the last rekey. Raises StorageError."""
+        if self.attempt is not None and self.attempt.key is not None and self.attempt.backup:
+            self.attempt.backup = b""
+        else:
+            await self._barrier.transaction({}, {}, [self._backup, rekey_response.RESPONSE_KEY])
+
+    async def _present_key(self) -> Key | None:
+        if await self._keyholders.unseal():
+            return await self._barrier.secret(SEAL_KEY_KEY)
+        return await self._keyholders.recovery_key()
+
+    def _under_way(self) -> Attempt:
+        if self.attempt is None:
+            raise ApiError(400, "no rotation in progress")
+        return self.attempt
+
+    async def _make(self, attempt: Attempt, last: Key | None, gone: Callable[[], bool]) -> Made:
+        """Make the new shares. `last` is the share that has completed the attempt."""
+        wanted = attempt.wanted
+        if not (attempt.unseal or self._recovery):
+            await self._store(attempt, None)
+            return Made.of(attempt, [])
+        key = Key.random(KEY_SIZE)
+        shares = await asyncio.to_thread(shamir.split_key, key, wanted.shares, wanted.threshold)
+        if wanted.pgp_keys:
+            shares = await asyncio.to_thread(_encrypt, shares, wanted.pgp_keys)
+            if wanted.backup:
+                kept: dict[str, list[str]] = {}
+                for fingerprint, share in zip(attempt.fingerprints, shares, strict=True):
+                    kept.setdefault(fingerprint, []).append(share.hex())
+                attempt.backup = json.dumps({"Nonce": attempt.nonce, "Keys": kept}).encode()
+        if wanted.verify:
+            attempt.key, attempt.verification = key, str(uuid.uuid4())
+            return Made.of(attempt, shares)
+        made = Made.of(attempt, shares, key)
+        fields = {name: getattr(made, name) for name in _KEPT}
+        response = rekey_response.encrypt(fields, last, attempt.nonce) if last is not None else b""
+        try:
+            await self._store(attempt, key, response, gone)
+        except OutcomeUnknown:  # should they be valid, nobody else has them
+            return replace(made, certain=False)
+        return made
+
+    async def _store(
+        self, attempt: Attempt, key: Key | None, response: bytes = b"", gone: Callable[[], bool] = lambda: False
+    ) -> None:
+        """Commit the attempt. `key` is the one that was split, None where only the root key changes."""
+        if self.attempt is not attempt:
+            raise ApiError(400, "the rotation was cancelled meanwhile")
+        before = await self._barrier.version(SEAL_CONFIG_KEY)
+        if await self._keyholders.unseal() != attempt.unseal:
+            raise ApiError(
+                400, "the cluster has another kind of seal since this rotation began: cancel it, and begin again"
+            )
+        inside: dict[str, Buffer] = {self._backup: attempt.backup} if attempt.backup else {}
+        if key is not None and not self._recovery:
+            inside[SEAL_KEY_KEY] = key
+        seal = seal_of_shares(key) if key is not None and not self._recovery else await self._seal()
+        config = SealConfig(attempt.wanted.shares, attempt.wanted.threshold).to_bytes()
+        stored: dict[str, bytes] = {}
+
+        async def values(keyring: Keyring) -> dict[str, bytes]:
+            if self._recovery and key is not None:
+                stored.update({RECOVERY_KEY_KEY: await seal.wrap(key), RECOVERY_CONFIG_KEY: config})
+            else:
+                stored[UNSEAL_KEYS_KEY] = await seal_root_key(seal, keyring.root_key)
+                if key is not None:
+                    stored[SEAL_CONFIG_KEY] = config
+            if gone():  # Nobody would get the new shares.
+                raise client_gone()
+            # With the new data key: under the old one, the new unseal key would be open to the old shares.
+            encrypted = {name: keyring.encrypt(name, value) for name, value in inside.items()}
+            return stored | encrypted | ({rekey_response.RESPONSE_KEY: response} if response else {})
+
+        # Recovery shares do not open the root key, so it stays.
+        make = Keyring.rotated if self._recovery else Keyring.renewed
+        outdated = [rekey_response.RESPONSE_KEY] if key is not None and not response else []
+        try:
+            await self._data_keys.change(make, values, {SEAL_CONFIG_KEY: before}, outdated, why="a rekey")
+        except OutcomeUnknown:
+            if not await self._arrives(*next(iter(stored.items()))):
+                raise
+        await self._data_keys.settle()
+        if key is not None and not self._recovery:
+            with contextlib.suppress(StorageError, BarrierError):
+                await self._seal()  # The old unseal key leaves the memory.
+        if self.attempt is attempt:
+            self.forget()
+
+    async def _arrives(self, name: str, value: bytes) -> bool:
+        """Whether a write whose outcome is unknown turns out to have been made."""
+        with contextlib.suppress(TimeoutError):
+            async with asyncio.timeout(_PATIENCE):
+                while True:
+                    with contextlib.suppress(StorageError):
+                        item = await self._barrier.stored(name)
+                        if item is not None and item.value == value:
+                            return True
+                    await asyncio.sleep(_POLL)
+        return False
+
+
+def _digest(key: Key | None) -> str:
+    return "" if key is None else hashlib.sha256(key).hexdigest()
+
+
+def _collect(shares: ShareCollector, share: Key, required: int, what: str) -> Key | None:
+    """The key, as soon as there are enough shares. Raises ApiError 400 for wrong ones, and one that was given before."""
+    before = shares.progress
+    try:
+        key = shares.add(share, required)
+    except SealError as error:
+        raise ApiError(400, f"{error}; {_AGAIN}") from None
+    if key is None and shares.progress == before:
+        raise ApiError(400, f"given key has already been provided during this {what}")
+    return key
+
+
+def _fingerprints(keys: Sequence[str]) -> list[str]:
+    _encrypt([b""] * len(keys), keys)  # a key that cannot encrypt is refused before anybody gives a share
+    return [pgp.fingerprint(key) for key in keys]
+
+
+def _encrypt(shares: Sequence[bytes], keys: Sequence[str]) -> list[bytes]:
+    try:
+        return pgp.encrypt([share.hex() for share in shares], keys, "pgp_keys") if keys else []
+    except pgp.PgpError as error:
+        raise ApiError(400, str(error)) from None

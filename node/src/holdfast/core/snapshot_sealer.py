@@ -1,0 +1,120 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Finds out whether a restore has changed which unseal keys or recovery keys are valid."""
+
+from __future__ import annotations
+
+import contextlib
+from collections.abc import Awaitable, Callable
+from typing import TYPE_CHECKING
+
+from holdfast.barrier.keyring import BarrierError
+from holdfast.barrier.memory import Key, wipe
+from holdfast.core.seal.key_holders import Keyholders
+from holdfast.logical.response import ApiError
+from holdfast.seals.registry import SHARED
+from holdfast.seals.types import (
+    RECOVERY_KEY_KEY,
+    SEAL_CONFIG_KEY,
+    SEAL_KEY_KEY,
+    UNSEAL_KEYS_KEY,
+    SealAway,
+    SealConfig,
+    SealError,
+)
+from holdfast.storage.types import StorageError
+
+if TYPE_CHECKING:
+    from holdfast.core.core import HoldfastCore
+
+_UNKNOWN = (
+    "it could not be checked whether the snapshot has the same unseal keys or recovery keys: keep both the present keys and "
+    "those that were valid when it was saved"
+)
+_MISSING_SEAL_KEY = (
+    "another key of the seal protects the snapshot: no server can be unsealed until it has that key (for the static seal, "
+    "as previous_key)"
+)
+_EARLIER_SEAL_KEY = (
+    "an earlier key of the seal protects the snapshot: it opens new data again until the leader has replaced it, which needs "
+    'every member. Look for "the root key is protected by its new key" in the log'
+)
+_FAILURES = (ApiError, BarrierError, SealError, StorageError)
+
+
+async def watch(core: HoldfastCore) -> Callable[[], Awaitable[list[str]]]:
+    """Note the valid keys. Return a function to call after the restore, which returns its warnings and never raises."""
+    before: tuple[str, Key | None] | None = None
+    with contextlib.suppress(*_FAILURES):
+        before = await _present(core)
+
+    async def compare() -> list[str]:
+        with contextlib.suppress(*_FAILURES):
+            if before is not None:
+                return await _changes(core, *before)
+        return [_UNKNOWN]
+
+    return compare
+
+
+async def _kind(core: HoldfastCore) -> str:
+    item = await core.storage.get(SEAL_CONFIG_KEY)
+    return SealConfig.from_bytes(item.value if item else b"").type
+
+
+def _holders(core: HoldfastCore, kind: str) -> Keyholders:
+    """Return key holders that need no open barrier, since the restore may seal this server."""
+    return Keyholders(core.storage, lambda: core.seals.usable(kind))
+
+
+async def _present(core: HoldfastCore) -> tuple[str, Key | None]:
+    """Return the kind of seal, and the key that its holders share. Auto-unseal may have no such key."""
+    kind = await _kind(core)
+    if kind == SHARED:
+        return kind, await core.unsealed().barrier.secret(SEAL_KEY_KEY)
+    if await core.storage.get(RECOVERY_KEY_KEY) is None:
+        return kind, None
+    return kind, await _holders(core, kind).recovery_key()
+
+
+async def _changes(core: HoldfastCore, kind_before: str, key: Key | None) -> list[str]:
+    kind = await _kind(core)
+    if kind != kind_before:
+        return [
+            f"the snapshot has the seal {kind}, not {kind_before}, and the keys that the cluster had when it was saved. "
+            "Check sys/seal-status before any restart: the seal migration may have to be repeated"
+        ]
+    if key is None and kind == SHARED:
+        return [_UNKNOWN]
+    warnings = [] if kind == SHARED else await _seal_key_warnings(core, kind)
+    if _MISSING_SEAL_KEY in warnings or await _still_valid(core, kind, key):
+        return warnings
+    name = "unseal keys" if kind == SHARED else "recovery keys"
+    changed = (
+        f"the restore has changed the {name}: only those that were valid when the snapshot was saved work now. "
+        "If they were retired, run a rekey with them"
+    )
+    return [changed, *warnings]
+
+
+async def _seal_key_warnings(core: HoldfastCore, kind: str) -> list[str]:
+    seal, item = await core.seals.usable(kind), await core.storage.get(UNSEAL_KEYS_KEY)
+    blob = item.value if item is not None else b""
+    try:
+        wipe(await seal.unwrap(blob))
+    except SealAway:
+        raise
+    except SealError:
+        return [_MISSING_SEAL_KEY]
+    return [] if await seal.current(blob) else [_EARLIER_SEAL_KEY]
+
+
+async def _still_valid(core: HoldfastCore, kind: str, key: Key | None) -> bool:
+    if key is None:
+        return await core.storage.get(RECOVERY_KEY_KEY) is None
+    try:
+        await _holders(core, kind).prove(key)
+    except ApiError as error:
+        if error.status != 400:
+            raise
+        return False
+    return True
