@@ -26,7 +26,8 @@ from holdfast.core.audit_reload import Reloading, check_start
 from holdfast.core.core import HoldfastCore
 from holdfast.core.paths import Paths
 from holdfast.core.pipeline.pipeline import Pipeline
-from holdfast.core.seal.configured import CurrentSeal, OwnSeals
+from holdfast.core.seal.configured import OwnSeals
+from holdfast.core.snapshot_sealer import CurrentSeal
 from holdfast.http.accept import Places
 from holdfast.http.app import Application
 from holdfast.http.budget import BODIES_LIMIT, STRANGERS_LIMIT, Budget

@@ -9,7 +9,8 @@ from pathlib import Path
 
 from holdfast.api.table import router
 from holdfast.auth.registry import AUTH
-from holdfast.core.router import Form, Route, Token, Where
+from holdfast.core.request import Form, Token, Where
+from holdfast.core.router import Route
 from holdfast.engines.cubbyhole import Cubbyhole
 from holdfast.engines.kv1 import Kv1
 from holdfast.engines.kv2 import Kv2

@@ -11,7 +11,8 @@ from collections.abc import Callable
 import pytest
 
 from holdfast.api.table import router
-from holdfast.core.router import Form, Route, Token
+from holdfast.core.request import Form, Token
+from holdfast.core.router import Route
 from holdfast.logical.path_spec import Parameter
 from holdfast.logical.response import Operation
 from tests.process.harness import LocalCluster, Server

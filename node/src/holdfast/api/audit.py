@@ -7,8 +7,8 @@ import re
 
 from holdfast.audit.types import Device
 from holdfast.core.core import HoldfastCore
-from holdfast.core.request import Request
-from holdfast.core.router import Namespaces, Route
+from holdfast.core.request import Namespaces, Request
+from holdfast.core.router import Route
 from holdfast.logical import fields
 from holdfast.logical.path_spec import Parameter
 from holdfast.logical.response import Answer, ApiError, Operation

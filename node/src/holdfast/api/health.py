@@ -3,9 +3,10 @@
 
 from __future__ import annotations
 
+from holdfast.api.status import health_status
 from holdfast.core.core import HoldfastCore
-from holdfast.core.request import Request
-from holdfast.core.router import Form, Namespaces, Route, Token, Where
+from holdfast.core.request import Form, Namespaces, Request, Token, Where
+from holdfast.core.router import Route
 from holdfast.logical import fields
 from holdfast.logical.path_spec import Parameter
 from holdfast.logical.response import Answer, ApiError, Operation
@@ -29,7 +30,7 @@ async def _health(core: HoldfastCore, request: Request) -> Answer:
         raise ApiError(400) from None
     if as_active:
         codes["standbycode"] = codes["activecode"]
-    body = core.status.health()
+    body = health_status(core)
     return Answer(body, status=codes[_state(body, core.removed())])
 
 

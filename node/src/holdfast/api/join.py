@@ -5,8 +5,8 @@ from __future__ import annotations
 
 from holdfast.cluster.challenger import Challenger
 from holdfast.core.core import HoldfastCore
-from holdfast.core.request import Request
-from holdfast.core.router import SMALL, Form, Namespaces, Route, Token, Where
+from holdfast.core.request import Form, Namespaces, Request, Token, Where
+from holdfast.core.router import SMALL, Route
 from holdfast.logical.path_spec import CERTIFICATES, Parameter
 from holdfast.logical.response import Answer, ApiError, Operation, unsupported_path
 

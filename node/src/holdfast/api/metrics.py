@@ -7,8 +7,8 @@ import json
 
 from holdfast.core.core import HoldfastCore
 from holdfast.core.errors import sealed
-from holdfast.core.request import Request
-from holdfast.core.router import Form, Namespaces, Route, Token, Where
+from holdfast.core.request import Form, Namespaces, Request, Token, Where
+from holdfast.core.router import Route
 from holdfast.eventloop.time_slice import Turns
 from holdfast.logical.path_spec import Parameter
 from holdfast.logical.response import Answer, Operation

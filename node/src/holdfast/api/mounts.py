@@ -12,8 +12,8 @@ from holdfast.core.core import HoldfastCore
 from holdfast.core.mounts.entry import BUILT_IN, MountEntry
 from holdfast.core.mounts.table import Mount
 from holdfast.core.policy.acl import Acl
-from holdfast.core.request import Request
-from holdfast.core.router import Route, Token
+from holdfast.core.request import Request, Token
+from holdfast.core.router import Route
 from holdfast.core.upgrade_guard import needs_format
 from holdfast.engines.registry import ENGINES
 from holdfast.eventloop.time_slice import Turns

@@ -12,8 +12,8 @@ from typing import Any
 from holdfast.cluster.rotation import Rotation
 from holdfast.core.core import HoldfastCore
 from holdfast.core.lifecycle.autopilot_config import AUTOPILOT_KEY, DURATIONS, autopilot_config, autopilot_dict
-from holdfast.core.request import Request
-from holdfast.core.router import Handler, Namespaces, Route
+from holdfast.core.request import Namespaces, Request
+from holdfast.core.router import Handler, Route
 from holdfast.logical import fields
 from holdfast.logical.path_spec import Parameter
 from holdfast.logical.response import Answer, ApiError, Operation, unsupported_path, wrapped

@@ -8,8 +8,8 @@ import base64
 from typing import Any
 
 from holdfast.core.core import HoldfastCore
-from holdfast.core.request import Request
-from holdfast.core.router import SMALL, Form, Handler, Namespaces, Route, Token, Where
+from holdfast.core.request import Form, Namespaces, Request, Token, Where
+from holdfast.core.router import SMALL, Handler, Route
 from holdfast.core.seal.rekey import Made, Rekey, Wanted, made_before
 from holdfast.core.seal.shares import check_length, parse_share
 from holdfast.logical import fields

@@ -8,8 +8,8 @@ from typing import Any
 
 from holdfast.auth.token.entry import random_text
 from holdfast.core.core import HoldfastCore
-from holdfast.core.request import Request
-from holdfast.core.router import SMALL, Form, Namespaces, Route, Token
+from holdfast.core.request import Form, Namespaces, Request, Token
+from holdfast.core.router import SMALL, Route
 from holdfast.core.seal.generate_root import OTP_LENGTH, Progress, decode
 from holdfast.core.seal.shares import parse_share
 from holdfast.logical import fields

@@ -3,10 +3,11 @@
 
 from __future__ import annotations
 
+from holdfast.api.status import seal_status
 from holdfast.consensus.wal.resource_errors import lacks_room
 from holdfast.core.core import HoldfastCore
-from holdfast.core.request import Request
-from holdfast.core.router import Form, Namespaces, Route, Token, Where
+from holdfast.core.request import Form, Namespaces, Request, Token, Where
+from holdfast.core.router import Route
 from holdfast.logical.path_spec import CERTIFICATES, Parameter
 from holdfast.logical.response import Answer, ApiError, Operation
 from holdfast.storage.types import NoSpace
@@ -33,12 +34,12 @@ async def _init(core: HoldfastCore, request: Request) -> Answer:
 
 async def _seal_status(core: HoldfastCore, _: Request) -> Answer:
     await core.known.look()
-    return Answer(core.status.seal())
+    return Answer(seal_status(core))
 
 
 async def _unseal(core: HoldfastCore, request: Request) -> Answer:
     await core.unseal(request.data)
-    return Answer(core.status.seal())
+    return Answer(seal_status(core))
 
 
 async def _seal(core: HoldfastCore, _: Request) -> None:

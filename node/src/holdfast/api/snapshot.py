@@ -13,8 +13,8 @@ from collections.abc import AsyncGenerator, Awaitable, Callable, Iterator
 from holdfast.barrier.key_upgrades import UPGRADES
 from holdfast.core.core import HoldfastCore
 from holdfast.core.metrics import SAVED_KEY
-from holdfast.core.request import Request
-from holdfast.core.router import Form, Namespaces, Route
+from holdfast.core.request import Form, Namespaces, Request
+from holdfast.core.router import Route
 from holdfast.core.seal.rekey_response import RESPONSE_KEY
 from holdfast.core.upgrade_guard import SAFEGUARDED, SAFEGUARDS
 from holdfast.logical.response import Answer, ApiError, Operation, unsupported_path

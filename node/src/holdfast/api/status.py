@@ -6,14 +6,12 @@ from __future__ import annotations
 import socket
 import time
 from datetime import UTC, datetime
-from typing import TYPE_CHECKING, Any
+from typing import Any
 from urllib.parse import urlsplit
 
+from holdfast.core.core import HoldfastCore
 from holdfast.core.errors import sealed
 from holdfast.seals.registry import SHARED
-
-if TYPE_CHECKING:
-    from holdfast.core.core import HoldfastCore
 
 
 def rfc3339(seconds: float) -> str:
@@ -21,122 +19,116 @@ def rfc3339(seconds: float) -> str:
     return datetime.fromtimestamp(seconds, UTC).isoformat().replace("+00:00", "Z")
 
 
-class Status:
-    """Of one server. What storage would have to be asked for is kept in memory, so no answer waits."""
+def _names(core: HoldfastCore) -> dict[str, Any]:
+    opened = core.opened
+    return {} if opened is None else {"cluster_name": opened.name, "cluster_id": opened.cluster_id}
 
-    def __init__(self, core: HoldfastCore, version: str, api_addr: str) -> None:
-        self._core = core
-        self._version = version
-        self._api_addr = api_addr
 
-    def _names(self) -> dict[str, Any]:
-        opened = self._core.opened
-        return {} if opened is None else {"cluster_name": opened.name, "cluster_id": opened.cluster_id}
+def seal_status(core: HoldfastCore) -> dict[str, Any]:
+    """The body of sys/seal-status and of sys/unseal."""
+    config, opener = core.seal_config(), core.opener
+    holders = core.known.holders if core.known.stored else config
+    kind = config.type if config is not None and not opener.changing else core.seals.kind
+    return {
+        "type": kind,
+        "initialized": core.initialized(),
+        "sealed": core.sealed(),
+        "t": holders.threshold if holders else 0,
+        "n": holders.shares if holders else 0,
+        "progress": opener.shares.progress,
+        "nonce": opener.shares.nonce,
+        "recovery_seal": kind != SHARED,
+        **({"recovery_seal_type": SHARED} if kind != SHARED else {}),
+        "version": core.version,
+        "commit_date": "",
+        "build_date": "",
+        "migration": opener.changing,
+        "storage_type": core.storage.storage_type,
+        "removed_from_cluster": core.removed(),
+        **({"leader_api_addr": core.joining()} if core.joining() else {}),  # whom the shares are for
+        **_warnings(core),
+        **_names(core),
+    }
 
-    def seal(self) -> dict[str, Any]:
-        """The body of sys/seal-status and of sys/unseal."""
-        core = self._core
-        config, opener = core.seal_config(), core.opener
-        holders = core.known.holders if core.known.stored else config
-        kind = config.type if config is not None and not opener.changing else core.seals.kind
-        return {
-            "type": kind,
-            "initialized": core.initialized(),
-            "sealed": core.sealed(),
-            "t": holders.threshold if holders else 0,
-            "n": holders.shares if holders else 0,
-            "progress": opener.shares.progress,
-            "nonce": opener.shares.nonce,
-            "recovery_seal": kind != SHARED,
-            **({"recovery_seal_type": SHARED} if kind != SHARED else {}),
-            "version": self._version,
-            "commit_date": "",
-            "build_date": "",
-            "migration": opener.changing,
-            "storage_type": core.storage.storage_type,
-            "removed_from_cluster": core.removed(),
-            **({"leader_api_addr": core.joining()} if core.joining() else {}),  # whom the shares are for
-            **self._warnings(),
-            **self._names(),
-        }
 
-    def _warnings(self) -> dict[str, Any]:
-        """Return why a sealed server does not unseal itself, or that an unsealed one could not. Anybody may read it."""
-        core = self._core
-        if core.sealed():
-            trouble = core.opener.trouble
-            return {"warnings": [f"the server stays sealed and tries again: {trouble}"]} if trouble else {}
-        if core.seal_health.failing_for is None:
-            return {}
-        return {"warnings": ["the seal does not work: do not restart this server until it does; its log says why"]}
+def _warnings(core: HoldfastCore) -> dict[str, Any]:
+    """Return why a sealed server does not unseal itself, or that an unsealed one could not. Anybody may read it."""
+    if core.sealed():
+        trouble = core.opener.trouble
+        return {"warnings": [f"the server stays sealed and tries again: {trouble}"]} if trouble else {}
+    if core.seal_health.failing_for is None:
+        return {}
+    return {"warnings": ["the seal does not work: do not restart this server until it does; its log says why"]}
 
-    def health(self) -> dict[str, Any]:
-        """The body of sys/health."""
-        core, unsealed = self._core, not self._core.sealed()
-        return {
-            "initialized": core.initialized(),
-            "sealed": not unsealed,
-            "standby": not core.is_active(),
-            "replication_performance_mode": "primary" if unsealed else "unknown",
-            "replication_dr_mode": "disabled" if unsealed else "unknown",
-            "server_time_utc": int(time.time()),
-            "version": self._version,
-            **self._warnings(),
-            **self._names(),
-        }
 
-    def leader(self) -> dict[str, Any]:
-        """The body of sys/leader. Raises ApiError 503 on a sealed server."""
-        core = self._core
-        if core.sealed():
-            raise sealed()
-        ha, raft = core.storage.high_availability, core.storage.membership
-        if ha is None:
-            return {"ha_enabled": False}
-        body: dict[str, Any] = {"ha_enabled": True}
-        if core.is_active():
-            body |= {"is_self": True, "active_time": rfc3339(core.active_since() or time.time())}
-        known = None if core.removed() else ha.leader()
-        if known is not None:
-            if known.api_addr:
-                body["leader_address"] = known.api_addr
-            if known.address:
-                body["leader_cluster_address"] = f"https://{known.address}"
-        if raft is not None:
-            body |= {"raft_committed_index": raft.commit_index, "raft_applied_index": raft.applied_index}
-        return body
+def health_status(core: HoldfastCore) -> dict[str, Any]:
+    """The body of sys/health."""
+    unsealed = not core.sealed()
+    return {
+        "initialized": core.initialized(),
+        "sealed": not unsealed,
+        "standby": not core.is_active(),
+        "replication_performance_mode": "primary" if unsealed else "unknown",
+        "replication_dr_mode": "disabled" if unsealed else "unknown",
+        "server_time_utc": int(time.time()),
+        "version": core.version,
+        **_warnings(core),
+        **_names(core),
+    }
 
-    def members(self) -> dict[str, Any]:
-        """The data of sys/ha-status, on the leader. A standby says its API address when it connects; "" for one that never did."""
-        cluster, api_addr, version = self._core.cluster, self._api_addr, self._version
-        own = {
-            "hostname": socket.gethostname(),
-            "api_address": api_addr,
-            "cluster_address": f"https://{cluster.cluster_addr}" if cluster else "",
-            "active_node": True,
-            "last_echo": None,
-            "version": version,
-            "upgrade_version": version,
-        }
-        if cluster is None:
-            return {"nodes": [own]}
-        state = cluster.autopilot_state()
-        seen = {server.node_id: server for server in state.servers} if state else {}
-        nodes = [own]
-        for server in cluster.servers():
-            if server.node_id == cluster.node_id:
-                continue
-            health = seen.get(server.node_id)
-            contact = health.last_contact if health else None
-            nodes.append(
-                {
-                    "hostname": urlsplit(f"//{server.address}").hostname or "",
-                    "api_address": health.api_addr if health else "",
-                    "cluster_address": f"https://{server.address}",
-                    "active_node": False,
-                    "last_echo": None if contact is None else rfc3339(time.time() - contact),
-                    "version": health.version if health else "",
-                    "upgrade_version": health.version if health else "",
-                }
-            )
-        return {"nodes": nodes}
+
+def leader_status(core: HoldfastCore) -> dict[str, Any]:
+    """The body of sys/leader. Raises ApiError 503 on a sealed server."""
+    if core.sealed():
+        raise sealed()
+    ha, raft = core.storage.high_availability, core.storage.membership
+    if ha is None:
+        return {"ha_enabled": False}
+    body: dict[str, Any] = {"ha_enabled": True}
+    if core.is_active():
+        body |= {"is_self": True, "active_time": rfc3339(core.active_since() or time.time())}
+    known = None if core.removed() else ha.leader()
+    if known is not None:
+        if known.api_addr:
+            body["leader_address"] = known.api_addr
+        if known.address:
+            body["leader_cluster_address"] = f"https://{known.address}"
+    if raft is not None:
+        body |= {"raft_committed_index": raft.commit_index, "raft_applied_index": raft.applied_index}
+    return body
+
+
+def ha_status(core: HoldfastCore) -> dict[str, Any]:
+    """The data of sys/ha-status, on the leader. A standby says its API address when it connects; "" for one that never did."""
+    cluster, api_addr, version = core.cluster, core.api_addr, core.version
+    own = {
+        "hostname": socket.gethostname(),
+        "api_address": api_addr,
+        "cluster_address": f"https://{cluster.cluster_addr}" if cluster else "",
+        "active_node": True,
+        "last_echo": None,
+        "version": version,
+        "upgrade_version": version,
+    }
+    if cluster is None:
+        return {"nodes": [own]}
+    state = cluster.autopilot_state()
+    seen = {server.node_id: server for server in state.servers} if state else {}
+    nodes = [own]
+    for server in cluster.servers():
+        if server.node_id == cluster.node_id:
+            continue
+        health = seen.get(server.node_id)
+        contact = health.last_contact if health else None
+        nodes.append(
+            {
+                "hostname": urlsplit(f"//{server.address}").hostname or "",
+                "api_address": health.api_addr if health else "",
+                "cluster_address": f"https://{server.address}",
+                "active_node": False,
+                "last_echo": None if contact is None else rfc3339(time.time() - contact),
+                "version": health.version if health else "",
+                "upgrade_version": health.version if health else "",
+            }
+        )
+    return {"nodes": nodes}

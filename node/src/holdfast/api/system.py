@@ -3,16 +3,17 @@
 
 from __future__ import annotations
 
+from holdfast.api.status import ha_status, leader_status
 from holdfast.core.core import HoldfastCore
-from holdfast.core.request import Request
-from holdfast.core.router import Form, Namespaces, Route, Token, Where
+from holdfast.core.request import Form, Namespaces, Request, Token, Where
+from holdfast.core.router import Route
 from holdfast.logical.response import Answer, Operation
 
 _READ, _UPDATE = Operation.READ, Operation.UPDATE
 
 
 async def _ha_status(core: HoldfastCore, _: Request) -> Answer:
-    return Answer(core.status.members(), top_level=True)
+    return Answer(ha_status(core), top_level=True)
 
 
 async def _step_down(core: HoldfastCore, _: Request) -> None:
@@ -21,7 +22,7 @@ async def _step_down(core: HoldfastCore, _: Request) -> None:
 
 
 async def _leader(core: HoldfastCore, _: Request) -> Answer:
-    return Answer(core.status.leader())
+    return Answer(leader_status(core))
 
 
 ROUTES = (

@@ -6,9 +6,8 @@ from __future__ import annotations
 from collections.abc import Awaitable, Callable
 
 from holdfast.core.core import HoldfastCore
-from holdfast.core.lifecycle.unsealed import Unsealed
-from holdfast.core.request import Request
-from holdfast.core.router import SMALL, Handler, Route, Token
+from holdfast.core.request import Request, Token
+from holdfast.core.router import SMALL, Handler, Route
 from holdfast.logical.path_spec import Parameter
 from holdfast.logical.response import Answer, ApiError, Operation
 
@@ -32,17 +31,17 @@ def _token(request: Request) -> str:
     raise ApiError(403, f"error validating wrapping token: {why}")
 
 
-async def _its_own_right(opened: Unsealed, request: Request) -> Token:
+async def _its_own_right(core: HoldfastCore, request: Request) -> Token:
     """A wrapping token is its own right to be unwrapped. Who sends another one with it needs the right of that."""
-    holder = await opened.wrapping.holder(token := _token(request))
+    holder = await core.unsealed().wrapping.holder(token := _token(request))
     if token != request.token:
         return Token.REQUIRED
     request.client = holder
     return Token.NONE
 
 
-async def _a_right(opened: Unsealed, request: Request) -> Token:
-    await opened.wrapping.holder(_token(request))
+async def _a_right(core: HoldfastCore, request: Request) -> Token:
+    await core.unsealed().wrapping.holder(_token(request))
     return Token.REQUIRED
 
 
@@ -68,7 +67,7 @@ def _row(
     name: str,
     handlers: dict[Operation, Handler],
     summary: str,
-    decides: Callable[[Unsealed, Request], Awaitable[Token]] | None = None,
+    decides: Callable[[HoldfastCore, Request], Awaitable[Token]] | None = None,
 ) -> Route:
     token = Parameter("token", help="The wrapping token, unless it is that of the request.")
     return Route(

@@ -12,7 +12,7 @@ from itertools import groupby
 from queue import SimpleQueue
 from typing import Protocol
 
-from holdfast.core.audit.broker import Written
+from holdfast.audit.types import Written
 
 PATIENCE = 5.0  # seconds that one write may take
 BACKLOG = 67_108_864  # bytes that may wait for it

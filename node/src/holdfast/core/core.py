@@ -10,7 +10,6 @@ import logging
 from collections.abc import Sequence
 from typing import Any
 
-from holdfast.api.status import Status
 from holdfast.audit.types import AuditSettings
 from holdfast.auth.lockout import Lockouts
 from holdfast.barrier.key_upgrades import KeysReplaced
@@ -71,14 +70,14 @@ class HoldfastCore(Serving):
         cluster = self.cluster
         self.ha_only = storage.shared and cluster is not None
         self.restorer: Restorer | None = None  # where there are snapshots
-        self.status = Status(self, version, api_addr)
-        self.metrics = Metrics(self, logger)
+        self.version = version
+        self.seal_health = SealHealth(storage, self.seals, logger)
+        self.metrics = Metrics(self, self.seal_health, self.initialized, version, logger)
         self._cluster_name = cluster_name
-        self._api_addr = api_addr
+        self.api_addr = api_addr
         self._logger = logger
         self.known = Known(storage, logger)
         self.opener = Opener(storage, self.seals, self.known, logger)
-        self.seal_health = SealHealth(storage, self.seals, logger)
         self._kept_ca: ClusterCa | None = None
         self._one_at_a_time = asyncio.Lock()  # init, unseal, seal and join exclude each other
         self._changed = asyncio.Event()
@@ -269,7 +268,7 @@ class HoldfastCore(Serving):
             self._paths,
             self.audit,
             logger=self._logger,
-            api_addr=self._api_addr if self.ha_only else "",
+            api_addr=self.api_addr if self.ha_only else "",
             limits=self._limits,
             lockouts=self._lockouts,
             ha=self.ha,

@@ -13,20 +13,19 @@ import socket
 import time
 from collections.abc import AsyncIterator, Callable, Iterable, Iterator
 from itertools import chain
-from typing import TYPE_CHECKING, Any, Protocol, runtime_checkable
+from typing import Any, Protocol, runtime_checkable
 
 from cryptography import x509
 
 from holdfast.auth.token.records import ID_PREFIX
 from holdfast.barrier.keyring import BarrierError
+from holdfast.core.lifecycle.serving import Serving
+from holdfast.core.lifecycle.unsealed import Unsealed
+from holdfast.core.seal.health import SealHealth
 from holdfast.logical.response import ApiError
 from holdfast.storage.types import AutopilotState, Event, RaftMembership, StorageError
 from holdfast.telemetry.metrics import Family, Kind, Tally, Telemetry, add, gauge
 from holdfast.telemetry.metrics_formats import Scrape
-
-if TYPE_CHECKING:
-    from holdfast.core.core import HoldfastCore
-    from holdfast.core.lifecycle.unsealed import Unsealed
 
 SAVED_KEY = "sys/metrics/snapshot"  # {"time": Unix seconds} of the last snapshot that a client has taken to its end
 _WRITE = 2.0  # seconds that the end of a download waits for that record
@@ -43,7 +42,17 @@ class _InMemory(Protocol):
 class Metrics:
     """Of one server. `sources`: the figures of what is above the core; each is told the name of the cluster."""
 
-    def __init__(self, core: HoldfastCore, logger: logging.Logger) -> None:
+    def __init__(
+        self,
+        core: Serving,
+        seal_health: SealHealth,
+        initialized: Callable[[], bool],
+        version: str,
+        logger: logging.Logger,
+    ) -> None:
+        self._seal_health = seal_health
+        self._initialized = initialized
+        self._version = version
         self.settings = Telemetry()
         self.sources: list[Callable[[str], Iterable[Family]]] = []
         self.one_at_a_time = asyncio.Lock()  # of scrapes, each of which may hold megabytes
@@ -94,14 +103,14 @@ class Metrics:
         return Scrape(families, settings.metrics_prefix, labels, process=True)
 
     def _health(self, cluster: str) -> Iterator[Family]:
-        health = self._core.status.health()
-        yield gauge("vault.core.unsealed", "1 when this server is unsealed.", not health["sealed"], cluster=cluster)
-        yield gauge("vault.core.active", "1 when this server leads.", not health["standby"], cluster=cluster)
-        yield gauge("holdfast.initialized", "1 when this server is initialised.", health["initialized"])
-        yield gauge("holdfast.build_info", "The version of this server.", 1, version=health["version"])
+        core = self._core
+        yield gauge("vault.core.unsealed", "1 when this server is unsealed.", not core.sealed(), cluster=cluster)
+        yield gauge("vault.core.active", "1 when this server leads.", core.is_active(), cluster=cluster)
+        yield gauge("holdfast.initialized", "1 when this server is initialised.", self._initialized())
+        yield gauge("holdfast.build_info", "The version of this server.", 1, version=self._version)
 
     def _seal(self) -> Iterator[Family]:
-        seconds = self._core.seal_health.failing_for
+        seconds = self._seal_health.failing_for
         text = "Milliseconds for which the automatic seal has failed its tests; otherwise 0."
         yield gauge("vault.seal.unreachable.time", text, 0 if seconds is None else math.ceil(1000 * seconds))
 

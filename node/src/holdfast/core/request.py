@@ -1,26 +1,60 @@
 # SPDX-License-Identifier: Apache-2.0
-"""One request, from the listener to its handler."""
+"""A request, the route that it takes, and the outcome that an audit device is told."""
 
 from __future__ import annotations
 
-from collections.abc import AsyncIterator, Callable, Mapping, Sequence
+from collections.abc import AsyncIterator, Awaitable, Callable, Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, Any
+from enum import Enum
+from typing import Any, Generic, Protocol, TypeVar
 from urllib.parse import parse_qsl, quote
 
+from holdfast.audit.types import Written
+from holdfast.auth.token.entry import Client
+from holdfast.core.mounts.table import Mount
+from holdfast.core.policy.acl import Acl
+from holdfast.framework.routes import MountRoute
+from holdfast.logical.path_spec import Row
 from holdfast.logical.response import Answer, ApiError, Operation
-
-if TYPE_CHECKING:
-    from holdfast.auth.token.entry import Client
-    from holdfast.core.audit.broker import AuditDevice
-    from holdfast.core.mounts.table import Mount
-    from holdfast.core.policy.acl import Acl
-    from holdfast.core.router import Route, Token
-    from holdfast.framework.routes import MountRoute
 
 PREFIX = "/v1/"
 MOST_FIELDS = 1000  # of a query or a form
 _NO_HEADERS: Mapping[bytes, bytes] = {}
+
+
+C = TypeVar("C")
+
+
+class Where(Enum):
+    """Which server answers."""
+
+    LEADER = "leader"  # standbys carry the request to it
+    HERE = "here"  # the server that is asked, whatever its state
+
+
+class Token(Enum):
+    """What a route asks of the token."""
+
+    REQUIRED = "required"  # a valid one whose policies permit the request
+    OPTIONAL = "optional"  # one that is sent has to be valid
+    VALID = "valid"  # a valid one; its policies are the handler's business
+    NONE = "none"
+
+
+class Namespaces(Enum):
+    """What a namespace in the request means; there is only the root namespace here."""
+
+    UNSUPPORTED = "unsupported"  # 404
+    ROOT_ONLY = "root only"  # 400, as OpenBao answers on such paths
+    IGNORED = "ignored"
+
+
+class Form(Enum):
+    """How bodies travel."""
+
+    ENVELOPE = "envelope"  # JSON; the answer in the envelope of logical responses
+    BARE = "bare"  # JSON; the answer as it is
+    STREAM = "stream"  # both bodies piece by piece
 
 
 @dataclass(slots=True)
@@ -49,7 +83,7 @@ class Request:
     encoded: str = ""
     wrap_ttl: float = 0.0  # seconds, 0 where the answer is not to be wrapped
 
-    route: Route | None = None
+    route: BaseRoute[Any] | None = None
     asks: Token | None = None  # what the route asks of the token
     params: Mapping[str, str] = field(default_factory=lambda: _NO_PARAMS)
     mount: Mount | None = None  # where the path lies in one, on the server that answers
@@ -104,6 +138,61 @@ class Request:
         query = self.query.decode("latin-1")
         path = quote(self.path, safe="/:@!$&'()*+,;=~-._").replace("//", "/%2F")  # clients join slashes
         return PREFIX + path + (f"?{query}" if query else "")
+
+
+@dataclass(frozen=True, kw_only=True)  # With slots, Python 3.11 cannot instantiate a subscripted generic dataclass.
+class BaseRoute(Row[Callable[[C, Request], Awaitable[Answer | None]]], Generic[C]):
+    """One path below /v1/. `C` is the type of the core that its handlers get.
+
+    `limit`: the largest body in bytes, 0 for that of the listener. `struct`: the Go type that refusals of a bare body name; its
+    parameters' types are checked then. `open`: whether a request needs no token, where the path decides; its body may have
+    `open_limit` bytes. `decides`: what is asked of the token, where only the body tells; until then none is.
+    `commits`: a write ends in a commit, or in a read barrier of its handler's own.
+    `follows`: whether a server that does not lead may answer a read, after asking the leader how far it is.
+    `unless`: the setting that takes the path off a listener, which answers `closed` then; `token_unless`: the one with which
+    it asks for no token (Where.HERE only). `mounted`: the path lies in a mount, whose own routes say the rest.
+    `after_failure`: the next step, which is added to the errors of every 5xx response.
+    """
+
+    where: Where = Where.LEADER
+    token: Token = Token.REQUIRED
+    namespaces: Namespaces = Namespaces.UNSUPPORTED
+    form: Form = Form.ENVELOPE
+    limit: int = 0
+    struct: str = ""
+    open: Callable[[C, Request], bool] | None = None
+    open_limit: int = 0
+    decides: Callable[[C, Request], Awaitable[Token]] | None = None
+    commits: bool = False
+    follows: Callable[[C, Request], bool] | None = None
+    unless: str = ""
+    closed: tuple[int, str] = (405, "unsupported operation")
+    token_unless: str = ""
+    mounted: bool = False
+    after_failure: str = ""
+
+
+@dataclass(frozen=True, slots=True)
+class Outcome:
+    """How a request ends: the HTTP status, and the texts of `errors` or the answer as it leaves. `cause`: see ApiError."""
+
+    status: int
+    errors: tuple[str, ...] = ()
+    answer: Answer | None = None
+    cause: str = ""
+
+
+class AuditDevice(Protocol):
+    """Writes down what passes. A call returns when it needs request and answer no longer, with None where that is all.
+
+    An entry must not keep the request: its body and token are secrets, and memory.
+    """
+
+    async def request(self, request: Request) -> Written | None:
+        """A request that its token and the policies permit, before its handler runs."""
+
+    async def response(self, request: Request, outcome: Outcome) -> Written | None:
+        """A request and how it ends, before the answer leaves. `request.client` is None when nobody was authenticated."""
 
 
 _NO_PARAMS: Mapping[str, str] = {}

@@ -1,14 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Finds out whether a restore has changed which unseal keys or recovery keys are valid."""
+"""Gives snapshots the cluster's current seal, and finds out whether a restore has changed which keys are valid."""
 
 from __future__ import annotations
 
 import contextlib
-from collections.abc import Awaitable, Callable
-from typing import TYPE_CHECKING
 
 from holdfast.barrier.keyring import BarrierError
 from holdfast.barrier.memory import Key, wipe
+from holdfast.core.core import HoldfastCore
+from holdfast.core.errors import sealed, translate
 from holdfast.core.seal.key_holders import Keyholders
 from holdfast.logical.response import ApiError
 from holdfast.seals.registry import SHARED
@@ -17,14 +17,13 @@ from holdfast.seals.types import (
     SEAL_CONFIG_KEY,
     SEAL_KEY_KEY,
     UNSEAL_KEYS_KEY,
+    Seal,
     SealAway,
     SealConfig,
     SealError,
 )
+from holdfast.snapshot.sealer import Check
 from holdfast.storage.types import StorageError
-
-if TYPE_CHECKING:
-    from holdfast.core.core import HoldfastCore
 
 _UNKNOWN = (
     "it could not be checked whether the snapshot has the same unseal keys or recovery keys: keep both the present keys and "
@@ -41,7 +40,38 @@ _EARLIER_SEAL_KEY = (
 _FAILURES = (ApiError, BarrierError, SealError, StorageError)
 
 
-async def watch(core: HoldfastCore) -> Callable[[], Awaitable[list[str]]]:
+class CurrentSeal:
+    """Seals snapshots (snapshot.sealer.Sealer) with the seal that the cluster has now."""
+
+    def __init__(self, core: HoldfastCore) -> None:
+        self._core = core
+
+    async def seal_wrap(self, data: bytes) -> bytes:
+        """`data` sealed: a BlobInfo, as in SHA256SUMS.sealed. Raises ApiError 503 when the server is sealed, and SealAway."""
+        return await (await self._current()).wrap(data)
+
+    async def seal_open(self, blob: bytes) -> bytes:
+        """The plaintext of a blob of `seal_wrap`. Raises ValueError when another seal made it, ApiError 503 when nobody can tell."""
+        try:
+            return bytes(await (await self._current()).unwrap(blob))
+        except SealAway as error:
+            raise translate(error) from None
+
+    async def watch_keys(self) -> Check:
+        """See `Sealer.watch_keys`."""
+        return await watch(self._core)
+
+    async def _current(self) -> Seal:
+        opened = self._core.opened
+        if opened is None:
+            raise sealed()
+        try:
+            return await opened.seal()
+        except BarrierError as error:
+            raise self._core.translate(error) from None
+
+
+async def watch(core: HoldfastCore) -> Check:
     """Note the valid keys. Return a function to call after the restore, which returns its warnings and never raises."""
     before: tuple[str, Key | None] | None = None
     with contextlib.suppress(*_FAILURES):

@@ -10,8 +10,8 @@ import asyncio
 from collections.abc import Coroutine
 from typing import Any
 
-from holdfast.core.request import PREFIX, Request
-from holdfast.core.router import Form, Route, Token, Where
+from holdfast.core.request import PREFIX, Form, Request, Token, Where
+from holdfast.core.router import Route
 from holdfast.http import forwarding
 from holdfast.http.asgi import Receive, Scope, Send
 from holdfast.http.body import Disconnected, pieces

@@ -14,8 +14,7 @@ from typing import Any
 from uvicorn.protocols.http.flow_control import FlowControl
 from uvicorn.protocols.http.httptools_impl import STATUS_LINE
 
-from holdfast.core.request import Request
-from holdfast.core.router import Token
+from holdfast.core.request import Request, Token
 from holdfast.http.app import Application, too_large
 from holdfast.http.budget import LARGE
 from holdfast.http.message import Reply

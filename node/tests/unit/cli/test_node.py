@@ -12,6 +12,7 @@ from typing import Any, ClassVar
 
 import pytest
 
+from holdfast.api.status import health_status, seal_status
 from holdfast.cli.server import banner
 from holdfast.config import ConfigError, load_config
 from holdfast.hcl.block import Block
@@ -83,11 +84,11 @@ async def test_a_backend_is_one_file_and_one_line(tmp_path: Path, monkeypatch: A
         storage = node.storage
         assert isinstance(storage, DummyStorage)
         assert storage.colour == "green"
-        assert node.core.status.seal()["storage_type"] == "dummy"
+        assert seal_status(node.core)["storage_type"] == "dummy"
         answer = await node.core.initialize({"secret_shares": 1, "secret_threshold": 1})
         await node.core.unseal({"key": answer["keys"][0]})
         assert not node.core.sealed()
-        assert node.core.status.health()["standby"] is False
+        assert health_status(node.core)["standby"] is False
         assert await storage.list("sys/") == ["policy/", "token/"]
     finally:
         await node.stop()

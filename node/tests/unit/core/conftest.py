@@ -12,6 +12,7 @@ from typing import Any
 
 import pytest
 
+from holdfast.api.status import seal_status
 from holdfast.api.table import router
 from holdfast.cli.dev import start_dev
 from holdfast.core.core import HoldfastCore
@@ -135,7 +136,7 @@ class Node:
     async def unseal(self, keys: list[str] | None = None) -> dict[str, Any]:
         keys = self.keys if keys is None else keys
         body: dict[str, Any] = {}
-        for key in keys[: max(1, self.core.status.seal()["t"])]:
+        for key in keys[: max(1, seal_status(self.core)["t"])]:
             status, body = await self.call("PUT", "sys/unseal", {"key": key})
             assert status == 200, body
         return body

@@ -11,6 +11,7 @@ from typing import Any
 
 import pytest
 
+from holdfast.api.status import seal_status
 from holdfast.barrier import shamir
 from holdfast.barrier.keyring import KEYRING_KEY, BarrierError, Keyring
 from holdfast.barrier.memory import Key
@@ -61,7 +62,7 @@ async def stored(node: Any, key: str) -> bytes:
 
 
 def about(node: Any, *fields: str) -> tuple[Any, ...]:
-    status = node.core.status.seal()
+    status = seal_status(node.core)
     return tuple(status[field] for field in fields)
 
 

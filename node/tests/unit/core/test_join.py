@@ -10,6 +10,7 @@ from typing import Any
 import pytest
 from cryptography import x509
 
+from holdfast.api.status import seal_status
 from holdfast.cluster.ca import new_request
 from tests.stores import keys_of, values_of
 
@@ -35,7 +36,7 @@ async def test_join_as_recorded(cluster: Any, new_node: NewNode) -> None:
         join = {"leader_api_addr": server.url}
         assert await node.call("POST", "sys/storage/raft/join", join) == (200, {"joined": True})
         assert node.core.joining()
-        body = node.core.status.seal()
+        body = seal_status(node.core)
         assert (body["initialized"], body["sealed"], body["t"], body["n"]) == (True, True, 3, 5)
         assert await node.call("GET", "sys/init") == (200, {"initialized": True})
         assert (await node.call("GET", "sys/health"))[0] == 503
@@ -50,7 +51,7 @@ async def test_join_as_recorded(cluster: Any, new_node: NewNode) -> None:
             {"errors": ["error decrypting challenge: cipher: message authentication failed"]},
         )
         assert node.core.joining()
-        assert node.core.status.seal()["progress"] == 0
+        assert seal_status(node.core)["progress"] == 0
         assert "raft2" not in cluster.cluster.world.servers
         for key in cluster.keys[:3]:
             status, body = await node.call("PUT", "sys/unseal", {"key": key})
@@ -200,7 +201,7 @@ async def test_a_server_with_data_asks_nobody_and_a_former_member_is_told(cluste
         await former.unseal(cluster.keys)
         await eventually(lambda: not former.core.sealed())
         await cluster.call("POST", "sys/storage/raft/remove-peer", {"server_id": "raft2"})
-        assert former.core.status.seal()["removed_from_cluster"] is True
+        assert seal_status(former.core)["removed_from_cluster"] is True
         assert (await former.call("GET", "sys/health"))[0] == 530
         status, body = await former.call("GET", "auth/token/lookup-self", token=cluster.token)
         assert status == 503
@@ -307,7 +308,7 @@ async def test_a_server_that_joins_after_a_restore_of_another_cluster(cluster: A
     node = new_node("raft2")
     async with serving(cluster) as server:
         assert (await node.call("POST", "sys/storage/raft/join", {"leader_api_addr": server.url}))[0] == 200
-        assert node.core.status.seal()["t"] == 1
+        assert seal_status(node.core)["t"] == 1
         await node.unseal(other.keys)
         await eventually(lambda: not node.core.sealed())
     await node.core.shutdown()

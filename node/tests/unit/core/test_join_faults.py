@@ -9,6 +9,7 @@ from typing import Any
 
 import pytest
 
+from holdfast.api.status import seal_status
 from holdfast.barrier import shamir
 from holdfast.cluster import binding
 from holdfast.cluster.ca import public_bytes
@@ -121,7 +122,7 @@ async def test_a_join_whose_second_phase_fails_here_can_be_tried_again(cluster: 
         status, body = await node.call("PUT", "sys/unseal", {"key": cluster.keys[2]})
         assert status == 500
         assert "failed to join raft cluster: cannot listen on the cluster address" in body["errors"][0]
-        assert node.core.status.seal()["progress"] == 0
+        assert seal_status(node.core)["progress"] == 0
         node.cluster.join = join
         await node.unseal(cluster.keys)  # the join is still pending
         await eventually(lambda: not node.core.sealed())

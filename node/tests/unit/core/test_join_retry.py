@@ -12,6 +12,7 @@ from typing import Any, ClassVar
 
 import pytest
 
+from holdfast.api.status import seal_status
 from holdfast.cluster.params import parse
 from holdfast.discovery.registry import PROVIDERS
 from holdfast.discovery.types import Finder
@@ -182,7 +183,7 @@ async def test_a_retry_leaves_a_held_challenge_and_the_shares_alone(cluster: Any
         assert (await node.call("PUT", "sys/unseal", {"key": cluster.keys[0]}))[1]["progress"] == 1
         body = {"leader_api_addr": "http://127.0.0.1:1", "retry": True}
         assert await node.call("POST", JOIN, body) == (200, {"joined": False})
-        assert node.core.status.seal()["progress"] == 1
+        assert seal_status(node.core)["progress"] == 1
         await node.unseal(cluster.keys[1:])
         await eventually(lambda: not node.core.sealed())
     await node.core.shutdown()
@@ -387,7 +388,7 @@ async def test_a_round_that_ends_late_leaves_a_held_challenge_and_the_shares_alo
         await node.call("PUT", "sys/unseal", {"key": cluster.keys[0]})
         late.set()
         await asyncio.sleep(0.1)
-        assert (node.core.joining(), node.core.status.seal()["progress"]) == (server.url, 1)
+        assert (node.core.joining(), seal_status(node.core)["progress"]) == (server.url, 1)
         await node.call("PUT", "sys/unseal", {"reset": True})
         await eventually(lambda: node.core.joining() == stanza.url)
     await node.core.shutdown()

@@ -11,6 +11,7 @@ from typing import Any
 import pysequoia
 import pytest
 
+from holdfast.api.status import seal_status
 from holdfast.barrier.keyring import Keyring
 from holdfast.seals.shamir import Shamir
 from holdfast.seals.types import UNSEAL_KEYS_KEY, open_root_key
@@ -189,7 +190,7 @@ async def test_unusable_shares(new_node: NewNode, body: dict[str, Any], text: st
     status, answer = await node.call("PUT", "sys/unseal", body)
     assert status == 400
     assert text in answer["errors"][0]
-    assert node.core.status.seal()["progress"] == 0
+    assert seal_status(node.core)["progress"] == 0
 
 
 async def test_no_share_is_judged_before_there_is_a_cluster(new_node: NewNode) -> None:
@@ -219,7 +220,7 @@ async def test_unseal_as_recorded(new_node: NewNode) -> None:
             "cipher: message authentication failed"
         ],
     )
-    assert node.core.status.seal()["progress"] == 0
+    assert seal_status(node.core)["progress"] == 0
     assert not node.cluster.eligible
     for key in (one, two, three):
         status, body = await node.call("PUT", "sys/unseal", {"key": key})
@@ -319,7 +320,7 @@ async def test_restore_of_another_cluster_seals_under_its_shares_at_once(leader:
     await other.call("POST", "kv1/a", {"v": "other"})
     await _replace(leader, other)
     assert leader.core.sealed()
-    body = leader.core.status.seal()
+    body = seal_status(leader.core)
     assert (body["t"], body["n"], body["progress"]) == (2, 2, 0)
     for key in leader.keys[:1]:
         await leader.call("PUT", "sys/unseal", {"key": key})
@@ -388,7 +389,7 @@ async def test_storage_trouble_at_init(new_node: NewNode, monkeypatch: pytest.Mo
 
 
 async def test_every_key_of_seal_status(leader: Any) -> None:
-    assert set(leader.core.status.seal()) == {
+    assert set(seal_status(leader.core)) == {
         "type", "initialized", "sealed", "t", "n", "progress", "nonce", "recovery_seal", "version", "commit_date",
         "build_date", "migration", "cluster_name", "cluster_id", "storage_type", "removed_from_cluster",
     }  # fmt: skip

@@ -9,6 +9,7 @@ from typing import Any
 
 import pytest
 
+from holdfast.api.status import health_status, leader_status, seal_status
 from holdfast.cli.dev import start_dev
 from holdfast.core.lifecycle import serving
 from holdfast.core.mounts.entry import MountEntry
@@ -60,9 +61,9 @@ async def test_requests_wait_for_the_new_leader_to_load_its_state(leader: Any, g
     request = asyncio.create_task(leader.call("GET", "auth/token/lookup-self"))
     await asyncio.sleep(0.01)
     assert not request.done()
-    assert leader.core.status.health()["standby"] is False
-    assert leader.core.status.seal()["sealed"] is False
-    assert leader.core.status.leader()["is_self"] is True
+    assert health_status(leader.core)["standby"] is False
+    assert seal_status(leader.core)["sealed"] is False
+    assert leader_status(leader.core)["is_self"] is True
     gate.open.set()
     assert (await request)[0] == 200
 
@@ -180,7 +181,7 @@ async def test_the_state_of_another_cluster_in_the_middle_of_a_load_seals(
     gate.open.set()
     assert await request == (503, {"errors": ["Vault is sealed"]})
     await leader.followed()
-    status = leader.core.status.seal()
+    status = seal_status(leader.core)
     assert (status["sealed"], status["t"], status["n"]) == (True, 2, 2)
 
 
@@ -240,13 +241,13 @@ async def test_a_mount_that_is_made_during_a_load_is_there_afterwards(leader: An
 
 
 async def test_what_is_shown_of_the_state_never_waits_for_storage(leader: Any, monkeypatch: pytest.MonkeyPatch) -> None:
-    before = leader.core.status.seal(), leader.core.status.leader()
+    before = seal_status(leader.core), leader_status(leader.core)
 
     async def stuck(*_: Any) -> None:
         raise AssertionError("storage was asked")
 
     for name in ("get", "list", "transaction", "read_barrier"):
         monkeypatch.setattr(leader.storage, name, stuck)
-    assert (leader.core.status.seal(), leader.core.status.leader()) == before
-    assert leader.core.status.health()["initialized"] is True
+    assert (seal_status(leader.core), leader_status(leader.core)) == before
+    assert health_status(leader.core)["initialized"] is True
     assert leader.core.initialized()

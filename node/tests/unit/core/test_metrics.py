@@ -15,8 +15,7 @@ from holdfast.core.mounts.entry import MountEntry
 from holdfast.core.mounts.table import Mount
 from holdfast.core.pipeline import metrics
 from holdfast.core.pipeline.metrics import Traffic
-from holdfast.core.request import Request
-from holdfast.core.router import Token
+from holdfast.core.request import Request, Token
 from holdfast.logical.response import ApiError, Operation
 from holdfast.logical.ttl import Limits
 from holdfast.telemetry.metrics import Tally, flat

@@ -10,8 +10,10 @@ from typing import Any
 
 import pytest
 
+from holdfast.api.status import health_status, seal_status
 from holdfast.config import load_config
-from holdfast.core.seal.configured import CurrentSeal, OwnSeals
+from holdfast.core.seal.configured import OwnSeals
+from holdfast.core.snapshot_sealer import CurrentSeal
 from holdfast.seals.registry import AUTO
 from holdfast.seals.types import AutoSeal
 
@@ -49,7 +51,7 @@ async def test_a_server_with_such_a_seal_unseals_by_itself(
     monkeypatch.setattr("holdfast.core.seal.unseal._RETRY", 0.01)
     seal: Any = configured(tmp_path)
     node = await started(new_node, "raft1", seal)
-    assert node.core.status.seal()["type"] == "pocket"
+    assert seal_status(node.core)["type"] == "pocket"
     status, body = await node.call("PUT", "sys/init", {"secret_shares": 1, "secret_threshold": 1})
     assert (status, body["errors"]) == (
         400,
@@ -70,11 +72,11 @@ async def test_a_server_with_such_a_seal_unseals_by_itself(
     again = await restart(node, seals=OwnSeals(seal))
     await eventually(lambda: "the pocket is away" in caplog.text)
     assert again.core.sealed()
-    assert "its seal pocket cannot be used now; its log says why" in again.core.status.seal()["warnings"][0]
-    assert again.core.status.health()["warnings"] == again.core.status.seal()["warnings"]
+    assert "its seal pocket cannot be used now; its log says why" in seal_status(again.core)["warnings"][0]
+    assert health_status(again.core)["warnings"] == seal_status(again.core)["warnings"]
     seal.away.clear()
     await eventually(lambda: not again.core.sealed())
-    assert "warnings" not in again.core.status.seal()
+    assert "warnings" not in seal_status(again.core)
     sealer = CurrentSeal(again.core)
     assert await sealer.seal_open(await sealer.seal_wrap(b"x")) == b"x"
 

@@ -9,10 +9,9 @@ from typing import Any
 import pytest
 
 from holdfast.api.table import router
-from holdfast.core.audit.broker import Outcome
 from holdfast.core.pipeline import pipeline
-from holdfast.core.request import Request
-from holdfast.core.router import Form, Route, Router, Token, Where
+from holdfast.core.request import Form, Outcome, Request, Token, Where
+from holdfast.core.router import Route, Router
 from holdfast.logical.path_spec import Parameter
 from holdfast.logical.response import Answer, ApiError, Operation, StandbyError
 from holdfast.storage.types import Unavailable

@@ -11,7 +11,8 @@ from typing import Any
 import pytest
 
 from holdfast.api.table import router
-from holdfast.core.router import Form, Route, Token
+from holdfast.core.request import Form, Token
+from holdfast.core.router import Route
 from holdfast.logical.response import Operation
 
 RAFT = "sys/storage/raft/"

@@ -9,6 +9,7 @@ from typing import Any
 
 import pytest
 
+from holdfast.api.status import health_status, seal_status
 from holdfast.core.seal import health as seal_health_module
 from holdfast.seals.types import SEAL_CONFIG_KEY, SealAway, SealConfig
 
@@ -44,14 +45,14 @@ async def test_a_dead_seal_is_reported_until_it_works_again(
     assert await milliseconds(node) == [0]
     with monkeypatch.context() as patch:
         patch.setattr(PocketSettings if broken == "open" else Pocket, broken, fail)
-        await eventually(lambda: "warnings" in node.core.status.health())
+        await eventually(lambda: "warnings" in health_status(node.core))
         status, health = await node.call("GET", "sys/health")
         assert (status, health["sealed"]) == (200, False)
         assert health["warnings"] == [
             "the seal does not work: do not restart this server until it does; its log says why"
         ]
         assert (await milliseconds(node))[0] > 0
-    await eventually(lambda: "warnings" not in node.core.status.health())
+    await eventually(lambda: "warnings" not in health_status(node.core))
     assert caplog.text.count("would stay sealed after a restart: /secret/place is away") == 1
     assert "the seal works again" in caplog.text
     assert await milliseconds(node) == [0]
@@ -60,11 +61,11 @@ async def test_a_dead_seal_is_reported_until_it_works_again(
 async def test_an_unsealed_server_never_says_that_it_stays_sealed(node: Any) -> None:
     node.core.opener.trouble = "left over from the last attempt"
     assert not node.core.sealed()
-    assert "warnings" not in node.core.status.seal()
+    assert "warnings" not in seal_status(node.core)
 
 
 async def test_a_server_without_the_block_of_a_new_seal_says_so(leader: Any, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(seal_health_module, "_HEALTHY", 0.01)
     leader.core.seal_health.start()
     await leader.storage.transaction({}, {SEAL_CONFIG_KEY: SealConfig(1, 1, "pocket").to_bytes()})
-    await eventually(lambda: "warnings" in leader.core.status.health())
+    await eventually(lambda: "warnings" in health_status(leader.core))

@@ -16,8 +16,7 @@ from holdfast.api.table import router
 from holdfast.core.audit.devices import Devices
 from holdfast.core.errors import translate
 from holdfast.core.pipeline.pipeline import Decode, Pipeline
-from holdfast.core.request import Request
-from holdfast.core.router import Form, Where
+from holdfast.core.request import Form, Request, Where
 from holdfast.http.app import Application
 from holdfast.http.context import Context
 from holdfast.http.listener import Listener
@@ -25,20 +24,15 @@ from holdfast.http.server import HttpServer
 from holdfast.logical.response import Answer, ApiError, denied
 
 
-class FakeStatus:
-    """The bodies of the status paths."""
-
-    def __init__(self, health: dict[str, Any]) -> None:
-        self._health = health
-
-    def seal(self) -> dict[str, Any]:
-        return {"sealed": False}
-
-    def health(self) -> dict[str, Any]:
-        return self._health
-
-    def leader(self) -> dict[str, Any]:
-        return {"ha_enabled": False}
+@pytest.fixture(autouse=True)
+def fake_status(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Give a `FakeCore` fixed bodies for the status paths."""
+    for name, fake in (
+        ("seal.seal_status", lambda core: {"sealed": False}),
+        ("health.health_status", lambda core: core.health_body),
+        ("system.leader_status", lambda core: {"ha_enabled": False}),
+    ):
+        monkeypatch.setattr(f"holdfast.api.{name}", fake)
 
 
 @dataclass
@@ -63,7 +57,6 @@ class FakeCore:
     audit: Devices = field(default_factory=Devices)
 
     def __post_init__(self) -> None:
-        self.status = FakeStatus(self.health_body)
         self.known = self.metrics = self
         self.saved: list[float] = []
 

@@ -9,8 +9,7 @@ from typing import Any
 
 import pytest
 
-from holdfast.core.audit.broker import Outcome
-from holdfast.core.request import Request
+from holdfast.core.request import Outcome, Request
 from holdfast.http.budget import BODIES_LIMIT
 from holdfast.logical.response import Answer, denied
 

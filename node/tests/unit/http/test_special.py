@@ -110,9 +110,9 @@ async def test_seal_and_status(running: Any, connection: Any) -> None:
 
 
 async def test_errors_of_the_core_come_through(running: Any, connection: Any, monkeypatch: Any) -> None:
-    def sealed() -> dict[str, Any]:
+    def sealed(core: Any) -> dict[str, Any]:
         raise ApiError(503, "Vault is sealed")
 
-    monkeypatch.setattr(running.core.status, "leader", sealed)
+    monkeypatch.setattr("holdfast.api.system.leader_status", sealed)
     answer = await connection.ask("GET", "/v1/sys/leader")
     assert (answer.status, answer.json()) == (503, {"errors": ["Vault is sealed"]})

@@ -122,7 +122,8 @@ class Replica:
         credentials = self._credentials
         if credentials is None:
             raise t.JournalError(
-                f"there is a Raft journal in {self.disk.path} but no {transport_credentials.NAME} in the directory identity beside it: "
+                f"there is a Raft journal in {self.disk.path} but no {transport_credentials.NAME} "
+                "in the directory identity beside it: "
                 f"restore it; {what_to_do(self.node_id, None)}"
             )
         if credentials.node_id != self.node_id:

@@ -10,42 +10,14 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections.abc import Awaitable, Iterable
-from dataclasses import dataclass
-from typing import Protocol
 
-from holdfast.core.request import Request
-from holdfast.core.router import Token, Where
-from holdfast.logical.response import Answer, ApiError, Operation
+from holdfast.audit.types import Written
+from holdfast.core.request import AuditDevice, Outcome, Request, Token, Where
+from holdfast.logical.response import ApiError, Operation
 from holdfast.telemetry.rate_limit import Rationed
-
-Written = asyncio.Future[str]
-"""Ends with "" when an entry has been written, else with why not; in a bounded time, and never with an exception."""
 
 _CARRIED = b"x-holdfast-audited-"  # before their names, of which some mean something between servers
 _FAILED = "an audit device failed, and no other has written, so {}; the server's log has the cause"
-
-
-@dataclass(frozen=True, slots=True)
-class Outcome:
-    """How a request ends: the HTTP status, and the texts of `errors` or the answer as it leaves. `cause`: see ApiError."""
-
-    status: int
-    errors: tuple[str, ...] = ()
-    answer: Answer | None = None
-    cause: str = ""
-
-
-class AuditDevice(Protocol):
-    """Writes down what passes. A call returns when it needs request and answer no longer, with None where that is all.
-
-    An entry must not keep the request: its body and token are secrets, and memory.
-    """
-
-    async def request(self, request: Request) -> Written | None:
-        """A request that its token and the policies permit, before its handler runs."""
-
-    async def response(self, request: Request, outcome: Outcome) -> Written | None:
-        """A request and how it ends, before the answer leaves. `request.client` is None when nobody was authenticated."""
 
 
 class AuditPoint:

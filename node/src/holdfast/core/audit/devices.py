@@ -8,11 +8,11 @@ import logging
 from collections.abc import Iterable, Sequence
 from functools import partial
 
-from holdfast.audit.types import AuditSettings, Device, Sink
-from holdfast.core.audit.broker import AuditPoint, Outcome, Written
+from holdfast.audit.types import AuditSettings, Device, Sink, Written
+from holdfast.core.audit.broker import AuditPoint
 from holdfast.core.audit.format import Entries, MountOf, probe
 from holdfast.core.audit.hashing import Salt
-from holdfast.core.request import Request
+from holdfast.core.request import Outcome, Request
 from holdfast.telemetry.rate_limit import Rationed
 
 _LOGGER = logging.getLogger("holdfast.audit")

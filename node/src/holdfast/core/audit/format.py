@@ -11,11 +11,10 @@ from datetime import UTC, datetime
 from typing import Any, NamedTuple
 
 from holdfast.audit.types import Style
-from holdfast.core.audit.broker import AuditPoint, Outcome
+from holdfast.core.audit.broker import AuditPoint
 from holdfast.core.audit.hashing import Salt, hashed
 from holdfast.core.mounts.entry import AUTH_PATH, MountEntry
-from holdfast.core.request import MOST_FIELDS, Request
-from holdfast.core.router import Token
+from holdfast.core.request import MOST_FIELDS, Outcome, Request, Token
 from holdfast.logical.numbers import Encoded, encode, encode_line
 from holdfast.logical.response import Answer, Operation, wrapped
 

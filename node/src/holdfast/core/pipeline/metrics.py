@@ -7,8 +7,7 @@ from collections.abc import Iterator
 from time import perf_counter
 from typing import Protocol
 
-from holdfast.core.request import Request
-from holdfast.core.router import Token, Where
+from holdfast.core.request import Request, Token, Where
 from holdfast.logical.response import Operation
 from holdfast.telemetry.metrics import INTERVAL, Family, Kind, Tally, add, flat, interval_at
 

@@ -16,7 +16,6 @@ from typing import Any
 
 from holdfast.auth.token.entry import Client
 from holdfast.core import field_limits
-from holdfast.core.audit.broker import Outcome
 from holdfast.core.core import HoldfastCore
 from holdfast.core.lifecycle.unsealed import Unsealed
 from holdfast.core.pipeline.denial_log import Refusals
@@ -24,8 +23,8 @@ from holdfast.core.pipeline.metrics import Traffic
 from holdfast.core.pipeline.mount_request import as_judged, meets
 from holdfast.core.policy.acl import Acl
 from holdfast.core.policy.list_filter import filtered
-from holdfast.core.request import Request
-from holdfast.core.router import Form, Namespaces, Route, Router, Token, Where
+from holdfast.core.request import Form, Namespaces, Outcome, Request, Token, Where
+from holdfast.core.router import Route, Router
 from holdfast.core.upgrade_guard import SAFEGUARDS, needs_format
 from holdfast.logical.ignored import warn
 from holdfast.logical.path_spec import TEXT
@@ -95,12 +94,17 @@ class Pipeline:
             request.wrap_ttl = 0.0  # a status, which clients ask for with the same header as all else
         if route.where is Where.LEADER:
             opened = await self.core.ready()
-            request.asks = route.token if route.open is None else route.token_for(self.core, request)
+            request.asks = route.token if route.open is None else self._requirement(route, request)
             if request.asks is not Token.NONE:
                 request.client = await self._known(opened, request)
         else:
             request.asks = route.token
         return route
+
+    def _requirement(self, route: Route, request: Request) -> Token:
+        """Return the token requirement on a route with logins. A standby may not know the mount yet, so it asks for none."""
+        assert route.open is not None
+        return Token.NONE if not self.core.is_active() or route.open(self.core, request) else route.token
 
     async def run(self, request: Request, decode: Decode = _as_it_is) -> Answer | None:
         """Both halves, the first only where it has not been run. None: 204 for a write, 404 for a read.
@@ -195,7 +199,7 @@ class Pipeline:
             if request.wrap_ttl:
                 needs_format(core.cluster, SAFEGUARDS, "response wrapping")
             if route.decides is not None and operation in route.handlers:
-                request.asks = await route.decides(opened, request)
+                request.asks = await route.decides(core, request)
             if request.asks is not Token.NONE and (request.token or request.asks is not Token.OPTIONAL):
                 client = await self._admit(opened, request, route, current=current)
         elif request.asks is Token.REQUIRED:

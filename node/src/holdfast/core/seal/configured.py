@@ -1,19 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The seals in this server's configuration, and the seal that an unsealed server's cluster has now."""
+"""The seals in this server's configuration."""
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
-
-from holdfast.barrier.keyring import BarrierError
-from holdfast.core import snapshot_sealer
-from holdfast.core.errors import sealed, translate
 from holdfast.seals.registry import SHARED
-from holdfast.seals.types import AutoSeal, Seal, SealAway, SealError
-from holdfast.snapshot.sealer import Check
-
-if TYPE_CHECKING:
-    from holdfast.core.core import HoldfastCore
+from holdfast.seals.types import AutoSeal, Seal, SealError
 
 
 class OwnSeals:
@@ -57,34 +48,3 @@ class OwnSeals:
         for seal in self._opened.values():
             await seal.close()
         self._opened.clear()
-
-
-class CurrentSeal:
-    """Seals snapshots (snapshot.sealer.Sealer) with the seal that the cluster has now."""
-
-    def __init__(self, core: HoldfastCore) -> None:
-        self._core = core
-
-    async def seal_wrap(self, data: bytes) -> bytes:
-        """`data` sealed: a BlobInfo, as in SHA256SUMS.sealed. Raises ApiError 503 when the server is sealed, and SealAway."""
-        return await (await self._current()).wrap(data)
-
-    async def seal_open(self, blob: bytes) -> bytes:
-        """The plaintext of a blob of `seal_wrap`. Raises ValueError when another seal made it, ApiError 503 when nobody can tell."""
-        try:
-            return bytes(await (await self._current()).unwrap(blob))
-        except SealAway as error:
-            raise translate(error) from None
-
-    async def watch_keys(self) -> Check:
-        """See `Sealer.watch_keys`."""
-        return await snapshot_sealer.watch(self._core)
-
-    async def _current(self) -> Seal:
-        opened = self._core.opened
-        if opened is None:
-            raise sealed()
-        try:
-            return await opened.seal()
-        except BarrierError as error:
-            raise self._core.translate(error) from None
