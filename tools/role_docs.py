@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Writes the argument specification and the table of variables of each role, from the documentation of the module that it calls; and
-docs/variables.md, from plugins/plugin_utils/_settings.py.
+docs/variables.md, from plugins/plugin_utils/_inventory/variables.py.
 
     python3 tools/role_docs.py [--check]
 
@@ -152,7 +152,7 @@ def table(role: str) -> str:
 def variables() -> str:
     """docs/variables.md."""
     sys.path.insert(0, str(collections_path()))
-    known = importlib.import_module("ansible_collections.holdfast.raft.plugins.plugin_utils._settings")
+    known = importlib.import_module("ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.variables")
     rows = ["| Variable | Type | Default | Playbooks | Meaning |", "|---|---|---|---|---|"]
     for name, setting in known.SETTINGS.items():
         text = setting.about + (f" One of {', '.join(f'`{choice}`' for choice in setting.choices)}." if setting.choices else "")

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
-# A server may restart when enough other voters are healthy and have the log: check_restart in plugins/module_utils/_planner.py is that rule.
+# A server may restart when enough other voters are healthy and have the log: check_restart in plugins/module_utils/_raft/planner.py is that rule.
 # What is seen here holds for a moment only, so this comes directly before the restart. Another run, on a controller that this one knows
 # nothing of, may see the same at the same time. So each takes its turn on the host of the leader, and the server has to go down within it.
 - name: Wait, on the controller, until the others can do without it

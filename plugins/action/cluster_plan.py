@@ -15,12 +15,12 @@ from ansible.plugins.action import ActionBase
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 from ansible_collections.holdfast.raft.plugins.modules.cluster_plan import SPEC
 from ansible_collections.holdfast.raft.plugins.plugin_utils._controller import Templated, Values, ask, completed, move
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import Plan
-from ansible_collections.holdfast.raft.plugins.plugin_utils._refusals import refused
-from ansible_collections.holdfast.raft.plugins.plugin_utils._settings import used_by
+from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.templates import check_templates
+from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.values import Given
+from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.variables import used_by
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.validation import refused
 from ansible_collections.holdfast.raft.plugins.plugin_utils._steps import step
-from ansible_collections.holdfast.raft.plugins.plugin_utils._templates import check_templates
-from ansible_collections.holdfast.raft.plugins.plugin_utils._values import Given
 
 PLANS = ("read", "plan")  # steps whose result is a plan; the others go by the one that is there
 

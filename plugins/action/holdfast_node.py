@@ -19,18 +19,18 @@ import typing as t
 from ansible.module_utils.parsing.convert_bool import boolean
 from ansible.plugins.action import ActionBase
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _certificate, _x509
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import MissingLibrary, RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._secrets import seal_key_in
-from ansible_collections.holdfast.raft.plugins.module_utils._servers import HOLDFAST
+from ansible_collections.holdfast.raft.plugins.module_utils._pki import certificate, x509
+from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST
+from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import seal_key_in
 from ansible_collections.holdfast.raft.plugins.modules.holdfast_node import SPEC
-from ansible_collections.holdfast.raft.plugins.plugin_utils import _node_faults as faults
-from ansible_collections.holdfast.raft.plugins.plugin_utils import _vault_files
-from ansible_collections.holdfast.raft.plugins.plugin_utils._checksum import verify
+from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory import vault_files
+from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.templates import check_templates
+from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.variables import used_by
 from ansible_collections.holdfast.raft.plugins.plugin_utils._names import renamed
-from ansible_collections.holdfast.raft.plugins.plugin_utils._package import SUPERVISOR, Package, Packages
-from ansible_collections.holdfast.raft.plugins.plugin_utils._settings import used_by
-from ansible_collections.holdfast.raft.plugins.plugin_utils._templates import check_templates
+from ansible_collections.holdfast.raft.plugins.plugin_utils._role import validation as faults
+from ansible_collections.holdfast.raft.plugins.plugin_utils._role.checksum import verify
+from ansible_collections.holdfast.raft.plugins.plugin_utils._role.package import SUPERVISOR, Package, Packages
 
 TLS = ("tls_ca", "tls_cert", "tls_key")
 # What only this side of the module uses.
@@ -148,10 +148,10 @@ def _content(loader: t.Any, options: Values, name: str, dry: bool) -> str:
     if options[f"{name}_content"] or not path:
         return options[f"{name}_content"] or ""
     try:
-        return re.sub(r"\r\n?", "\n", _vault_files.read(loader, path).decode())
+        return re.sub(r"\r\n?", "\n", vault_files.read(loader, path).decode())
     except UnicodeDecodeError:
         with open(path, "rb") as packed:
-            reason = _certificate.form(packed.read()).replace("FILE", shlex.quote(path))
+            reason = certificate.form(packed.read()).replace("FILE", shlex.quote(path))
         raise RaftError(f"{path} {reason}. Nothing was changed") from None
     except (OSError, ValueError) as exc:
         if dry:
@@ -180,7 +180,7 @@ def _seal(loader: t.Any, options: Values, dry: bool) -> str:
 def _seal_key(loader: t.Any, path: str) -> str:
     """Return the text of a key file. Raise RaftError if it has no key."""
     try:
-        key = _vault_files.read(loader, path).decode("utf-8-sig").strip()
+        key = vault_files.read(loader, path).decode("utf-8-sig").strip()
     except UnicodeDecodeError:
         key = ""
     except OSError as exc:
@@ -195,11 +195,11 @@ def _judge_certificate(options: Values, contents: dict[str, str]) -> None:
     if not contents["tls_cert"]:
         return
     try:
-        _x509.require_library()
+        x509.require_library()
     except MissingLibrary as exc:
         raise RaftError(f"{exc} on the controller. Nothing was changed") from exc
     now = datetime.datetime.now(datetime.timezone.utc)
-    found = _certificate.faults(contents["tls_cert"].encode(), contents["tls_key"].encode(), contents["tls_ca"].encode(), now)
+    found = certificate.faults(contents["tls_cert"].encode(), contents["tls_key"].encode(), contents["tls_ca"].encode(), now)
     if found:
         raise RaftError(
             f"the certificate {options['tls_cert_src'] or 'of tls_cert_content'} was not copied: {'; '.join(found)}. Correct it (or the "

@@ -16,7 +16,7 @@ from ansible.errors import AnsibleActionFail
 from ansible.plugins.action.normal import ActionModule as NormalAction
 
 from ansible_collections.holdfast.raft.plugins.plugin_utils._controller import Values, completed, move
-from ansible_collections.holdfast.raft.plugins.plugin_utils._vault_files import with_decrypted_files
+from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.vault_files import with_decrypted_files
 
 
 class ActionModule(NormalAction):  # type: ignore[misc]

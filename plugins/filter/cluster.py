@@ -9,11 +9,11 @@ from __future__ import annotations
 import dataclasses
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _lasting
-from ansible_collections.holdfast.raft.plugins.plugin_utils import _model
-from ansible_collections.holdfast.raft.plugins.plugin_utils._command_line import options
-from ansible_collections.holdfast.raft.plugins.plugin_utils._model import Member
-from ansible_collections.holdfast.raft.plugins.plugin_utils._values import absolute, argv, flag, names
+from ansible_collections.holdfast.raft.plugins.module_utils import _ephemeral
+from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory import hosts as inventory_hosts
+from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.hosts import Member
+from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.values import absolute, argv, flag, names
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.command_line import options
 
 
 def members(hostvars: t.Mapping[str, t.Any], hosts: t.Sequence[str], playbook: bool = False) -> list[dict[str, t.Any]]:
@@ -21,23 +21,23 @@ def members(hostvars: t.Mapping[str, t.Any], hosts: t.Sequence[str], playbook: b
 
     C(playbook): variables that are for the roles alone are refused."""
     for host in hosts if playbook else ():
-        _model.refuse_taken(host, hostvars[host])
+        inventory_hosts.refuse_taken(host, hostvars[host])
     return [dataclasses.asdict(Member.of(host, hostvars[host])) for host in hosts]
 
 
 def conflicts(hostvars: t.Mapping[str, t.Any], hosts: t.Sequence[str]) -> list[str]:
     """What two servers of the inventory cannot both have: one text for each pair, with both hosts."""
-    return _model.conflicts([(Member.of(host, hostvars[host]), hostvars[host]) for host in hosts])
+    return inventory_hosts.conflicts([(Member.of(host, hostvars[host]), hostvars[host]) for host in hosts])
 
 
 def survey(hostvars: t.Mapping[str, t.Any], hosts: t.Sequence[str], present: t.Sequence[str]) -> list[dict[str, t.Any]]:
     """C(members) and what the role has seen of those that take part in the run (C(present)), for raft_preflight."""
-    return [_model.surveyed(Member.of(host, hostvars[host]), hostvars[host], host in present) for host in hosts]
+    return [inventory_hosts.surveyed(Member.of(host, hostvars[host]), hostvars[host], host in present) for host in hosts]
 
 
 def ephemeral(path: str) -> str:
     """Why C(path) would be gone with the container of an AWX job; empty when it lasts, or is none."""
-    return _lasting.fault(path) if path else ""
+    return _ephemeral.fault(path) if path else ""
 
 
 class FilterModule:

@@ -101,12 +101,12 @@ from ansible.errors import AnsibleParserError
 from ansible.plugins.inventory import BaseInventoryPlugin, Cacheable, Constructable
 
 from ansible_collections.holdfast.raft.plugins.module_utils._address import located
-from ansible_collections.holdfast.raft.plugins.module_utils._client import Settings
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster import NON_VOTER, ClusterView, role_of
+from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Settings
+from ansible_collections.holdfast.raft.plugins.module_utils._api.models import NON_VOTER, ClusterView, role_of
+from ansible_collections.holdfast.raft.plugins.module_utils._api.session import Cluster, read_nodes
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import Forbidden, RaftError, Unreachable
-from ansible_collections.holdfast.raft.plugins.module_utils._secrets import fault_of, from_file, is_vault_encrypted, token_in, word
-from ansible_collections.holdfast.raft.plugins.module_utils._session import Cluster, read_nodes
-from ansible_collections.holdfast.raft.plugins.plugin_utils import _vault_files
+from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import fault_of, from_file, is_vault_encrypted, token_in, word
+from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory import vault_files
 
 Host = t.Dict[str, t.Any]
 ENDINGS = ("holdfast.yml", "holdfast.yaml")
@@ -180,7 +180,7 @@ class InventoryModule(BaseInventoryPlugin, Constructable, Cacheable):  # type: i
         token = self._option("token", "TOKEN")
         if self.get_option("token_file"):
             path = self.get_option("token_file")
-            content = _vault_files.read(self.loader, path) if is_vault_encrypted(path) else from_file(path)
+            content = vault_files.read(self.loader, path) if is_vault_encrypted(path) else from_file(path)
             token = token_in(content)
             if not token:
                 raise RaftError(f"{self.get_option('token_file')} {fault_of(content, 'token')}")

@@ -112,8 +112,8 @@ class LookupModule(LookupBase):  # type: ignore[misc]
             raise AnsibleLookupError(fault)
         # Not before: it needs what an outdated ansible-core has not.
         # pylint: disable=import-outside-toplevel
-        from ansible_collections.holdfast.raft.plugins.plugin_utils._elsewhere import group_of
-        from ansible_collections.holdfast.raft.plugins.plugin_utils._settings import faults
+        from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.unmanaged import group_of
+        from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.variables import faults
 
         known = variables or {}
         groups: dict[str, list[str]] = known.get("groups") or {}

@@ -16,12 +16,14 @@ from ansible.module_utils.basic import AnsibleModule, env_fallback, missing_requ
 from ansible.module_utils.common.parameters import remove_values
 from ansible.module_utils.errors import AnsibleFallbackNotFound
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _pgp
-from ansible_collections.holdfast.raft.plugins.module_utils._client import PATIENCE, Settings
+from ansible_collections.holdfast.raft.plugins.module_utils._api.client import PATIENCE, Settings
+from ansible_collections.holdfast.raft.plugins.module_utils._api.session import ELECTION, Cluster
+from ansible_collections.holdfast.raft.plugins.module_utils._api.waiter import Waiter
 from ansible_collections.holdfast.raft.plugins.module_utils._duration import seconds
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import CustodyError, Forbidden, MissingLibrary, RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._lists import HOMELESS, tidy
-from ansible_collections.holdfast.raft.plugins.module_utils._secrets import (
+from ansible_collections.holdfast.raft.plugins.module_utils._seal import pgp
+from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import (
     DECRYPTED,
     damaged_line,
     fault_of,
@@ -33,8 +35,6 @@ from ansible_collections.holdfast.raft.plugins.module_utils._secrets import (
     token_in,
     word,
 )
-from ansible_collections.holdfast.raft.plugins.module_utils._session import ELECTION, Cluster
-from ansible_collections.holdfast.raft.plugins.module_utils._waiter import Waiter
 
 Spec = t.Dict[str, t.Dict[str, t.Any]]
 
@@ -191,8 +191,8 @@ def shares_of(module: AnsibleModule) -> list[str]:
         source = params["shares_command"][0]
         content = from_command(params["shares_command"])
     if source:
-        if _pgp.is_message(content):
-            content = _pgp.decrypted(content or b"", source)
+        if pgp.is_message(content):
+            content = pgp.decrypted(content or b"", source)
         found = shares_in(content)
         if has_recovery_keys(content) and not all(map(share_bytes, found)):
             found = []  # recovery shares that only their keepers can read, and no server asks for

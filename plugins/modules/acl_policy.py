@@ -90,8 +90,9 @@ from urllib.parse import quote, unquote
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _module, _rights
-from ansible_collections.holdfast.raft.plugins.module_utils._client import Client
+from ansible_collections.holdfast.raft.plugins.module_utils import _module
+from ansible_collections.holdfast.raft.plugins.module_utils._api import capabilities
+from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import NotFound, RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._policy import tokens
 
@@ -162,7 +163,9 @@ def run(module: AnsibleModule) -> dict[str, object]:
     plans = [planned(leader, name, text) for name, text in wanted.items()]
     todo = [plan for plan in plans if plan.before != plan.after]
     if module.check_mode or len(todo) > 1:  # else a refusal comes before anything is done
-        _rights.check(leader, {unquote(plan.path): _rights.DELETE if plan.after is None else _rights.UPDATE for plan in todo})
+        capabilities.check(
+            leader, {unquote(plan.path): capabilities.DELETE if plan.after is None else capabilities.UPDATE for plan in todo}
+        )
     if not module.check_mode:
         write(leader, todo)
     written = [plan.name for plan in todo]

@@ -71,7 +71,8 @@ from urllib.parse import quote
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _module, _rights
+from ansible_collections.holdfast.raft.plugins.module_utils import _module
+from ansible_collections.holdfast.raft.plugins.module_utils._api import capabilities
 from ansible_collections.holdfast.raft.plugins.module_utils._audit import SPEC, check_unchanged, devices_in
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 
@@ -83,7 +84,7 @@ def run(module: AnsibleModule) -> dict[str, object]:
     check_unchanged(wanted, present)
     todo = [device for device in wanted if f"{device.path}/" not in present]
     if module.check_mode:
-        _rights.check(leader, {f"sys/audit/{device.path}": _rights.UPDATE for device in todo})
+        capabilities.check(leader, {f"sys/audit/{device.path}": capabilities.UPDATE for device in todo})
     enabled: list[str] = []
     for device in todo:
         if not module.check_mode:

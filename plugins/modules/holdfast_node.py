@@ -445,9 +445,9 @@ import typing as t
 from ansible.module_utils.basic import AnsibleModule
 
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._host.config import NAMED
+from ansible_collections.holdfast.raft.plugins.module_utils._host.instance import ArchiveNeeded, Node
 from ansible_collections.holdfast.raft.plugins.module_utils._lists import tidy
-from ansible_collections.holdfast.raft.plugins.module_utils._node import ArchiveNeeded, Node
-from ansible_collections.holdfast.raft.plugins.module_utils._node_files import NAMED
 
 TEXT = {"type": "str"}
 SWITCH = {"type": "bool", "default": False}

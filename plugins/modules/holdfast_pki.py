@@ -136,7 +136,9 @@ import typing as t
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _certificate, _module, _pki, _x509
+from ansible_collections.holdfast.raft.plugins.module_utils import _module
+from ansible_collections.holdfast.raft.plugins.module_utils._pki import certificate as pki_certificate
+from ansible_collections.holdfast.raft.plugins.module_utils._pki import store, x509
 
 
 def leaving(directory: str, servers: t.Sequence[str]) -> list[str]:
@@ -150,15 +152,15 @@ def leaving(directory: str, servers: t.Sequence[str]) -> list[str]:
 
 def is_of(directory: str, server: dict[str, t.Any]) -> bool:
     """Whether the files that are called like C(server) are its own: hosts of two inventories may have the same name."""
-    certificate = _certificate.load_certificate(os.path.join(directory, f"{server.get('host')}.pem"))
-    names = _certificate.normal_names([str(name) for name in (server.get("names") or [])[:1]])
-    return certificate is None or not names or names[0] in _certificate.describe(certificate)["names"]
+    certificate = pki_certificate.load_certificate(os.path.join(directory, f"{server.get('host')}.pem"))
+    names = pki_certificate.normal_names([str(name) for name in (server.get("names") or [])[:1]])
+    return certificate is None or not names or names[0] in pki_certificate.describe(certificate)["names"]
 
 
 def remove(module: AnsibleModule) -> dict[str, object]:
     directory = module.params["path"]
     if os.path.isdir(directory):
-        _x509.require_library()
+        x509.require_library()
     files = leaving(directory, [str(server.get("host")) for server in module.params["servers"] if is_of(directory, server)])
     if not module.check_mode:
         for name in files:
@@ -169,11 +171,11 @@ def remove(module: AnsibleModule) -> dict[str, object]:
 
 
 def run(module: AnsibleModule) -> dict[str, object]:
-    return remove(module) if module.params["state"] == "absent" else _pki.keep(module.params, module.check_mode)
+    return remove(module) if module.params["state"] == "absent" else store.keep(module.params, module.check_mode)
 
 
 def main() -> None:
-    module = AnsibleModule(argument_spec=_pki.SPEC, supports_check_mode=True)
+    module = AnsibleModule(argument_spec=store.SPEC, supports_check_mode=True)
     _module.run(module, run)
 
 

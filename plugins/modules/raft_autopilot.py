@@ -81,10 +81,11 @@ configuration:
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _module, _rights
+from ansible_collections.holdfast.raft.plugins.module_utils import _module
+from ansible_collections.holdfast.raft.plugins.module_utils._api import capabilities
+from ansible_collections.holdfast.raft.plugins.module_utils._api.session import RAFT, is_holdfast
 from ansible_collections.holdfast.raft.plugins.module_utils._duration import seconds
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._session import RAFT, is_holdfast
 
 DURATIONS = ("last_contact_threshold", "dead_server_last_contact_threshold", "server_stabilization_time")
 NUMBERS = ("min_quorum", "max_trailing_logs")
@@ -131,7 +132,7 @@ def run(module: AnsibleModule) -> dict[str, object]:
     if todo:
         check(after)
     if module.check_mode:
-        _rights.check(leader, {f"{RAFT}/autopilot/configuration": _rights.UPDATE} if todo else {})
+        capabilities.check(leader, {f"{RAFT}/autopilot/configuration": capabilities.UPDATE} if todo else {})
     if todo and not module.check_mode:
         leader.put(f"{RAFT}/autopilot/configuration", todo)
         after = dict(leader.get(f"{RAFT}/autopilot/configuration").data)

@@ -180,15 +180,17 @@ import typing as t
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _bootstrap, _module, _pgp
-from ansible_collections.holdfast.raft.plugins.module_utils._client import Client
-from ansible_collections.holdfast.raft.plugins.module_utils._custody import (
+from ansible_collections.holdfast.raft.plugins.module_utils import _module
+from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._seal import init as seal_init
+from ansible_collections.holdfast.raft.plugins.module_utils._seal import pgp
+from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_store import (
     CommandCustody,
     Custody,
     FileCustody,
     NoCustody,
 )
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 
 
 def custody_of(params: dict[str, t.Any]) -> Custody:
@@ -210,13 +212,13 @@ def bootstrap(module: AnsibleModule, custody: Custody) -> dict[str, object]:
     """The run itself, with other runs shut out from the place of custody."""
     params = module.params
     if params["pgp_key_files"]:
-        keys = [_pgp.public_key(path) for path in params["pgp_key_files"]]
+        keys = [pgp.public_key(path) for path in params["pgp_key_files"]]
         params = {**params, "pgp_keys": keys, "secret_shares": len(keys)}
-    job = _bootstrap.Bootstrap(
+    job = seal_init.Bootstrap(
         client=Client(params["url"], _module.settings_of(module, needs_token=False)),
         peers=params["peers"],
         custody=custody,
-        request=_bootstrap.request_of(params),
+        request=seal_init.request_of(params),
         waiter=_module.waiter_of(module),
         patient=module.params["wait"] and not module.check_mode,
     )
@@ -227,7 +229,7 @@ def bootstrap(module: AnsibleModule, custody: Custody) -> dict[str, object]:
         kept = ""
     result: dict[str, object] = {"initialized_url": job.initialized_url, "shares_file": kept, "share_files": []}
     if not job.initialized_url and params["share_dir"]:
-        _pgp.check_place(params["share_dir"], params["pgp_key_files"], params["allow_ephemeral"])
+        pgp.check_place(params["share_dir"], params["pgp_key_files"], params["allow_ephemeral"])
     if module.check_mode:
         after = job.predict(unseal=params["unseal"], ha_storage=params["ha_storage"])
         return {**_module.changes(before, after), **result}
@@ -241,7 +243,7 @@ def bootstrap(module: AnsibleModule, custody: Custody) -> dict[str, object]:
 
 
 def _go_on(
-    module: AnsibleModule, job: _bootstrap.Bootstrap, answer: bytes | None, before: dict[str, t.Any], result: dict[str, object]
+    module: AnsibleModule, job: seal_init.Bootstrap, answer: bytes | None, before: dict[str, t.Any], result: dict[str, object]
 ) -> dict[str, object]:
     """What follows the initialisation. A run that fails here returns C(result) all the same: shares are given only once."""
     params = module.params
@@ -269,7 +271,7 @@ def _apart(module: AnsibleModule, shares: list[str]) -> list[str]:
     """The shares in a file each. They are kept already, so a failure is no more than a warning."""
     params = module.params
     try:
-        return _pgp.write(params["share_dir"], params["pgp_key_files"], shares)
+        return pgp.write(params["share_dir"], params["pgp_key_files"], shares)
     except OSError as exc:
         where = params["shares_file"] or "the place of custody"
         module.warn(f"the encrypted shares are in {where} only, since {params['share_dir']} cannot be written: {exc.strerror}")

@@ -112,22 +112,23 @@ import datetime
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _certificate, _module, _x509
+from ansible_collections.holdfast.raft.plugins.module_utils import _module
+from ansible_collections.holdfast.raft.plugins.module_utils._pki import certificate, x509
 
 
 def run(module: AnsibleModule) -> dict[str, object]:
-    _x509.require_library()
+    x509.require_library()
     params = module.params
-    place = _certificate.Place(params["path"], params["privatekey_path"], params["ca_cert"] or "", params["ca_key"] or "")
-    wanted = _certificate.Wanted(
+    place = certificate.Place(params["path"], params["privatekey_path"], params["ca_cert"] or "", params["ca_key"] or "")
+    wanted = certificate.Wanted(
         usage=params["usage"],
         common_name=params["common_name"],
-        names=_certificate.normal_names(params["subject_alt_names"]),
+        names=certificate.normal_names(params["subject_alt_names"]),
         valid_days=params["valid_days"],
         renew_before_days=params["renew_before_days"],
     )
     now = datetime.datetime.now(datetime.timezone.utc)
-    reasons, before, after = _certificate.keep(place, wanted, now, module.check_mode)
+    reasons, before, after = certificate.keep(place, wanted, now, module.check_mode)
     return {
         "changed": bool(reasons),
         "diff": {"before": before, "after": after},

@@ -147,12 +147,14 @@ import os
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _lasting, _module, _own_token, _snapshot
-from ansible_collections.holdfast.raft.plugins.module_utils._contents import Contents
-from ansible_collections.holdfast.raft.plugins.module_utils._dump import Restore
+from ansible_collections.holdfast.raft.plugins.module_utils import _ephemeral, _module
+from ansible_collections.holdfast.raft.plugins.module_utils._api import token as api_token
+from ansible_collections.holdfast.raft.plugins.module_utils._api.session import Cluster
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import ArchiveError, CustodyError, RaftError, Refused, Unreachable
-from ansible_collections.holdfast.raft.plugins.module_utils._postgres import Database, Dump, beside, publish
-from ansible_collections.holdfast.raft.plugins.module_utils._session import Cluster
+from ansible_collections.holdfast.raft.plugins.module_utils._snapshot import transfer
+from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.metadata import Contents
+from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.pg_restore import Restore
+from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.postgres import Database, Dump, beside, publish
 
 
 def as_dict(dump: Dump | None) -> dict[str, object]:
@@ -161,8 +163,8 @@ def as_dict(dump: Dump | None) -> dict[str, object]:
 
 def saved(module: AnsibleModule, database: Database) -> dict[str, object]:
     path = module.params["path"]
-    _snapshot.check_target(path)
-    _lasting.check(path, module.params["allow_ephemeral"])
+    transfer.check_target(path)
+    _ephemeral.check(path, module.params["allow_ephemeral"])
     before, after = Contents(path), Contents(path)
     try:
         old = database.read(path, before) if os.path.exists(path) else None
@@ -171,14 +173,14 @@ def saved(module: AnsibleModule, database: Database) -> dict[str, object]:
     if database.tables() is None:
         raise RaftError(f"the database has no table {database.table}: there is nothing to save")
     if module.check_mode:
-        _snapshot.writable(os.path.dirname(os.path.abspath(path)))
+        transfer.writable(os.path.dirname(os.path.abspath(path)))
         return {"changed": True, "diff": {"before": as_dict(old), "after": {"sha256": "that of the database"}}}
     with beside(path) as partial:
         new = database.save(partial, after)
         changed = old is None or old.sha256 != new.sha256
         if changed:
             if not module.params["force"]:
-                _snapshot.check_origin(path, before, after)
+                transfer.check_origin(path, before, after)
             publish(partial, path)
     return {"changed": changed, "diff": {"before": as_dict(old), "after": as_dict(new)}, **as_dict(new)}
 
@@ -198,14 +200,14 @@ def restored(module: AnsibleModule, database: Database) -> dict[str, object]:
     if job.unsealed and not params["force"]:
         with contextlib.suppress(Unreachable):  # a dump does not say when it was made, but its file is no older
             leader = Cluster([node.url for node in job.unsealed], job.settings).leader()
-            _own_token.check_outlives(leader, params["path"], int(os.path.getmtime(params["path"])))
+            api_token.check_outlives(leader, params["path"], int(os.path.getmtime(params["path"])))
     for url in job.silent:
         module.warn(
             f"{url} does not answer, so it was not sealed; from the restore on the database takes nothing from it, unless it leads anew"
         )
     directory = params["backup_dir"] or os.path.dirname(os.path.abspath(params["path"]))
-    _lasting.check(directory, params["allow_ephemeral"])
-    _snapshot.writable(directory)
+    _ephemeral.check(directory, params["allow_ephemeral"])
+    transfer.writable(directory)
     job.keep_present(directory, keep=False)
     if job.claimed and len(job.silent) == len(job.nodes):
         raise Unreachable(

@@ -105,9 +105,9 @@ way_back:
 from ansible.module_utils.basic import AnsibleModule
 
 from ansible_collections.holdfast.raft.plugins.module_utils import _module
-from ansible_collections.holdfast.raft.plugins.module_utils._rollout import name_of, wait_until_back, wait_until_dispensable
-from ansible_collections.holdfast.raft.plugins.module_utils._session import Cluster
-from ansible_collections.holdfast.raft.plugins.module_utils._waiter import Waiter
+from ansible_collections.holdfast.raft.plugins.module_utils._api.session import Cluster
+from ansible_collections.holdfast.raft.plugins.module_utils._api.waiter import Waiter
+from ansible_collections.holdfast.raft.plugins.module_utils._raft.restart_check import name_of, wait_until_back, wait_until_dispensable
 
 
 def gate(module: AnsibleModule) -> dict[str, object]:

@@ -142,8 +142,9 @@ table:
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _info, _module
-from ansible_collections.holdfast.raft.plugins.module_utils._session import Cluster, read_nodes
+from ansible_collections.holdfast.raft.plugins.module_utils import _module
+from ansible_collections.holdfast.raft.plugins.module_utils._api.session import Cluster, read_nodes
+from ansible_collections.holdfast.raft.plugins.module_utils._raft import info as raft_info
 
 
 def info(module: AnsibleModule) -> dict[str, object]:
@@ -153,7 +154,7 @@ def info(module: AnsibleModule) -> dict[str, object]:
     hint = (
         f"; {'it was asked with the' if settings.token else 'there is no'} token in {place}" if place else _module.from_environment(module)
     )
-    return {"changed": False, **_info.read(cluster, read_nodes(cluster.urls, settings), hint)}
+    return {"changed": False, **raft_info.read(cluster, read_nodes(cluster.urls, settings), hint)}
 
 
 def main() -> None:

@@ -227,11 +227,12 @@ join_status:
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _join, _module
-from ansible_collections.holdfast.raft.plugins.module_utils._client import Client
+from ansible_collections.holdfast.raft.plugins.module_utils import _module
+from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client
+from ansible_collections.holdfast.raft.plugins.module_utils._api.session import Cluster, read_nodes
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import CustodyError, RaftError, TimedOut
-from ansible_collections.holdfast.raft.plugins.module_utils._expression import secrets_in
-from ansible_collections.holdfast.raft.plugins.module_utils._session import Cluster, read_nodes
+from ansible_collections.holdfast.raft.plugins.module_utils._raft import join
+from ansible_collections.holdfast.raft.plugins.module_utils._raft.auto_join import secrets_in
 
 
 class JoinModule(AnsibleModule):  # type: ignore[misc]  # ansible-core has no types
@@ -244,11 +245,11 @@ class JoinModule(AnsibleModule):  # type: ignore[misc]  # ansible-core has no ty
 
 def run(module: AnsibleModule) -> dict[str, object]:
     params = module.params
-    request = _join.request_of(params)
+    request = join.request_of(params)
     awaited = _module.awaited(module)
     members = params["cluster_url"] or [url for url in [params["leader_api_addr"]] if url]
     settings = _module.settings_of(module, needs_token=not awaited, given=members)
-    job = _join.Join(
+    job = join.Join(
         joiner=Client(params["url"], settings),
         node_id=params["node_id"],
         cluster=Cluster(members, settings) if members and settings.token else None,

@@ -82,9 +82,9 @@ import os
 from ansible.module_utils.basic import AnsibleModule
 
 from ansible_collections.holdfast.raft.plugins.module_utils import _module
+from ansible_collections.holdfast.raft.plugins.module_utils._checks.shares import Proof, prove_keys
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import CustodyError
-from ansible_collections.holdfast.raft.plugins.module_utils._proof import Proof, prove_keys
-from ansible_collections.holdfast.raft.plugins.module_utils._secrets import seal_key_from_file
+from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import seal_key_from_file
 
 
 def run(module: AnsibleModule) -> dict[str, object]:

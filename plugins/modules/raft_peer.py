@@ -127,8 +127,8 @@ from ansible.module_utils.basic import AnsibleModule
 
 from ansible_collections.holdfast.raft.plugins.module_utils import _module
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._membership import as_lines, reconcile
-from ansible_collections.holdfast.raft.plugins.module_utils._planner import ABSENT
+from ansible_collections.holdfast.raft.plugins.module_utils._raft.membership import as_lines, reconcile
+from ansible_collections.holdfast.raft.plugins.module_utils._raft.planner import ABSENT
 
 
 def run(module: AnsibleModule) -> dict[str, object]:

@@ -303,21 +303,13 @@ import typing as t
 from ansible.module_utils.basic import AnsibleModule
 from ansible.module_utils.parsing.convert_bool import boolean
 
-from ansible_collections.holdfast.raft.plugins.module_utils import (
-    _audit,
-    _authority,
-    _bootstrap,
-    _info,
-    _module,
-    _pgp,
-    _pki,
-    _preflight,
-    _proof,
-    _seal_blocks,
-)
-from ansible_collections.holdfast.raft.plugins.module_utils._client import Client, Settings
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster import Node
-from ansible_collections.holdfast.raft.plugins.module_utils._custody import CommandCustody, FileCustody
+from ansible_collections.holdfast.raft.plugins.module_utils import _audit, _module
+from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client, Settings
+from ansible_collections.holdfast.raft.plugins.module_utils._api.models import Node
+from ansible_collections.holdfast.raft.plugins.module_utils._api.session import Cluster, cut_off, read_nodes, strangers
+from ansible_collections.holdfast.raft.plugins.module_utils._api.waiter import Waiter
+from ansible_collections.holdfast.raft.plugins.module_utils._checks import preflight as checks_preflight
+from ansible_collections.holdfast.raft.plugins.module_utils._checks import shares as checks_shares
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import (
     CustodyError,
     Forbidden,
@@ -326,12 +318,15 @@ from ansible_collections.holdfast.raft.plugins.module_utils._errors import (
     Refused,
     TimedOut,
 )
-from ansible_collections.holdfast.raft.plugins.module_utils._rollout import Sight, look
-from ansible_collections.holdfast.raft.plugins.module_utils._secrets import shares_in, token_in
-from ansible_collections.holdfast.raft.plugins.module_utils._servers import HOLDFAST, KINDS
-from ansible_collections.holdfast.raft.plugins.module_utils._session import Cluster, cut_off, read_nodes, strangers
-from ansible_collections.holdfast.raft.plugins.module_utils._unseal import opens_by_restart
-from ansible_collections.holdfast.raft.plugins.module_utils._waiter import Waiter
+from ansible_collections.holdfast.raft.plugins.module_utils._pki import ca_checks, store
+from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST, KINDS
+from ansible_collections.holdfast.raft.plugins.module_utils._raft import info
+from ansible_collections.holdfast.raft.plugins.module_utils._raft.restart_check import Sight, look
+from ansible_collections.holdfast.raft.plugins.module_utils._seal import blocks, pgp
+from ansible_collections.holdfast.raft.plugins.module_utils._seal import init as seal_init
+from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import shares_in, token_in
+from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_store import CommandCustody, FileCustody
+from ansible_collections.holdfast.raft.plugins.module_utils._seal.unseal import opens_by_restart
 
 SEEN = ("host", "node_id", "url", "non_voter", "present", "running", "state", "restart")
 ELECTION_PATIENCE = 15.0
@@ -347,68 +342,74 @@ class Keys(t.NamedTuple):
 
 
 def preflight(module: AnsibleModule) -> dict[str, object]:
-    _preflight.check_libraries()
+    checks_preflight.check_libraries()
     params = module.params
-    hosts = [_preflight.Host(**{name: entry[name] for name in SEEN}) for entry in params["hosts"]]
+    hosts = [checks_preflight.Host(**{name: entry[name] for name in SEEN}) for entry in params["hosts"]]
     leave_sealed = params["leave_sealed"]
     settings, problem = _settings(module)
     # With a new CA nothing can be asked yet: what the servers show is not of it.
     blind = bool(params["ca_cert"]) and (params["new_ca"] or not os.path.exists(params["ca_cert"]))
     nodes = {} if blind else {node.url: node for node in read_nodes([host.url for host in hosts], settings)}
     if params["installs"]:
-        kind = _preflight.kind_to_install(params["servers"], nodes.values())
-        _preflight.check_servers(hosts, strangers([host.url for host in hosts], settings, nodes, kind), kind)
-        _preflight.check_ways(hosts, cut_off([host.url for host in hosts if host.present and not host.running], settings))
+        kind = checks_preflight.kind_to_install(params["servers"], nodes.values())
+        checks_preflight.check_servers(hosts, strangers([host.url for host in hosts], settings, nodes, kind), kind)
+        checks_preflight.check_ways(hosts, cut_off([host.url for host in hosts if host.present and not host.running], settings))
     if params["ca_cert"] and not params["new_ca"]:
-        own = _authority.Own(params["ca_cert"], params["ca_key"] or "", params["ca_common_name"])
-        _authority.check(own, [_evidence(entry, params) for entry in params["hosts"]])
+        own = ca_checks.Own(params["ca_cert"], params["ca_key"] or "", params["ca_common_name"])
+        ca_checks.check(own, [_evidence(entry, params) for entry in params["hosts"]])
     certificates_due = _check_certificates(params)
-    work = _preflight.work_of(hosts, nodes, no_ca=blind and not os.path.exists(params["ca_cert"]))
-    waiting: tuple[_preflight.Host, ...] = ()
+    work = checks_preflight.work_of(hosts, nodes, no_ca=blind and not os.path.exists(params["ca_cert"]))
+    waiting: tuple[checks_preflight.Host, ...] = ()
     if not params["restart"]:
         work, waiting = dataclasses.replace(work, restarting=()), work.restarting
     keys = _keys(module)
-    reason = keys.problem or _preflight.shares_problem(work, keys.shares, _place(module))
+    reason = keys.problem or checks_preflight.shares_problem(work, keys.shares, _place(module))
     settings = settings if settings.token else dataclasses.replace(settings, token=keys.token)
     sight = Sight(None, {})
     if params["installs"]:
         _check_seal(module, list(nodes.values()), settings)
     if not work.initialized:
-        _preflight.check_oldest(params["servers"])
+        checks_preflight.check_oldest(params["servers"])
         _check_init(params, hosts)
     elif work.restarting or not keys.interrupted:  # what an interrupted init needs is told by raft_bootstrap
-        _preflight.check_shares(work, leave_sealed, reason)
+        checks_preflight.check_shares(work, leave_sealed, reason)
         if settings.token and not blind:
             try:
                 sight = _look(hosts, settings, patient=bool(work.restarting and not work.sealed))
             except Forbidden as exc:
                 problem = f"{exc}{_module.from_environment(module)}"
         if work.restarting or work.joining:
-            _preflight.check_token(work, leave_sealed, problem or ("" if settings.token else f"there is no token in {_place(module)}"))
+            checks_preflight.check_token(
+                work, leave_sealed, problem or ("" if settings.token else f"there is no token in {_place(module)}")
+            )
         if not reason and sight.view is not None and work.threshold and work.needing_shares(leave_sealed):
-            foreign = _proof.prove_keys(Cluster([host.url for host in hosts], settings).leader(), keys.shares).shares.status == "wrong"
-            _preflight.check_shares(work, leave_sealed, f"those in {_place(module)} do not open the cluster's root key" if foreign else "")
-        audited = params["audit"] and _preflight.kind_to_install(params["servers"], ()) == HOLDFAST.name
+            foreign = (
+                checks_shares.prove_keys(Cluster([host.url for host in hosts], settings).leader(), keys.shares).shares.status == "wrong"
+            )
+            checks_preflight.check_shares(
+                work, leave_sealed, f"those in {_place(module)} do not open the cluster's root key" if foreign else ""
+            )
+        audited = params["audit"] and checks_preflight.kind_to_install(params["servers"], ()) == HOLDFAST.name
         if audited and sight.view is not None and (work.restarting or work.joining or work.sealed or waiting):
-            _preflight.check_audit(Cluster([host.url for host in hosts], settings).leader())
+            checks_preflight.check_audit(Cluster([host.url for host in hosts], settings).leader())
         if params["audit_devices"] and not audited and sight.view is not None and (work.restarting or work.joining or waiting):
             _check_audit_devices(module, Cluster([host.url for host in hosts], settings).leader())
         if not blind:
             if params["installs"]:
-                _preflight.check_identities(hosts, nodes, sight)
+                checks_preflight.check_identities(hosts, nodes, sight)
             else:
-                hosts, work = _preflight.as_called(hosts, work, sight)
-            _preflight.check_joins(work, sight, leave_sealed)
-            _preflight.check_restarts(work, hosts, sight, leave_sealed)
-    settled = _preflight.is_settled(work, hosts, sight)
+                hosts, work = checks_preflight.as_called(hosts, work, sight)
+            checks_preflight.check_joins(work, sight, leave_sealed)
+            checks_preflight.check_restarts(work, hosts, sight, leave_sealed)
+    settled = checks_preflight.is_settled(work, hosts, sight)
     return {
         "changed": False,
         "initialized": work.initialized,
         "settled": settled,
         "certificates_due": certificates_due,
-        **({"info": _info.read(Cluster(list(nodes), settings), list(nodes.values()))} if settled else {}),
-        "restarting": [host.host for host in _preflight.leader_last(work.restarting, sight)],
-        "waiting": [host.host for host in _preflight.leader_last(waiting, sight)],
+        **({"info": info.read(Cluster(list(nodes), settings), list(nodes.values()))} if settled else {}),
+        "restarting": [host.host for host in checks_preflight.leader_last(work.restarting, sight)],
+        "waiting": [host.host for host in checks_preflight.leader_last(waiting, sight)],
         "stuck": [
             host.host for host in work.restarting if host.url in nodes and nodes[host.url].sealed and opens_by_restart(nodes[host.url])
         ],
@@ -417,11 +418,11 @@ def preflight(module: AnsibleModule) -> dict[str, object]:
         "joining": [host.host for host in work.joining],
         "called": {} if params["installs"] else {host.host: host.node_id for host in hosts},
         "shares": not reason or keys.interrupted or not work.threshold,
-        "automatic": work.initialized and _preflight.seal_type(nodes.values()) != _preflight.SHAMIR,
-        "seal_type": _preflight.seal_type(nodes.values()),
+        "automatic": work.initialized and checks_preflight.seal_type(nodes.values()) != checks_preflight.SHAMIR,
+        "seal_type": checks_preflight.seal_type(nodes.values()),
         "token": bool(settings.token and not problem),
         "fresh": [host.host for host in work.fresh],
-        "asked": [host.url for host in hosts if host.present and not _preflight.is_silent(host, nodes, (*work.restarting, *waiting))],
+        "asked": [host.url for host in hosts if host.present and not checks_preflight.is_silent(host, nodes, (*work.restarting, *waiting))],
     }
 
 
@@ -431,7 +432,7 @@ def _check_seal(module: AnsibleModule, nodes: list[Node], settings: Settings) ->
     for entry in hosts:
         if entry["seal"]["missing"]:
             raise Refused(
-                f"holdfast_seal lacks {' and '.join(entry['seal']['missing'])}, which {entry['host']} needs; {_preflight.UNCHANGED}"
+                f"holdfast_seal lacks {' and '.join(entry['seal']['missing'])}, which {entry['host']} needs; {checks_preflight.UNCHANGED}"
             )
     changed = [entry["seal"]["wanted"] for entry in hosts if entry["seal"]["wanted"] not in (None, entry["seal"]["configured"])]
     configured = [entry["seal"]["configured"] for entry in hosts if entry["state"]]
@@ -439,14 +440,14 @@ def _check_seal(module: AnsibleModule, nodes: list[Node], settings: Settings) ->
         return
     leading = next((node for node in nodes if node.reachable and node.is_leader), None)
     leader = Client(leading.url, settings) if leading and settings.token else None
-    state = _proof.present_state(leader) if leader else None
-    seal_type = _preflight.seal_type(node for node in nodes if not node.migrates)
-    protection = _seal_blocks.Protection(state.seal_type, state.seal_key_id) if state else _seal_blocks.Protection(seal_type)
+    state = checks_shares.present_state(leader) if leader else None
+    seal_type = checks_preflight.seal_type(node for node in nodes if not node.migrates)
+    protection = blocks.Protection(state.seal_type, state.seal_key_id) if state else blocks.Protection(seal_type)
     for wanted in changed:
-        if fault := _seal_blocks.fault(wanted, configured, protection, module.params["force_seal"]):
+        if fault := blocks.fault(wanted, configured, protection, module.params["force_seal"]):
             raise Refused(f"{fault}. Nothing was changed")
-    if leader and leading and leading.product == HOLDFAST.name and any(_seal_blocks.enabled(wanted) != "shamir" for wanted in changed):
-        _preflight.check_auto_unseal(leader)
+    if leader and leading and leading.product == HOLDFAST.name and any(blocks.enabled(wanted) != "shamir" for wanted in changed):
+        checks_preflight.check_auto_unseal(leader)
 
 
 def _check_audit_devices(module: AnsibleModule, leader: Client) -> None:
@@ -459,7 +460,7 @@ def _check_audit_devices(module: AnsibleModule, leader: Client) -> None:
             "OpenBao from electing a leader. Run the playbook policies to update holdfast-members"
         )
         return
-    declared = KINDS[_preflight.kind_to_install(module.params["servers"], ())].declares_audit
+    declared = KINDS[checks_preflight.kind_to_install(module.params["servers"], ())].declares_audit
     _audit.check_unchanged(_audit.devices_in(json.loads(module.params["audit_devices"])), enabled, exactly=declared)
 
 
@@ -467,36 +468,36 @@ def _check_certificates(params: dict[str, t.Any]) -> bool:
     """Whether the run makes or renews certificates. Raises Refused when one that it needs is missing or older than what a host has."""
     options = params["pki"]
     try:
-        due = _pki.due(options) if options else {}
+        due = store.due(options) if options else {}
     except MissingLibrary:
         raise
     except RaftError as exc:
-        raise Refused(f"{exc}; {_preflight.UNCHANGED}") from None
+        raise Refused(f"{exc}; {checks_preflight.UNCHANGED}") from None
     if params["certificate_dir"]:
         # A host that has no certificate of ours gets none when nothing is installed.
         present = [entry for entry in params["hosts"] if entry["present"] and (params["installs"] or entry["certificate"])]
-        _authority.check_there([_evidence(entry, params) for entry in present if entry["tls_cert"] or not options])
+        ca_checks.check_there([_evidence(entry, params) for entry in present if entry["tls_cert"] or not options])
         if not params["new_ca"] and not params["older_certificates"]:
             remade = {entry["host"] for entry in present if f"{entry['host']}.pem" in due and not entry["tls_cert"]}
             new_keys = bool(options) and boolean(options.get("new_keys") or False)
-            _authority.check_newest(params["ca_cert"] or "", [_evidence(entry, params) for entry in present], remade, new_keys)
+            ca_checks.check_newest(params["ca_cert"] or "", [_evidence(entry, params) for entry in present], remade, new_keys)
     return bool(due)
 
 
-def _check_init(params: dict[str, t.Any], hosts: list[_preflight.Host]) -> None:
+def _check_init(params: dict[str, t.Any], hosts: list[checks_preflight.Host]) -> None:
     """Raises Refused when raft_bootstrap could not initialise a new cluster, or not keep its shares."""
     try:
-        keys = [_pgp.public_key(path) for path in params["pgp_key_files"] or ()]
-        _bootstrap.check_numbers(len(keys) or params["secret_shares"], params["secret_threshold"])
+        keys = [pgp.public_key(path) for path in params["pgp_key_files"] or ()]
+        seal_init.check_numbers(len(keys) or params["secret_shares"], params["secret_threshold"])
         if keys and params["share_dir"]:
-            _pgp.check_place(params["share_dir"], params["pgp_key_files"], params["allow_ephemeral"])
+            pgp.check_place(params["share_dir"], params["pgp_key_files"], params["allow_ephemeral"])
         held = shares_in(CommandCustody(params["shares_command"]).read()) if params["shares_command"] else []
     except RaftError as exc:
-        raise Refused(f"no server is initialised, and a new cluster cannot be: {exc}; {_preflight.UNCHANGED}") from None
+        raise Refused(f"no server is initialised, and a new cluster cannot be: {exc}; {checks_preflight.UNCHANGED}") from None
     if held and not params["ha_storage"]:
         raise Refused(
             f"no server is initialised, and {params['shares_command'][0]} holds unseal shares already, which are never overwritten. They "
-            f"may be another cluster's; {_preflight.UNCHANGED}"
+            f"may be another cluster's; {checks_preflight.UNCHANGED}"
         )
     if params["shares_file"] and all(host.present for host in hosts):
         custody = FileCustody(params["shares_file"], params["allow_ephemeral"])
@@ -504,10 +505,10 @@ def _check_init(params: dict[str, t.Any], hosts: list[_preflight.Host]) -> None:
             return  # they may be those of the database, which no server can be asked for yet
         obstacle = custody.obstacle()
         if obstacle:
-            raise Refused(f"no server is initialised, and {obstacle}; {_preflight.UNCHANGED}")
+            raise Refused(f"no server is initialised, and {obstacle}; {checks_preflight.UNCHANGED}")
 
 
-def _look(hosts: list[_preflight.Host], settings: Settings, patient: bool) -> Sight:
+def _look(hosts: list[checks_preflight.Host], settings: Settings, patient: bool) -> Sight:
     """What can be seen of the cluster. C(patient): an election is waited out, and autopilot's ignorance after one."""
     cluster, seen = Cluster([host.url for host in hosts], settings), []
 
@@ -524,11 +525,11 @@ def _look(hosts: list[_preflight.Host], settings: Settings, patient: bool) -> Si
         return seen[-1]
 
 
-def _evidence(entry: dict[str, t.Any], params: dict[str, t.Any]) -> _authority.Evidence:
+def _evidence(entry: dict[str, t.Any], params: dict[str, t.Any]) -> ca_checks.Evidence:
     directory = params["certificate_dir"]
     here = {ending: os.path.join(directory, f"{entry['host']}.{ending}") if directory else "" for ending in ("pem", "key")}
     own, key = entry["tls_cert"] or here["pem"], entry["tls_key"] or here["key"]
-    return _authority.Evidence(**{name: entry[name] for name in ("host", "url", "ca", "certificate", "state")}, own=own, key=key)
+    return ca_checks.Evidence(**{name: entry[name] for name in ("host", "url", "ca", "certificate", "state")}, own=own, key=key)
 
 
 def _settings(module: AnsibleModule) -> tuple[Settings, str]:

@@ -103,10 +103,12 @@ share_files:
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _lasting, _module, _pgp, _rights
+from ansible_collections.holdfast.raft.plugins.module_utils import _ephemeral, _module
+from ansible_collections.holdfast.raft.plugins.module_utils._api import capabilities
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError, Refused
-from ansible_collections.holdfast.raft.plugins.module_utils._rekey import Kept, Rekey, rekey
-from ansible_collections.holdfast.raft.plugins.module_utils._servers import VAULT, has_auto_unseal, kind_of, rekey_path
+from ansible_collections.holdfast.raft.plugins.module_utils._products import VAULT, has_auto_unseal, kind_of, rekey_path
+from ansible_collections.holdfast.raft.plugins.module_utils._seal import pgp
+from ansible_collections.holdfast.raft.plugins.module_utils._seal.rekey import Kept, Rekey, rekey
 
 ROTATE = "sys/rotate"  # of the data key
 ROTATE_ROOT = "sys/rotate/root"
@@ -114,11 +116,11 @@ ROTATE_ROOT = "sys/rotate/root"
 
 def run(module: AnsibleModule) -> dict[str, object]:
     params = module.params
-    keys = [_pgp.public_key(path) for path in params["pgp_key_files"] or []]
-    _lasting.check(params["shares_file"] or params["backup_dir"], params["allow_ephemeral"] or bool(params["shares_command"]))
-    _lasting.check(params["backup_dir"], params["allow_ephemeral"])
+    keys = [pgp.public_key(path) for path in params["pgp_key_files"] or []]
+    _ephemeral.check(params["shares_file"] or params["backup_dir"], params["allow_ephemeral"] or bool(params["shares_command"]))
+    _ephemeral.check(params["backup_dir"], params["allow_ephemeral"])
     if params["share_dir"] and keys:
-        _pgp.check_place(params["share_dir"], params["pgp_key_files"], params["allow_ephemeral"])
+        pgp.check_place(params["share_dir"], params["pgp_key_files"], params["allow_ephemeral"])
     kept = Kept(params["shares_file"] or "", params["shares_command"] or [])
     kept.check_writable()
     leader = _module.cluster_of(module).leader()
@@ -129,8 +131,8 @@ def run(module: AnsibleModule) -> dict[str, object]:
     new_root = params["rotate_root_key"] and has_auto_unseal(status)
     if new_root and kind_of(status) == VAULT:
         raise Refused("rotate_root_key: Vault cannot replace only its root key; nothing was changed. Leave the option out")
-    rotations = dict.fromkeys([ROTATE, *([ROTATE_ROOT] if new_root else [])], _rights.SUDO)
-    _rights.check(leader, {f"{base}/init": _rights.UPDATE, f"{base}/update": _rights.UPDATE, **rotations})
+    rotations = dict.fromkeys([ROTATE, *([ROTATE_ROOT] if new_root else [])], capabilities.SUDO)
+    capabilities.check(leader, {f"{base}/init": capabilities.UPDATE, f"{base}/update": capabilities.UPDATE, **rotations})
     if module.check_mode:
         return {"changed": True, "former_shares_file": "", "share_files": []}
     wish = {
@@ -145,7 +147,7 @@ def run(module: AnsibleModule) -> dict[str, object]:
     files: list[str] = []
     if keys and params["share_dir"]:
         try:
-            files = _pgp.write(params["share_dir"], params["pgp_key_files"], answer["keys_base64"])
+            files = pgp.write(params["share_dir"], params["pgp_key_files"], answer["keys_base64"])
         except OSError as exc:
             module.warn(f"the encrypted shares are in {kept.place} only, since {params['share_dir']} cannot be written: {exc.strerror}")
     try:

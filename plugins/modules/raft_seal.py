@@ -56,9 +56,13 @@ import time
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _module, _rights
-from ansible_collections.holdfast.raft.plugins.module_utils._client import Client, Settings
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster import Node
+from ansible_collections.holdfast.raft.plugins.module_utils import _module
+from ansible_collections.holdfast.raft.plugins.module_utils._api import capabilities
+from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client, Settings
+from ansible_collections.holdfast.raft.plugins.module_utils._api.models import Node
+from ansible_collections.holdfast.raft.plugins.module_utils._api.session import AGAIN, Cluster, read_nodes
+from ansible_collections.holdfast.raft.plugins.module_utils._api.waiter import Waiter
+from ansible_collections.holdfast.raft.plugins.module_utils._api.workers import for_each
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import (
     ApiError,
     Forbidden,
@@ -66,11 +70,8 @@ from ansible_collections.holdfast.raft.plugins.module_utils._errors import (
     RaftError,
     Unreachable,
 )
-from ansible_collections.holdfast.raft.plugins.module_utils._servers import KINDS
-from ansible_collections.holdfast.raft.plugins.module_utils._session import AGAIN, Cluster, read_nodes
-from ansible_collections.holdfast.raft.plugins.module_utils._unseal import OPENS_BY_RESTART, opens_by_restart
-from ansible_collections.holdfast.raft.plugins.module_utils._waiter import Waiter
-from ansible_collections.holdfast.raft.plugins.module_utils._workers import for_each
+from ansible_collections.holdfast.raft.plugins.module_utils._products import KINDS
+from ansible_collections.holdfast.raft.plugins.module_utils._seal.unseal import OPENS_BY_RESTART, opens_by_restart
 
 NEXT_LEADER = 20.0  # seconds in which those that are left elect one, if they can
 
@@ -180,7 +181,7 @@ def _so_far(sealed: list[str]) -> dict[str, object]:
 def _may_seal(client: Client) -> RaftError | None:
     """Why the token may not; None when it may, or may not ask that."""
     try:
-        _rights.check(client, {"sys/seal": _rights.SUDO})
+        capabilities.check(client, {"sys/seal": capabilities.SUDO})
     except Forbidden as exc:
         return exc
     except RaftError:

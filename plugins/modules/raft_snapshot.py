@@ -229,37 +229,40 @@ import os
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _archive, _lasting, _module, _own_token, _snapshot
-from ansible_collections.holdfast.raft.plugins.module_utils._client import Client
-from ansible_collections.holdfast.raft.plugins.module_utils._contents import Contents
+from ansible_collections.holdfast.raft.plugins.module_utils import _ephemeral, _module
+from ansible_collections.holdfast.raft.plugins.module_utils._api import token as api_token
+from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client
+from ansible_collections.holdfast.raft.plugins.module_utils._api.session import Cluster, authorised
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import ArchiveError, RaftError, Refused
-from ansible_collections.holdfast.raft.plugins.module_utils._secrets import seal_key_from_file
-from ansible_collections.holdfast.raft.plugins.module_utils._session import Cluster, authorised
+from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import seal_key_from_file
+from ansible_collections.holdfast.raft.plugins.module_utils._snapshot import archive as snapshot_archive
+from ansible_collections.holdfast.raft.plugins.module_utils._snapshot import transfer
+from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.metadata import Contents
 
 
-def as_dict(archive: _archive.Archive | None) -> dict[str, object]:
+def as_dict(archive: snapshot_archive.Archive | None) -> dict[str, object]:
     return {**dataclasses.asdict(archive), "servers": list(archive.servers)} if archive else {}
 
 
 def saved(module: AnsibleModule, cluster: Cluster) -> dict[str, object]:
     path = module.params["path"]
-    _lasting.check(path, module.params["allow_ephemeral"])
-    before = as_dict(_snapshot.described(path))
+    _ephemeral.check(path, module.params["allow_ephemeral"])
+    before = as_dict(transfer.described(path))
     if module.check_mode:
         authorised(cluster.leader(), "read", "snapshot", certain=True)
-        _snapshot.writable(os.path.dirname(os.path.abspath(path)))
+        transfer.writable(os.path.dirname(os.path.abspath(path)))
         return {"changed": True, "diff": {"before": before, "after": {"state_sha256": "that of the leader"}}}
-    changed, archive = _snapshot.save(cluster, path, module.params["force"])
-    _own_token.renew(cluster.leader(confirm=False))
+    changed, archive = transfer.save(cluster, path, module.params["force"])
+    api_token.renew(cluster.leader(confirm=False))
     return {"changed": changed, "diff": {"before": before, "after": as_dict(archive)}, **as_dict(archive)}
 
 
-def read(path: str, file: str) -> tuple[_archive.Archive, Contents]:
+def read(path: str, file: str) -> tuple[snapshot_archive.Archive, Contents]:
     """What is in the snapshot C(path), which C(file) has in the form that servers write. Raises ArchiveError for one that no server could
     use."""
     contents = Contents(path)
     try:
-        archive = _archive.check(file, contents.feed)
+        archive = snapshot_archive.check(file, contents.feed)
     except ArchiveError as exc:
         raise ArchiveError(str(exc).replace(file, path), **exc.details) from exc
     contents.finish()
@@ -284,7 +287,7 @@ def restored(module: AnsibleModule, cluster: Cluster, file: str) -> dict[str, ob
     params = module.params
     found, contents = read(params["path"], file)
     archive = as_dict(found)
-    job = _snapshot.Restore(
+    job = transfer.Restore(
         cluster=cluster,
         path=params["path"],
         file=file,
@@ -302,18 +305,18 @@ def restored(module: AnsibleModule, cluster: Cluster, file: str) -> dict[str, ob
     if job.unproven:
         module.warn(job.unproven)
     if not params["force"]:
-        _own_token.check_outlives(leader, params["path"], found.made)
+        api_token.check_outlives(leader, params["path"], found.made)
     module.no_log_values.update(job.shares)
     for url in job.left_out():
         module.warn(f"{url} is sealed or does not answer; the restore does not wait for it")
     directory = params["backup_dir"] or os.path.dirname(os.path.abspath(params["path"]))
     backup = params["backup"]
     if backup:
-        _lasting.check(directory, params["allow_ephemeral"], "set backup=false (in the playbook restore: holdfast_backup=false)")
+        _ephemeral.check(directory, params["allow_ephemeral"], "set backup=false (in the playbook restore: holdfast_backup=false)")
     authorised(leader, "update", "snapshot", *(["snapshot-force"] if params["force"] else []), certain=module.check_mode)
     if module.check_mode:
         if backup:
-            _snapshot.writable(directory)
+            transfer.writable(directory)
     else:
         if backup:
             job.keep_present(leader, directory)
@@ -329,7 +332,7 @@ def restored(module: AnsibleModule, cluster: Cluster, file: str) -> dict[str, ob
     }
 
 
-def perform(module: AnsibleModule, job: _snapshot.Restore, leader: Client) -> None:
+def perform(module: AnsibleModule, job: transfer.Restore, leader: Client) -> None:
     """The restore itself. From here on, an error says where the state is that was there before."""
     sent = False
     try:
@@ -357,17 +360,17 @@ def perform(module: AnsibleModule, job: _snapshot.Restore, leader: Client) -> No
 def run(module: AnsibleModule) -> dict[str, object]:
     path = module.params["path"]
     if module.params["state"] == "checked":
-        with _archive.as_saved(path) as file:
+        with snapshot_archive.as_saved(path) as file:
             return checked(module, file)
     if module.params["state"] == "restored" and not os.path.isfile(path):
         raise ArchiveError(f"{path} is not there (on the host where the module runs), or is not a file; nothing was restored")
     if module.params["state"] == "saved":
-        _snapshot.check_target(path)
+        transfer.check_target(path)
     cluster = _module.cluster_of(module)
-    _snapshot.check_storage(cluster)
+    transfer.check_storage(cluster)
     if module.params["state"] == "saved":
         return saved(module, cluster)
-    with _archive.as_saved(path) as file:
+    with snapshot_archive.as_saved(path) as file:
         return restored(module, cluster, file)
 
 

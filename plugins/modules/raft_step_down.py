@@ -53,8 +53,8 @@ leader:
 from ansible.module_utils.basic import AnsibleModule
 
 from ansible_collections.holdfast.raft.plugins.module_utils import _module
-from ansible_collections.holdfast.raft.plugins.module_utils._membership import hand_over
-from ansible_collections.holdfast.raft.plugins.module_utils._waiter import Waiter
+from ansible_collections.holdfast.raft.plugins.module_utils._api.waiter import Waiter
+from ansible_collections.holdfast.raft.plugins.module_utils._raft.membership import hand_over
 
 
 def run(module: AnsibleModule) -> dict[str, object]:

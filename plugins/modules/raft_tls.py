@@ -70,8 +70,8 @@ import typing as t
 from ansible.module_utils.basic import AnsibleModule
 
 from ansible_collections.holdfast.raft.plugins.module_utils import _module
+from ansible_collections.holdfast.raft.plugins.module_utils._api.session import RAFT, Cluster, authorised
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import NotFound, RaftError, TimedOut
-from ansible_collections.holdfast.raft.plugins.module_utils._session import RAFT, Cluster, authorised
 
 PATH = f"{RAFT}/tls"
 

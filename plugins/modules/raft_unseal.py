@@ -100,20 +100,20 @@ import time
 from ansible.module_utils.basic import AnsibleModule
 
 from ansible_collections.holdfast.raft.plugins.module_utils import _module
-from ansible_collections.holdfast.raft.plugins.module_utils._client import Client
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster import Node
+from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client
+from ansible_collections.holdfast.raft.plugins.module_utils._api.models import Node
+from ansible_collections.holdfast.raft.plugins.module_utils._api.session import ELECTION, Cluster, read_nodes, try_node
+from ansible_collections.holdfast.raft.plugins.module_utils._api.waiter import Waiter
+from ansible_collections.holdfast.raft.plugins.module_utils._api.workers import for_each, within
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import CustodyError, RaftError, TimedOut, Unreachable
-from ansible_collections.holdfast.raft.plugins.module_utils._servers import HOLDFAST
-from ansible_collections.holdfast.raft.plugins.module_utils._session import ELECTION, Cluster, read_nodes, try_node
-from ansible_collections.holdfast.raft.plugins.module_utils._unseal import (
+from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST
+from ansible_collections.holdfast.raft.plugins.module_utils._seal.unseal import (
     add,
     needed,
     opens_by_restart,
     submit,
     takes_shares,
 )
-from ansible_collections.holdfast.raft.plugins.module_utils._waiter import Waiter
-from ansible_collections.holdfast.raft.plugins.module_utils._workers import for_each, within
 
 OPENS_ITSELF = 30.0  # seconds that an automatic seal may take, from the first answer of the server
 

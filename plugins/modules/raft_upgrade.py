@@ -50,8 +50,8 @@ servers:
 from ansible.module_utils.basic import AnsibleModule
 
 from ansible_collections.holdfast.raft.plugins.module_utils import _module
+from ansible_collections.holdfast.raft.plugins.module_utils._api.session import RAFT, authorised
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import NotFound
-from ansible_collections.holdfast.raft.plugins.module_utils._session import RAFT, authorised
 
 
 def finish(module: AnsibleModule) -> dict[str, object]:

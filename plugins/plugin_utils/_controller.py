@@ -13,7 +13,7 @@ from ansible.errors import AnsibleUndefinedVariable
 from ansible.plugins.action import ActionBase
 
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
-from ansible_collections.holdfast.raft.plugins.plugin_utils._vault_files import with_decrypted_files
+from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.vault_files import with_decrypted_files
 
 Values = t.Dict[str, t.Any]
 SHARES = ("shares_file", "shares_command")

@@ -19,9 +19,9 @@ if not os.environ.get("BAO_BIN"):
 
 from keepers import Keeper
 
-from ansible_collections.holdfast.raft.plugins.module_utils._client import Client, Settings
+from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client, Settings
+from ansible_collections.holdfast.raft.plugins.module_utils._api.session import Cluster
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._session import Cluster
 from ansible_collections.holdfast.raft.plugins.modules import (
     acl_policy,
     raft_autopilot,

@@ -13,10 +13,10 @@ import pytest
 if not os.environ.get("BAO_BIN"):
     pytest.skip("no BAO_BIN names the program of an OpenBao or a Vault: its shares are not replaced", allow_module_level=True)
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _rekey
-from ansible_collections.holdfast.raft.plugins.module_utils._client import Settings
-from ansible_collections.holdfast.raft.plugins.module_utils._servers import OPENBAO, VAULT
-from ansible_collections.holdfast.raft.plugins.module_utils._session import Cluster
+from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Settings
+from ansible_collections.holdfast.raft.plugins.module_utils._api.session import Cluster
+from ansible_collections.holdfast.raft.plugins.module_utils._products import OPENBAO, VAULT
+from ansible_collections.holdfast.raft.plugins.module_utils._seal import rekey
 from ansible_collections.holdfast.raft.plugins.modules import raft_bootstrap, raft_rekey, raft_unseal
 from ansible_collections.holdfast.raft.tests.live.conftest import Bao
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, run_module
@@ -60,7 +60,7 @@ def test_a_run_that_was_cut_off_is_taken_up(bao: Bao, monkeypatch: pytest.Monkey
 
     old = bao.shares
     with monkeypatch.context() as patch:
-        give, store = _rekey.Rekey.give, _rekey.Kept.store
+        give, store = rekey.Rekey.give, rekey.Kept.store
 
         def killed(*_arguments: t.Any, **_more: t.Any) -> t.Any:
             raise Killed
@@ -74,9 +74,9 @@ def test_a_run_that_was_cut_off_is_taken_up(bao: Bao, monkeypatch: pytest.Monkey
             raise Killed
 
         if after == "store":
-            patch.setattr(_rekey.Kept, "store", stored)
+            patch.setattr(rekey.Kept, "store", stored)
         else:
-            patch.setattr(_rekey.Rekey, "give", killed if after == "init" else killed_then)
+            patch.setattr(rekey.Rekey, "give", killed if after == "init" else killed_then)
         with pytest.raises(Killed):
             replaced(bao)
     assert (bao.shares == old) == (after != "store")
@@ -87,7 +87,7 @@ def test_a_run_that_was_cut_off_is_taken_up(bao: Bao, monkeypatch: pytest.Monkey
 def test_somebody_else_is_at_it(bao: Bao) -> None:
     leader = Cluster(bao.urls("n1"), Settings(token=bao.token, ca_cert=bao.ca), patience=20).leader()
     kind = VAULT if bao.vault else OPENBAO
-    _rekey.Rekey(leader, kind.rekey[0], automatic=False).begin({"secret_shares": 1, "secret_threshold": 1})
+    rekey.Rekey(leader, kind.rekey[0], automatic=False).begin({"secret_shares": 1, "secret_threshold": 1})
     old = bao.shares
     with pytest.raises(ModuleFailed, match="somebody is replacing the shares of this cluster already; nothing was changed"):
         replaced(bao)

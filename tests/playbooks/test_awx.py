@@ -250,7 +250,7 @@ def test_the_image_has_what_the_collection_supports(tmp_path: pathlib.Path) -> N
 def test_surveys(path: pathlib.Path) -> None:
     """AWX's own rules for a survey, and every question is one that the playbooks know."""
     survey = json.loads(path.read_text())
-    known = (ROOT / "plugins" / "plugin_utils" / "_settings.py").read_text()
+    known = (ROOT / "plugins" / "plugin_utils" / "_inventory/variables.py").read_text()
     assert set(survey) == {"name", "description", "spec"}
     for question in survey["spec"]:
         assert question["type"] in TYPES

@@ -15,7 +15,7 @@ from single_server import HOLDFAST, SingleServer, until
 
 sys.path.insert(0, str(collections_path()))
 
-from ansible_collections.holdfast.raft.plugins.module_utils._servers import kind_of
+from ansible_collections.holdfast.raft.plugins.module_utils._products import kind_of
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_cluster import RAFT, Lab, make_tls
 
 LIVE = os.environ.get("BAO_BIN", "")

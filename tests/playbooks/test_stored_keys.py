@@ -19,11 +19,11 @@ from single_server import HOLDFAST, PROGRAMS, SingleServer, transit_seal, until
 
 sys.path.insert(0, str(collections_path()))
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _contents
-from ansible_collections.holdfast.raft.plugins.module_utils._client import Client, Settings
-from ansible_collections.holdfast.raft.plugins.module_utils._contents import Contents
-from ansible_collections.holdfast.raft.plugins.module_utils._proof import present_state
-from ansible_collections.holdfast.raft.plugins.module_utils._servers import kind_of
+from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client, Settings
+from ansible_collections.holdfast.raft.plugins.module_utils._checks.shares import present_state
+from ansible_collections.holdfast.raft.plugins.module_utils._products import kind_of
+from ansible_collections.holdfast.raft.plugins.module_utils._snapshot import metadata
+from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.metadata import Contents
 from ansible_collections.holdfast.raft.plugins.modules import raft_keys_info, raft_rekey, raft_snapshot
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import FIXTURES, ModuleFailed, run_module
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_state import NAMES
@@ -105,7 +105,7 @@ def test_the_static_seal_key_is_proven(program: str, tmp_path: pathlib.Path) -> 
 def test_the_root_key_is_replaced_on_request(program: str, tmp_path: pathlib.Path) -> None:
     def root_key() -> bytes | None:
         state = present_state(Client(server.url, Settings(token=server.token, given=(server.url,))))
-        return _contents._decrypted(bytes.fromhex(server.seal_key.read_text()), state._values[_contents.ROOT_KEY])
+        return metadata._decrypted(bytes.fromhex(server.seal_key.read_text()), state._values[metadata.ROOT_KEY])
 
     with started(program, "static", tmp_path) as server:
         before = root_key()

@@ -10,7 +10,7 @@ import typing as t
 
 import pytest
 
-from ansible_collections.holdfast.raft.plugins.plugin_utils._settings import faults, known
+from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.variables import faults, known
 from ansible_collections.holdfast.raft.tests.unit.conftest import ROOT
 
 PAGES = sorted([ROOT / "README.md", *(ROOT / "docs").glob("*.md"), *(ROOT / "roles").glob("*/README.md"), ROOT / "awx" / "README.md"])

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import Ask, Found, Plan
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Ask, Found, Plan
 from ansible_collections.holdfast.raft.plugins.plugin_utils._steps import build, clean, rekey, show, shrink, snapshot
 
 Step = t.Callable[[Plan, Ask, Found], Found]

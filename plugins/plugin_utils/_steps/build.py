@@ -10,11 +10,11 @@ import json
 import os
 
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._servers import KINDS
-from ansible_collections.holdfast.raft.plugins.plugin_utils._elsewhere import unit_fault
+from ansible_collections.holdfast.raft.plugins.module_utils._products import KINDS
+from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.hosts import surveyed
+from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.unmanaged import unit_fault
 from ansible_collections.holdfast.raft.plugins.plugin_utils._lock import holder
-from ansible_collections.holdfast.raft.plugins.plugin_utils._model import surveyed
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import TURN, TURN_OF_A_REBOOT, Ask, Found, Plan
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import TURN, TURN_OF_A_REBOOT, Ask, Found, Plan
 
 PKI = ("ca_common_name", "ca_valid_days", "valid_days", "renew_before_days")  # variables of the role holdfast_pki that count here too
 

@@ -11,7 +11,7 @@ import glob
 import os
 
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import RETIRED, Ask, Found, Plan
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import RETIRED, Ask, Found, Plan
 
 
 def everybody(plan: Plan, _ask: Ask, _earlier: Found) -> Found:

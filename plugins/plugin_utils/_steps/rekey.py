@@ -9,7 +9,7 @@ from __future__ import annotations
 import time
 
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import Ask, Found, Plan
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Ask, Found, Plan
 from ansible_collections.holdfast.raft.plugins.plugin_utils._steps.build import new_cluster, rolling_restart
 from ansible_collections.holdfast.raft.plugins.plugin_utils._steps.shrink import leaving
 

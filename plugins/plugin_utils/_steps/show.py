@@ -15,9 +15,9 @@ import shutil
 from ansible import constants
 
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._secrets import is_vault_encrypted
-from ansible_collections.holdfast.raft.plugins.plugin_utils import _closing, _command_line, _key_summary
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import Ask, Found, Plan
+from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import is_vault_encrypted
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import command_line, key_summary, summary
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Ask, Found, Plan
 from ansible_collections.holdfast.raft.plugins.plugin_utils._steps.shrink import leaving
 
 BUILDS = ("build", "grow", "rotate_certificates")
@@ -32,12 +32,12 @@ def show(plan: Plan, ask: Ask, earlier: Found) -> Found:
     keys, key_fault = _keys(plan, ask, info)
     run = dataclasses.replace(run, keys=keys)
     command = functools.partial(
-        _command_line.command,
+        command_line.command,
         playbooks=plan.given.text("playbook_dir"),
         sources=list(map(str, plan.given.value("ansible_inventory_sources") or ())),
     )
-    problems, following = _closing.problems(info, run), _closing.next_steps(info, run, command)
-    said = _closing.lines(info, run) + (["next:", *following] if following else [])
+    problems, following = summary.problems(info, run), summary.next_steps(info, run, command)
+    said = summary.lines(info, run) + (["next:", *following] if following else [])
     # As one text where results are shown as YAML, which would fold long lines of a list; commands must stay as they are.
     as_yaml = constants.config.get_config_value("result_format", plugin_type="callback", plugin_name="default") == "yaml"
     advice = f". Next: {following[0]}" if following else ""
@@ -63,7 +63,7 @@ def _keys(plan: Plan, ask: Ask, info: Found) -> tuple[list[str], str]:
     """Return the lines about keys, and the error for wrong ones. Playbooks that can change the keys prove them."""
     places = plan.places
     ca_key = f"{places.certificates.directory}/ca.key"
-    stored = _key_summary.Stored(
+    stored = key_summary.Stored(
         shares=places.keys.place if places.keys.shares_command or os.path.isfile(places.keys.shares_file) else "",
         seal_key=plan.seal_key if os.path.isfile(plan.seal_key) else "",
         previous_seal_key=plan.previous_seal_key if os.path.isfile(plan.previous_seal_key) else "",
@@ -72,9 +72,9 @@ def _keys(plan: Plan, ask: Ask, info: Found) -> tuple[list[str], str]:
         old_keys=places.old_keys if glob.glob(f"{glob.escape(places.old_keys)}/*") else "",
     )
     seal_type = next((node["seal_type"] for node in info["nodes"] if node["initialized"] and node["seal_type"]), "")
-    lines = _key_summary.backups(stored, seal_type)
+    lines = key_summary.backups(stored, seal_type)
     if plan.playbook in BUILDS and not any(node["migrates"] for node in info["nodes"]):
-        lines += _key_summary.after_migration(plan.disabled_seals, seal_type)
+        lines += key_summary.after_migration(plan.disabled_seals, seal_type)
     if plan.playbook not in PROVING or plan.check_mode or not info["initialized"]:
         return lines, ""
     proofs = {"failed": True, "msg": "the cluster has no leader, or its CA is not here"}
@@ -82,7 +82,7 @@ def _keys(plan: Plan, ask: Ask, info: Found) -> tuple[list[str], str]:
         proofs = ask(
             "raft_keys_info", tolerate=True, seal_key_file=stored.seal_key or None, previous_seal_key_file=stored.previous_seal_key or None
         )
-    verdict, fault = _key_summary.verdict(stored, proofs, held_by_others=plan.leave_sealed)
+    verdict, fault = key_summary.verdict(stored, proofs, held_by_others=plan.leave_sealed)
     return [*verdict, *lines], fault
 
 
@@ -93,15 +93,15 @@ def _read(plan: Plan, ask: Ask) -> Found:
     return ask("raft_info", ca_cert="", validate_certs=False, token="", token_file="", token_command=[])
 
 
-def _known(plan: Plan, info: Found, earlier: Found, has_shell: bool) -> _closing.Run:
+def _known(plan: Plan, info: Found, earlier: Found, has_shell: bool) -> summary.Run:
     """What is known beside the state of the cluster. C(has_shell): there is a file for a shell, or will be."""
     members, api = earlier["members"], earlier["api"]
     named = leaving(info, members.values(), ())
     needed = [path for path in (api["ca_cert"], api["token_file"]) if path]
     outdated = [*earlier.get("waiting", ()), *earlier.get("restarting", ())]
-    return _closing.Run(
+    return summary.Run(
         name=plan.name,
-        playbook=_command_line.playbook(),
+        playbook=command_line.playbook(),
         needed=needed,
         missing=[path for path in needed if not os.path.isfile(path)],
         token_apart=(api["token_file"], api["token_command"]) != (api["shares_file"], api["shares_command"]),
@@ -130,7 +130,7 @@ def _shell(plan: Plan, earlier: Found) -> str:
     """No secret is in it: the token is read from where it is kept."""
     api = earlier["api"]
     token_file = "" if is_vault_encrypted(api["token_file"]) else api["token_file"]  # A shell cannot read such a file.
-    text = _closing.environment(api["url"][0], api["ca_cert"], api["token_command"], token_file, _program(plan))
+    text = summary.environment(api["url"][0], api["ca_cert"], api["token_command"], token_file, _program(plan))
     try:
         with open(plan.places.environment, encoding="utf-8") as stream:
             return "" if stream.read() == text else text

@@ -9,11 +9,11 @@ from __future__ import annotations
 import dataclasses
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _leaving
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster import ClusterView, Node, Server
+from ansible_collections.holdfast.raft.plugins.module_utils._api.models import ClusterView, Node, Server
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import Ask, Found, Plan
-from ansible_collections.holdfast.raft.plugins.plugin_utils._values import Variables
+from ansible_collections.holdfast.raft.plugins.module_utils._raft import removal
+from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.values import Variables
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Ask, Found, Plan
 
 Members = t.Iterable[t.Mapping[str, t.Any]]
 
@@ -52,7 +52,7 @@ def shrink(plan: Plan, ask: Ask, _earlier: Found) -> Found:
     }
 
 
-def _not_wiped(plan: Plan, info: Found, found: _leaving.Leaving, wiped: list[str]) -> list[str]:
+def _not_wiped(plan: Plan, info: Found, found: removal.Leaving, wiped: list[str]) -> list[str]:
     """Return a warning for each member that leaves and whose host this run does not visit."""
     hosts = {node_id: host for host, node_id in found.called.items()}
     addresses = {member["node_id"]: member["address"] for member in info["members"]}
@@ -72,13 +72,13 @@ def _not_wiped(plan: Plan, info: Found, found: _leaving.Leaving, wiped: list[str
     return warnings
 
 
-def leaving(info: Found, wanted: Members, going: Members, only: bool = False) -> _leaving.Leaving:
+def leaving(info: Found, wanted: Members, going: Members, only: bool = False) -> removal.Leaving:
     """Which members leave when the servers C(wanted) stay and C(going) go, from what raft_info has returned. C(only): nobody else
     leaves."""
     servers = [_made(Server, row) for row in info["members"]]
     nodes = {node["url"]: _made(Node, node) for node in info["nodes"]}
-    named = [[_leaving.Host(*(member[name] for name in _leaving.Host._fields)) for member in members] for members in (wanted, going)]
-    return _leaving.leaving(ClusterView(tuple(servers)), nodes, named[0], named[1], only)
+    named = [[removal.Host(*(member[name] for name in removal.Host._fields)) for member in members] for members in (wanted, going)]
+    return removal.leaving(ClusterView(tuple(servers)), nodes, named[0], named[1], only)
 
 
 def left_behind(host: str, plan: Plan) -> str:

@@ -10,9 +10,9 @@ import os
 import re
 import time
 
-from ansible_collections.holdfast.raft.plugins.plugin_utils._places import same_content
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import Ask, Found, Plan
-from ansible_collections.holdfast.raft.plugins.plugin_utils._refusals import snapshot_given
+from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.paths import same_content
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Ask, Found, Plan
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.validation import snapshot_given
 
 
 def snapshot(plan: Plan, ask: Ask, _earlier: Found) -> Found:

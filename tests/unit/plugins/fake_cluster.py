@@ -22,7 +22,7 @@ import typing as t
 import uuid
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _certificate
+from ansible_collections.holdfast.raft.plugins.module_utils._pki import certificate as pki_certificate
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_state import Seal, archive
 
 Reply = t.Tuple[int, t.Any]
@@ -32,10 +32,10 @@ RAFT = "sys/storage/raft"
 def make_tls(directory: pathlib.Path) -> pathlib.Path:
     now = datetime.datetime.now(datetime.timezone.utc)
     ca = (str(directory / "ca.pem"), str(directory / "ca.key"))
-    _certificate.issue(_certificate.Place(*ca, "", ""), _certificate.Wanted("ca", "test CA", (), 30, 1), now)
+    pki_certificate.issue(pki_certificate.Place(*ca, "", ""), pki_certificate.Wanted("ca", "test CA", (), 30, 1), now)
     for name, names in (("server", ("DNS:localhost", "IP:127.0.0.1")), ("named", ("DNS:holdfast.test",))):
-        place = _certificate.Place(str(directory / f"{name}.pem"), str(directory / f"{name}.key"), *ca)
-        _certificate.issue(place, _certificate.Wanted("server", name, names, 30, 1), now)
+        place = pki_certificate.Place(str(directory / f"{name}.pem"), str(directory / f"{name}.key"), *ca)
+        pki_certificate.issue(place, pki_certificate.Wanted("server", name, names, 30, 1), now)
     return directory
 
 

@@ -18,7 +18,7 @@ import typing as t
 
 from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 
-from ansible_collections.holdfast.raft.plugins.module_utils._contents import multiply
+from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.metadata import multiply
 
 NAMES = {
     "openbao": ("core/root-key", "core/shamir-kek", "core/versions/2.6.2", "core/wrapping/jwtkey", "core/mounts/1c92b200", "core/lock"),

@@ -10,8 +10,8 @@ from ansible.parsing.dataloader import DataLoader
 from cryptography.hazmat.primitives import serialization
 
 from ansible_collections.holdfast.raft.plugins.action.holdfast_node import _content
-from ansible_collections.holdfast.raft.plugins.module_utils._certificate import load_certificate
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._pki.certificate import load_certificate
 from ansible_collections.holdfast.raft.plugins.modules import holdfast_pki
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import run_module
 

@@ -10,7 +10,7 @@ import pytest
 import yaml
 from ansible.module_utils.common.arg_spec import ArgumentSpecValidator
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _pki
+from ansible_collections.holdfast.raft.plugins.module_utils._pki import store
 from ansible_collections.holdfast.raft.plugins.modules import holdfast_node
 from ansible_collections.holdfast.raft.tests.unit.conftest import ROOT
 
@@ -25,7 +25,7 @@ def test_the_defaults_are_valid(role: str) -> None:
     assert ArgumentSpecValidator(known).validate(plain).error_messages == []
 
 
-@pytest.mark.parametrize(("role", "spec"), [("holdfast_node", holdfast_node.SPEC), ("holdfast_pki", _pki.SPEC)])
+@pytest.mark.parametrize(("role", "spec"), [("holdfast_node", holdfast_node.SPEC), ("holdfast_pki", store.SPEC)])
 def test_a_text_that_is_empty_was_not_given(role: str, spec: dict[str, dict[str, t.Any]]) -> None:
     """With -e holdfast_node_data_dir=$UNSET a server looked for its data in another directory, and began as a new one."""
     (task,) = yaml.safe_load((ROOT / "roles" / role / "tasks" / "main.yml").read_text())

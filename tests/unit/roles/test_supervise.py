@@ -17,7 +17,7 @@ import typing as t
 
 import pytest
 
-from ansible_collections.holdfast.raft.plugins.module_utils._node_files import environment_file
+from ansible_collections.holdfast.raft.plugins.module_utils._host.config import environment_file
 
 SUPERVISE = pathlib.Path(__file__).resolve().parents[3] / "roles" / "holdfast_node" / "files" / "supervise.py"
 NOTIFY = """

@@ -16,8 +16,8 @@ from ansible_collections.holdfast.raft.plugins.filter.cluster import absolute, f
 from ansible_collections.holdfast.raft.plugins.module_utils._address import listener, url
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 from ansible_collections.holdfast.raft.plugins.modules import holdfast_pki
-from ansible_collections.holdfast.raft.plugins.plugin_utils import _command_line
-from ansible_collections.holdfast.raft.plugins.plugin_utils._package import Packages
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import command_line
+from ansible_collections.holdfast.raft.plugins.plugin_utils._role.package import Packages
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, run_module
 
 
@@ -193,4 +193,4 @@ def test_the_next_run_finds_the_same_cluster(monkeypatch: pytest.MonkeyPatch, gi
 def test_which_playbook_runs(monkeypatch: pytest.MonkeyPatch, name: str) -> None:
     """It told whoever had called holdfast.raft.status to call it."""
     monkeypatch.setattr(context, "CLIARGS", {"args": ("other.yml", name)})
-    assert _command_line.playbook() == "status"
+    assert command_line.playbook() == "status"

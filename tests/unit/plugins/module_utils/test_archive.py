@@ -16,8 +16,8 @@ import typing as t
 
 import pytest
 
-from ansible_collections.holdfast.raft.plugins.module_utils._archive import MEMBERS, as_saved, check
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import ArchiveError
+from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.archive import MEMBERS, as_saved, check
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_state import archive
 
 REAL = pathlib.Path(__file__).parents[1] / "fixtures" / "openbao-2.6.2.snap"

@@ -11,8 +11,8 @@ import typing as t
 
 import pytest
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _client
-from ansible_collections.holdfast.raft.plugins.module_utils._client import Client, Settings, _decode, _plain
+from ansible_collections.holdfast.raft.plugins.module_utils._api import client as api_client
+from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client, Settings, _decode, _plain
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import (
     ApiError,
     Forbidden,
@@ -135,7 +135,7 @@ def test_a_rate_limit_is_waited_out(lab: Lab, monkeypatch: pytest.MonkeyPatch) -
         return (429, ["rate limit quota exceeded"]) if len(bodies) % 3 else real(method, path, token, raw)
 
     monkeypatch.setattr(node, "answer", answer)
-    monkeypatch.setattr(_client, "_pause", lambda asked: 0.01)
+    monkeypatch.setattr(api_client, "_pause", lambda asked: 0.01)
     client = Client(node.url, settings(lab, token=cluster.token))
     assert client.get("sys/mounts").status == 200
     with pytest.raises(ApiError, match="failed to decompress"):
@@ -147,7 +147,7 @@ def test_a_rate_limit_is_waited_out(lab: Lab, monkeypatch: pytest.MonkeyPatch) -
 
 @pytest.mark.parametrize(("asked", "pause"), [("", 1), ("7", 7), ("0", 0.1), ("Fri, 25 Dec 2026 10:00:00 GMT", 1)])
 def test_how_long_a_rate_limit_lasts(asked: str, pause: float) -> None:
-    assert _client._pause(asked) == pause
+    assert api_client._pause(asked) == pause
 
 
 def test_redirects_are_followed_with_token_and_body(lab: Lab) -> None:

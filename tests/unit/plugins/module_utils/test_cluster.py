@@ -5,7 +5,7 @@ from __future__ import annotations
 
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster import parse_node, parse_view, role_of
+from ansible_collections.holdfast.raft.plugins.module_utils._api.models import parse_node, parse_view, role_of
 
 Transcripts = t.List[t.Dict[str, t.Any]]
 

@@ -10,10 +10,10 @@ import tarfile
 
 import pytest
 
-from ansible_collections.holdfast.raft.plugins.module_utils._archive import check
-from ansible_collections.holdfast.raft.plugins.module_utils._contents import Contents
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import Refused
-from ansible_collections.holdfast.raft.plugins.module_utils._servers import HOLDFAST, OPENBAO, VAULT
+from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST, OPENBAO, VAULT
+from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.archive import check
+from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.metadata import Contents
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import FIXTURES
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_state import NAMES, Seal
 

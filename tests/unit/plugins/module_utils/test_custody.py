@@ -10,17 +10,17 @@ import stat
 
 import pytest
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _custody
-from ansible_collections.holdfast.raft.plugins.module_utils._custody import CommandCustody, FileCustody
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import CustodyError
-from ansible_collections.holdfast.raft.plugins.module_utils._secrets import shares_in
+from ansible_collections.holdfast.raft.plugins.module_utils._seal import key_store
+from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import shares_in
+from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_store import CommandCustody, FileCustody
 
 ANSWER = json.dumps({"keys": ["aa", "bb"], "keys_base64": ["qg==", "uw=="], "root_token": "s.root"}).encode()
 
 
 @pytest.fixture(autouse=True)
 def outside(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(_custody, "in_execution_environment", lambda: False)
+    monkeypatch.setattr(key_store, "in_execution_environment", lambda: False)
 
 
 def test_file(tmp_path: pathlib.Path) -> None:
@@ -160,7 +160,7 @@ def test_a_full_disk_is_seen_before_the_init(tmp_path: pathlib.Path, monkeypatch
 def test_refused_inside_an_execution_environment(tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.undo()
     monkeypatch.setenv("AWX_PRIVATE_DATA_DIR", "/runner")
-    assert _custody.in_execution_environment()
+    assert key_store.in_execution_environment()
     with pytest.raises(CustodyError, match="execution environment"):
         FileCustody(str(tmp_path / "init.json")).prepare()
     FileCustody(str(tmp_path / "init.json"), allow_ephemeral=True).prepare()
@@ -186,7 +186,7 @@ def test_command(vault: list[str]) -> None:
 
 
 def test_a_command_is_tried_again(vault: list[str], tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(_custody, "STORE_PAUSES", (0, 0))
+    monkeypatch.setattr(key_store, "STORE_PAUSES", (0, 0))
     custody = CommandCustody(vault)
     custody.prepare()
     script = pathlib.Path(vault[0])
@@ -198,7 +198,7 @@ def test_a_command_is_tried_again(vault: list[str], tmp_path: pathlib.Path, monk
 def test_a_command_that_fails_after_the_init_loses_nothing(
     vault: list[str], tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(_custody, "STORE_PAUSES", (0, 0))
+    monkeypatch.setattr(key_store, "STORE_PAUSES", (0, 0))
     monkeypatch.setenv("HOME", str(tmp_path / "home"))
     (tmp_path / "home").mkdir()
     custody = CommandCustody(vault)
@@ -223,7 +223,7 @@ def test_a_command_that_was_given_shares_meanwhile_keeps_them(vault: list[str]) 
 
 
 def test_one_run_at_a_time_with_a_command(vault: list[str], monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(_custody, "COMMAND_LOCK_PATIENCE", 0)
+    monkeypatch.setattr(key_store, "COMMAND_LOCK_PATIENCE", 0)
     first, second = CommandCustody(vault), CommandCustody(vault)
     first.prepare()
     with pytest.raises(CustodyError, match="run again when it has ended"):

@@ -8,7 +8,7 @@ import ast
 import pytest
 
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._expression import is_secret, secrets_in, settings_of
+from ansible_collections.holdfast.raft.plugins.module_utils._raft.auto_join import is_secret, secrets_in, settings_of
 from ansible_collections.holdfast.raft.tests.unit.conftest import ROOT
 
 

@@ -12,7 +12,7 @@ import pytest
 import yaml
 
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import CustodyError
-from ansible_collections.holdfast.raft.plugins.module_utils._key_format import check_replaceable, replace_shares
+from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_format import check_replaceable, replace_shares
 
 Format = t.Callable[[t.List[bytes], int], str]
 

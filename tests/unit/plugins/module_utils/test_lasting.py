@@ -6,7 +6,7 @@ from __future__ import annotations
 import pytest
 
 from ansible_collections.holdfast.raft.plugins.filter.cluster import ephemeral
-from ansible_collections.holdfast.raft.plugins.module_utils import _lasting
+from ansible_collections.holdfast.raft.plugins.module_utils import _ephemeral
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import CustodyError
 
 TABLE = r"""
@@ -39,18 +39,18 @@ TABLE = r"""
     ],
 )
 def test_only_a_mount_lasts(path: str, lasts: bool) -> None:
-    assert _lasting.is_mounted(path, TABLE) is lasts
-    assert not _lasting.is_mounted(path, "")
+    assert _ephemeral.is_mounted(path, TABLE) is lasts
+    assert not _ephemeral.is_mounted(path, "")
 
 
 def test_only_a_job_is_asked(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(_lasting, "ENTRYPOINT", "/absent")
-    for sign in _lasting.EPHEMERAL_SIGNS:
+    monkeypatch.setattr(_ephemeral, "ENTRYPOINT", "/absent")
+    for sign in _ephemeral.EPHEMERAL_SIGNS:
         monkeypatch.delenv(sign, raising=False)
     assert ephemeral("/tmp/a") == ""
     monkeypatch.setenv("AWX_PRIVATE_DATA_DIR", "/runner")
     assert "/tmp/a would be written inside an execution environment" in ephemeral("/tmp/a")
     assert ephemeral("") == ""
-    _lasting.check("/tmp/a", True)
+    _ephemeral.check("/tmp/a", True)
     with pytest.raises(CustodyError, match="do it another way, or name a path that is mounted"):
-        _lasting.check("/tmp/a", False, "do it another way")
+        _ephemeral.check("/tmp/a", False, "do it another way")

@@ -12,9 +12,9 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 import pytest
 
-from ansible_collections.holdfast.raft.plugins.module_utils._client import Client, Settings
+from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client, Settings
+from ansible_collections.holdfast.raft.plugins.module_utils._api.session import Cluster
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import Unreachable
-from ansible_collections.holdfast.raft.plugins.module_utils._session import Cluster
 from ansible_collections.holdfast.raft.plugins.modules import raft_gate, raft_info, raft_peer, raft_snapshot
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, run_module
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_cluster import FakeNode, Lab

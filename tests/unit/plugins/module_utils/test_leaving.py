@@ -7,8 +7,8 @@ import typing as t
 
 import pytest
 
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster import ClusterView, Node, Server
-from ansible_collections.holdfast.raft.plugins.module_utils._leaving import Host, leaving
+from ansible_collections.holdfast.raft.plugins.module_utils._api.models import ClusterView, Node, Server
+from ansible_collections.holdfast.raft.plugins.module_utils._raft.removal import Host, leaving
 
 VIEW = ClusterView(
     tuple(

@@ -5,8 +5,8 @@ from __future__ import annotations
 
 import pytest
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _libpq
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._snapshot import libpq
 
 psycopg_conninfo = pytest.importorskip("psycopg.conninfo")
 
@@ -30,19 +30,19 @@ FINE = [
 def test_the_same_as_libpq_reads(url: str) -> None:
     names = {option.keyword.decode(): (option.envvar or b"").decode() for option in psycopg_conninfo.pq.Conninfo.get_defaults()}
     expected = {names[name]: str(value) for name, value in psycopg_conninfo.conninfo_to_dict(url).items()}
-    assert {name: value for name, value in _libpq.environment_of(url).items() if value} == {k: v for k, v in expected.items() if v}
+    assert {name: value for name, value in libpq.environment_of(url).items() if value} == {k: v for k, v in expected.items() if v}
 
 
 def test_the_names_of_the_variables() -> None:
     known = {option.keyword.decode(): (option.envvar or b"").decode() for option in psycopg_conninfo.pq.Conninfo.get_defaults()}
-    for name in (*_libpq._KNOWN, *_libpq._NAMES):
-        assert known.get(name, _libpq.variable(name)) == _libpq.variable(name)
+    for name in (*libpq._KNOWN, *libpq._NAMES):
+        assert known.get(name, libpq.variable(name)) == libpq.variable(name)
 
 
 def test_what_has_no_variable_is_left_out_or_refused() -> None:
-    assert _libpq.environment_of("host=a keepalives_idle=5 tcp_user_timeout=1") == {"PGHOST": "a"}
+    assert libpq.environment_of("host=a keepalives_idle=5 tcp_user_timeout=1") == {"PGHOST": "a"}
     with pytest.raises(RaftError, match="the parameter sslpassword is not known"):
-        _libpq.environment_of("host=a sslpassword=planted")
+        libpq.environment_of("host=a sslpassword=planted")
 
 
 @pytest.mark.parametrize(
@@ -61,12 +61,12 @@ def test_what_has_no_variable_is_left_out_or_refused() -> None:
 )
 def test_what_cannot_be_read_is_not_repeated(url: str) -> None:
     with pytest.raises(RaftError) as failed:
-        _libpq.environment_of(url)
+        libpq.environment_of(url)
     assert "planted" not in str(failed.value)
     assert "ted" not in str(failed.value).replace("postgres://user:password", "")
 
 
 def test_a_connection_over_the_network_is_encrypted() -> None:
-    assert _libpq.with_tls({"PGHOST": "db"})["PGSSLMODE"] == "require"
-    assert _libpq.with_tls({"PGHOST": "db", "PGSSLMODE": "disable"})["PGSSLMODE"] == "disable"
-    assert "PGSSLMODE" not in _libpq.with_tls({"PGHOST": "/run/postgresql"})
+    assert libpq.with_tls({"PGHOST": "db"})["PGSSLMODE"] == "require"
+    assert libpq.with_tls({"PGHOST": "db", "PGSSLMODE": "disable"})["PGSSLMODE"] == "disable"
+    assert "PGSSLMODE" not in libpq.with_tls({"PGHOST": "/run/postgresql"})

@@ -15,9 +15,9 @@ import typing as t
 import pytest
 from ansible.module_utils.common.arg_spec import ArgumentSpecValidator
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _node_files as files
-from ansible_collections.holdfast.raft.plugins.module_utils._node_sight import storage
-from ansible_collections.holdfast.raft.plugins.module_utils._servers import OPENBAO, VAULT, Kind
+from ansible_collections.holdfast.raft.plugins.module_utils._host import config as files
+from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import storage
+from ansible_collections.holdfast.raft.plugins.module_utils._products import OPENBAO, VAULT, Kind
 from ansible_collections.holdfast.raft.plugins.modules.holdfast_node import SPEC
 from ansible_collections.holdfast.raft.tests.unit.conftest import ROOT
 

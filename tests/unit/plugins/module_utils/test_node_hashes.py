@@ -10,7 +10,7 @@ import typing as t
 
 import pytest
 
-from ansible_collections.holdfast.raft.plugins.module_utils._node import Node
+from ansible_collections.holdfast.raft.plugins.module_utils._host.instance import Node
 from ansible_collections.holdfast.raft.tests.unit.plugins.module_utils.test_node_files import options
 
 GIVEN = {"version": "0.1.0-1f2e3d4c", "extras": [], "path": "", "tls": True, "ca": True}

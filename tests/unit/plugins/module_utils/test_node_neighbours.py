@@ -10,10 +10,10 @@ import typing as t
 
 import pytest
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _node_neighbours as neighbours
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._node_files import Places
-from ansible_collections.holdfast.raft.plugins.module_utils._node_service import Start, Systemd
+from ansible_collections.holdfast.raft.plugins.module_utils._host import conflicts as neighbours
+from ansible_collections.holdfast.raft.plugins.module_utils._host.config import Places
+from ansible_collections.holdfast.raft.plugins.module_utils._host.service import Start, Systemd
 
 ME = f"{pathlib.Path('/proc/self/comm').read_text().strip()} (PID {os.getpid()})"
 

@@ -11,9 +11,9 @@ import typing as t
 
 import pytest
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _node_reach as reach
-from ansible_collections.holdfast.raft.plugins.module_utils._node_files import UNIT, Places
-from ansible_collections.holdfast.raft.plugins.module_utils._node_service import Systemd
+from ansible_collections.holdfast.raft.plugins.module_utils._host import access as reach
+from ansible_collections.holdfast.raft.plugins.module_utils._host.config import UNIT, Places
+from ansible_collections.holdfast.raft.plugins.module_utils._host.service import Systemd
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed
 from ansible_collections.holdfast.raft.tests.unit.plugins.module_utils.test_node_files import options
 from ansible_collections.holdfast.raft.tests.unit.plugins.modules.test_holdfast_node import Host

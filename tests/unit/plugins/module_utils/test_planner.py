@@ -10,9 +10,9 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster import ClusterView, Server
+from ansible_collections.holdfast.raft.plugins.module_utils._api.models import ClusterView, Server
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import Refused
-from ansible_collections.holdfast.raft.plugins.module_utils._planner import Step, after, next_step, plan
+from ansible_collections.holdfast.raft.plugins.module_utils._raft.planner import Step, after, next_step, plan
 
 IDS = [f"n{number}" for number in range(1, 8)]
 

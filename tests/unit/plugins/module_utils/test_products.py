@@ -7,9 +7,9 @@ import typing as t
 
 import pytest
 
+from ansible_collections.holdfast.raft.plugins.module_utils._checks.preflight import check_oldest
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import Refused
-from ansible_collections.holdfast.raft.plugins.module_utils._preflight import check_oldest
-from ansible_collections.holdfast.raft.plugins.module_utils._servers import kind_of, rekey_path
+from ansible_collections.holdfast.raft.plugins.module_utils._products import kind_of, rekey_path
 
 NEW, OLD = "sys/rotate/root", "sys/rekey"
 

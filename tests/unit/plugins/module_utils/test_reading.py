@@ -7,11 +7,11 @@ import typing as t
 
 import pytest
 
-from ansible_collections.holdfast.raft.plugins.module_utils._client import Answer
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster import Node
+from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Answer
+from ansible_collections.holdfast.raft.plugins.module_utils._api.models import Node
+from ansible_collections.holdfast.raft.plugins.module_utils._api.session import read_node
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import ApiError, Sealed
-from ansible_collections.holdfast.raft.plugins.module_utils._session import read_node
-from ansible_collections.holdfast.raft.plugins.module_utils._unseal import add
+from ansible_collections.holdfast.raft.plugins.module_utils._seal.unseal import add
 
 
 class Standby:

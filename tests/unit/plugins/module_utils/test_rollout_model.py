@@ -12,11 +12,11 @@ import typing as t
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _preflight
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster import ClusterView, Node, Server
+from ansible_collections.holdfast.raft.plugins.module_utils._api.models import ClusterView, Node, Server
+from ansible_collections.holdfast.raft.plugins.module_utils._checks import preflight
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import Refused
-from ansible_collections.holdfast.raft.plugins.module_utils._planner import check_restart
-from ansible_collections.holdfast.raft.plugins.module_utils._rollout import Sight
+from ansible_collections.holdfast.raft.plugins.module_utils._raft.planner import check_restart
+from ansible_collections.holdfast.raft.plugins.module_utils._raft.restart_check import Sight
 
 
 @dataclasses.dataclass
@@ -64,11 +64,11 @@ class World:
         healthy = sum(1 for server in servers if server.healthy)
         return Sight(ClusterView(servers, max(0, healthy - len(servers) // 2 - 1)), serving)
 
-    def hosts(self) -> list[_preflight.Host]:
+    def hosts(self) -> list[preflight.Host]:
         return [
-            _preflight.Host(name, name, f"https://{name}:8200", False, True, m.running, not m.empty, m.running and m.outdated)
+            preflight.Host(name, name, f"https://{name}:8200", False, True, m.running, not m.empty, m.running and m.outdated)
             if not m.lost
-            else _preflight.Host(name, name, f"https://{name}:8200")
+            else preflight.Host(name, name, f"https://{name}:8200")
             for name, m in self.machines.items()
         ]
 
@@ -83,10 +83,10 @@ class World:
     def build(self) -> t.Iterator[str]:
         """The steps of a run. Raises Refused before the first one, or where the gate would stay closed."""
         hosts, sight = self.hosts(), self.sight()
-        work = _preflight.work_of(hosts, self.nodes())
-        _preflight.check_identities(hosts, self.nodes(), sight)
-        _preflight.check_joins(work, sight, False)
-        _preflight.check_restarts(work, hosts, sight, False)
+        work = preflight.work_of(hosts, self.nodes())
+        preflight.check_identities(hosts, self.nodes(), sight)
+        preflight.check_joins(work, sight, False)
+        preflight.check_restarts(work, hosts, sight, False)
         here = {name: machine for name, machine in self.machines.items() if not machine.lost}
         for name, machine in here.items():
             if not machine.running:
@@ -104,7 +104,7 @@ class World:
                 raise Refused("no leader to join")
             self.machines[name] = Machine(empty=False, running=True, sealed=False, outdated=False, lost=False)
             yield f"join {name}"
-        for host in _preflight.leader_last(work.restarting, sight):
+        for host in preflight.leader_last(work.restarting, sight):
             now, machine = self.sight(), self.machines[host.host]
             check_restart(now.view, now.serving, host.node_id, alone=len(self.machines) == 1, unknown=now.unknown)
             machine.running = False
@@ -145,8 +145,8 @@ def test_builds_that_are_cut_off_anywhere(machines: list[Machine], cuts: list[in
         run(world, 1000)
     assert run(world, 1000) == 0, "nothing is left to do"
     assert all(machine.serves and not machine.outdated for machine in world.machines.values())
-    work = _preflight.work_of(world.hosts(), world.nodes())
-    assert _preflight.is_settled(work, world.hosts(), world.sight())
+    work = preflight.work_of(world.hosts(), world.nodes())
+    assert preflight.is_settled(work, world.hosts(), world.sight())
 
 
 @settings(max_examples=1500, deadline=None)

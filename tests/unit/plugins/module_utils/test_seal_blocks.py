@@ -9,8 +9,9 @@ import typing as t
 
 import pytest
 
-from ansible_collections.holdfast.raft.plugins.module_utils._node_files import protected
-from ansible_collections.holdfast.raft.plugins.module_utils._seal_blocks import (
+from ansible_collections.holdfast.raft.plugins.module_utils._host.config import protected
+from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST
+from ansible_collections.holdfast.raft.plugins.module_utils._seal.blocks import (
     Blocks,
     Protection,
     describe,
@@ -19,7 +20,6 @@ from ansible_collections.holdfast.raft.plugins.module_utils._seal_blocks import 
     is_set_elsewhere,
     missing_settings,
 )
-from ansible_collections.holdfast.raft.plugins.module_utils._servers import HOLDFAST
 
 OLD, NEW = "a1" * 32, "b2" * 32
 TRANSIT = {"address": "https://other:8200", "token": "s.secret", "mount_path": "transit", "key_name": "unseal"}

@@ -7,7 +7,7 @@ import json
 import pytest
 
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import CustodyError
-from ansible_collections.holdfast.raft.plugins.module_utils._secrets import (
+from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import (
     damaged_line,
     from_command,
     from_file,

@@ -15,9 +15,10 @@ import typing as t
 import pytest
 from cryptography.hazmat.primitives.serialization import BestAvailableEncryption, Encoding, PrivateFormat, load_pem_private_key
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _certificate, _tls
-from ansible_collections.holdfast.raft.plugins.module_utils._client import Client, Settings
+from ansible_collections.holdfast.raft.plugins.module_utils._api import tls as api_tls
+from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client, Settings
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError, Unreachable, Untrusted
+from ansible_collections.holdfast.raft.plugins.module_utils._pki import certificate as pki_certificate
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_cluster import Lab, make_tls
 
 BUNDLES = ("REQUESTS_CA_BUNDLE", "CURL_CA_BUNDLE")
@@ -119,8 +120,8 @@ def test_a_directory_of_cas(lab: Lab, tmp_path: pathlib.Path) -> None:
 
 @pytest.fixture
 def files(tls: pathlib.Path, tmp_path: pathlib.Path) -> pathlib.Path:
-    place = _certificate.Place(*(str(path) for path in (tmp_path / "cert", tmp_path / "key", tls / "ca.pem", tls / "ca.key")))
-    _certificate.issue(place, _certificate.Wanted("client", "ann", (), 30, 1), datetime.datetime.now(datetime.timezone.utc))
+    place = pki_certificate.Place(*(str(path) for path in (tmp_path / "cert", tmp_path / "key", tls / "ca.pem", tls / "ca.key")))
+    pki_certificate.issue(place, pki_certificate.Wanted("client", "ann", (), 30, 1), datetime.datetime.now(datetime.timezone.utc))
     certificate, key = (tmp_path / "cert").read_text(), (tmp_path / "key").read_bytes()
     encrypted = load_pem_private_key(key, None).private_bytes(Encoding.PEM, PrivateFormat.PKCS8, BestAvailableEncryption(b"x"))
     (tmp_path / "both").write_text(certificate + key.decode())
@@ -157,7 +158,7 @@ def test_files_that_are_of_no_use(files: pathlib.Path, options: dict[str, str], 
 
 
 def test_a_file_that_may_not_be_read(files: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(_tls.os, "access", lambda path, mode: False)
+    monkeypatch.setattr(api_tls.os, "access", lambda path, mode: False)
     with pytest.raises(RaftError, match=r"ca_cert: .*/cert cannot be read by the user"):
         Client("https://127.0.0.1:1", Settings(ca_cert=str(files / "cert")))
 
@@ -174,6 +175,6 @@ def test_a_client_certificate_is_shown(lab: Lab, files: pathlib.Path) -> None:
 
 def test_python_before_3_10(monkeypatch: pytest.MonkeyPatch) -> None:
     """It has no name for the flag, and hosts of Enterprise Linux 9 have such a one."""
-    named = _tls.PARTIAL_CHAIN
+    named = api_tls.PARTIAL_CHAIN
     monkeypatch.delattr(ssl, "VERIFY_X509_PARTIAL_CHAIN")
-    assert runpy.run_path(_tls.__file__)["PARTIAL_CHAIN"] == named
+    assert runpy.run_path(api_tls.__file__)["PARTIAL_CHAIN"] == named

@@ -5,8 +5,8 @@ from __future__ import annotations
 
 import pytest
 
+from ansible_collections.holdfast.raft.plugins.module_utils._api.waiter import LONGEST_PAUSE, Waiter
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError, TimedOut, Unreachable, Untrusted
-from ansible_collections.holdfast.raft.plugins.module_utils._waiter import LONGEST_PAUSE, Waiter
 
 
 class Clock:

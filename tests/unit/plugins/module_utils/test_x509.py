@@ -14,8 +14,9 @@ from cryptography.hazmat.primitives import hashes
 from cryptography.hazmat.primitives.asymmetric import ec, ed25519, padding, rsa
 from cryptography.x509.oid import NameOID
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _certificate, _x509
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._pki import certificate as pki_certificate
+from ansible_collections.holdfast.raft.plugins.module_utils._pki import x509 as pki_x509
 from ansible_collections.holdfast.raft.plugins.modules import holdfast_pki, raft_certificate
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, run_module
 
@@ -54,35 +55,35 @@ def signed(key: t.Any, name: str = "ca", **how: t.Any) -> t.Any:
 def test_an_issuer(kind: str, release: t.Callable[[t.Any], t.Any]) -> None:
     ca, same_name, other_name = (signed(KEYS[kind](), name) for name in ("ca", "ca", "other"))
     found = release(ca)
-    assert _x509.issued_by(found, ca)
-    assert not _x509.issued_by(found, same_name)
-    assert not _x509.issued_by(found, other_name)
-    assert not _x509.issued_by(found, signed(KEYS["ec" if kind != "ec" else "rsa"]()))
-    assert (_x509.not_before(found), _x509.not_after(found)) == (START, START + datetime.timedelta(days=1))
+    assert pki_x509.issued_by(found, ca)
+    assert not pki_x509.issued_by(found, same_name)
+    assert not pki_x509.issued_by(found, other_name)
+    assert not pki_x509.issued_by(found, signed(KEYS["ec" if kind != "ec" else "rsa"]()))
+    assert (pki_x509.not_before(found), pki_x509.not_after(found)) == (START, START + datetime.timedelta(days=1))
 
 
 def test_what_an_old_release_cannot_check() -> None:
     """It is no other issuer, so the CA is not replaced for it."""
     how = padding.PSS(padding.MGF1(hashes.SHA256()), padding.PSS.DIGEST_LENGTH)
     ca = signed(KEYS["rsa"](), rsa_padding=how)
-    assert _x509.issued_by(ca, ca)
+    assert pki_x509.issued_by(ca, ca)
 
     class Older(Old):
         @property
         def signature_hash_algorithm(self) -> t.NoReturn:
-            raise _x509.UnsupportedAlgorithm("Signature algorithm OID: 1.2.840.113549.1.1.10 not recognized")
+            raise pki_x509.UnsupportedAlgorithm("Signature algorithm OID: 1.2.840.113549.1.1.10 not recognized")
 
     with pytest.raises(RaftError, match=r"cannot check a certificate .*install 42 or later"):
-        _x509.issued_by(Older(ca), ca)  # type: ignore[arg-type]
+        pki_x509.issued_by(Older(ca), ca)  # type: ignore[arg-type]
 
 
 def test_several_certificates(tls: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> None:
     both = b"of the company\n" + (tls / "ca.pem").read_bytes() + (tls / "server.pem").read_bytes()
-    found = _certificate.certificates_in(both)
+    found = pki_certificate.certificates_in(both)
     monkeypatch.delattr(x509, "load_pem_x509_certificates", raising=False)
-    assert _certificate.certificates_in(both) == found
+    assert pki_certificate.certificates_in(both) == found
     assert len(found) == 2
-    assert _certificate.certificates_in(b"none") == []
+    assert pki_certificate.certificates_in(b"none") == []
 
 
 def test_one_that_is_too_old_is_told_before_anything_is_written(tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -95,4 +96,4 @@ def test_one_that_is_too_old_is_told_before_anything_is_written(tmp_path: pathli
     assert list(tmp_path.iterdir()) == []
     for enough in ("3.4.8", "38.0.4", "42.0.0.dev1"):
         monkeypatch.setattr(cryptography, "__version__", enough)
-        _x509.require_library()
+        pki_x509.require_library()

@@ -7,7 +7,8 @@ import pathlib
 
 import pytest
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _membership, _node
+from ansible_collections.holdfast.raft.plugins.module_utils._host import instance
+from ansible_collections.holdfast.raft.plugins.module_utils._raft import membership
 from ansible_collections.holdfast.raft.plugins.modules import raft_preflight
 from ansible_collections.holdfast.raft.tests.unit.plugins.building import IDS, Build
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_cluster import Lab
@@ -16,7 +17,7 @@ from ansible_collections.holdfast.raft.tests.unit.plugins.fake_cluster import La
 @pytest.fixture(autouse=True)
 def prompt_autopilot(monkeypatch: pytest.MonkeyPatch) -> None:
     """Voters that it calls unhealthy are, though they answer here."""
-    monkeypatch.setattr(_membership, "LATE", 0.0)
+    monkeypatch.setattr(membership, "LATE", 0.0)
 
 
 @pytest.fixture
@@ -28,4 +29,4 @@ def build(lab: Lab, tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> 
 @pytest.fixture(autouse=True)
 def no_command_of_this_machine(tmp_path_factory: pytest.TempPathFactory, monkeypatch: pytest.MonkeyPatch) -> None:
     """The node's command line is linked elsewhere than in /usr/local/bin."""
-    monkeypatch.setattr(_node, "COMMANDS", str(tmp_path_factory.mktemp("bin")))
+    monkeypatch.setattr(instance, "COMMANDS", str(tmp_path_factory.mktemp("bin")))

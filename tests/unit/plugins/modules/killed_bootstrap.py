@@ -10,7 +10,8 @@ import typing as t
 
 from ansible.module_utils import basic
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _client, _custody
+from ansible_collections.holdfast.raft.plugins.module_utils._api import client
+from ansible_collections.holdfast.raft.plugins.module_utils._seal import key_store
 from ansible_collections.holdfast.raft.plugins.modules import raft_bootstrap
 
 
@@ -24,21 +25,21 @@ def main() -> None:
     basic._ANSIBLE_ARGS = sys.stdin.buffer.read()
     if hasattr(basic, "_ANSIBLE_PROFILE"):
         basic._ANSIBLE_PROFILE = "legacy"
-    keep = _custody.FileCustody.keep
+    keep = key_store.FileCustody.keep
 
-    def write_and_die(self: _custody.FileCustody, answer: bytes) -> None:
+    def write_and_die(self: key_store.FileCustody, answer: bytes) -> None:
         os.pwrite(self._fd, answer, 0)
         die()
 
     if point == "before-init":
-        _client.Client.put_raw = die  # type: ignore[method-assign]
+        client.Client.put_raw = die  # type: ignore[method-assign]
     elif point == "before-write":
-        _custody.FileCustody.keep = die  # type: ignore[method-assign]
+        key_store.FileCustody.keep = die  # type: ignore[method-assign]
     elif point == "after-write":
-        _custody.FileCustody.keep = write_and_die  # type: ignore[method-assign]
+        key_store.FileCustody.keep = write_and_die  # type: ignore[method-assign]
     elif point == "before-rename":
         os.replace = die
-        assert keep is _custody.FileCustody.keep
+        assert keep is key_store.FileCustody.keep
     raft_bootstrap.main()
 
 

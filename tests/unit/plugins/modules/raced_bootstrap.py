@@ -12,7 +12,7 @@ import typing as t
 
 from ansible.module_utils import basic
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _client
+from ansible_collections.holdfast.raft.plugins.module_utils._api import client
 from ansible_collections.holdfast.raft.plugins.modules import raft_bootstrap
 
 
@@ -21,16 +21,16 @@ def main() -> None:
     basic._ANSIBLE_ARGS = sys.stdin.buffer.read()
     if hasattr(basic, "_ANSIBLE_PROFILE"):
         basic._ANSIBLE_PROFILE = "legacy"
-    put_raw = _client.Client.put_raw
+    put_raw = client.Client.put_raw
 
-    def meet(self: _client.Client, *args: t.Any, **kwargs: t.Any) -> bytes:
+    def meet(self: client.Client, *args: t.Any, **kwargs: t.Any) -> bytes:
         (meeting / f"there-{os.getpid()}").touch()
         deadline = time.monotonic() + 60
         while len(os.listdir(meeting)) < 2 and time.monotonic() < deadline:
             time.sleep(0.02)
         return put_raw(self, *args, **kwargs)
 
-    _client.Client.put_raw = meet  # type: ignore[method-assign]
+    client.Client.put_raw = meet  # type: ignore[method-assign]
     try:
         raft_bootstrap.main()
     finally:

@@ -19,12 +19,12 @@ import typing as t
 
 import pytest
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _node
-from ansible_collections.holdfast.raft.plugins.module_utils import _node_changes as changes
-from ansible_collections.holdfast.raft.plugins.module_utils import _node_files as files
-from ansible_collections.holdfast.raft.plugins.module_utils import _node_sight as sight
-from ansible_collections.holdfast.raft.plugins.module_utils._node_files import certificate_digest
-from ansible_collections.holdfast.raft.plugins.module_utils._node_service import Process, Systemd
+from ansible_collections.holdfast.raft.plugins.module_utils._host import changes
+from ansible_collections.holdfast.raft.plugins.module_utils._host import config as files
+from ansible_collections.holdfast.raft.plugins.module_utils._host import facts as sight
+from ansible_collections.holdfast.raft.plugins.module_utils._host import instance as host_instance
+from ansible_collections.holdfast.raft.plugins.module_utils._host.config import certificate_digest
+from ansible_collections.holdfast.raft.plugins.module_utils._host.service import Process, Systemd
 from ansible_collections.holdfast.raft.plugins.modules import holdfast_node
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, run_module
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_cluster import Lab
@@ -290,7 +290,7 @@ def test_updates_of_libraries_restart_no_server(host: Host, monkeypatch: pytest.
     for instance in ("a", "b"):
         host.run(service_manager="systemd", instance=instance)
     assert file.read_text() == left_alone
-    command = pathlib.Path(_node.COMMANDS, "holdfast")
+    command = pathlib.Path(host_instance.COMMANDS, "holdfast")
     assert command.readlink() == host.root / "opt" / "current" / "bin" / "holdfast"
     host.run("absent", service_manager="systemd")
     assert file.exists()
@@ -305,10 +305,10 @@ def test_a_command_of_somebody_else_stays(host: Host, monkeypatch: pytest.Monkey
     monkeypatch.setattr(files, "SYSTEMD", str(host.root))
     monkeypatch.setattr(Systemd, "_call", lambda *_arguments, **_options: "")
     monkeypatch.setattr(files, "NEEDRESTART", (str(host.root / "needrestart"),))
-    pathlib.Path(_node.COMMANDS, "holdfast").write_text("theirs")
+    pathlib.Path(host_instance.COMMANDS, "holdfast").write_text("theirs")
     host.run(service_manager="systemd")
     host.run("absent", service_manager="systemd")
-    assert pathlib.Path(_node.COMMANDS, "holdfast").read_text() == "theirs"
+    assert pathlib.Path(host_instance.COMMANDS, "holdfast").read_text() == "theirs"
 
 
 def test_data_stay_below_a_process_that_runs(host: Host) -> None:
@@ -417,7 +417,7 @@ def test_files_come_back_as_they_were(tmp_path: pathlib.Path) -> None:
 @pytest.mark.parametrize(("account", "mended"), [("root", False), ("nobody", True)])
 def test_directories_that_are_there_may_be_everybodys(host: Host, monkeypatch: pytest.MonkeyPatch, account: str, mended: bool) -> None:
     """Only those of the supervisor that belong to the node's account, from an earlier version, are taken back."""
-    monkeypatch.setattr(_node, "out_of_reach", lambda *_arguments: "")  # the Python of the tests may be in a home
+    monkeypatch.setattr(host_instance, "out_of_reach", lambda *_arguments: "")  # the Python of the tests may be in a home
     places = [host.root / name for name in ("config", "data", "run", "log")]
     for place in places:
         place.mkdir(exist_ok=True)

@@ -14,7 +14,7 @@ import typing as t
 
 import pytest
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _node
+from ansible_collections.holdfast.raft.plugins.module_utils._host import instance
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed
 from ansible_collections.holdfast.raft.tests.unit.plugins.modules.test_holdfast_node import Host
 
@@ -130,7 +130,7 @@ def test_a_link_of_the_account_leads_nowhere(host: Host) -> None:
 @pytest.mark.root(reason="only root can give directories away")
 def test_directories_that_stayed_after_their_account(host: Host, monkeypatch: pytest.MonkeyPatch) -> None:
     """The next account has another number, and could not enter them."""
-    monkeypatch.setattr(_node, "out_of_reach", lambda *_arguments: "")  # the Python of the tests may be in a home
+    monkeypatch.setattr(instance, "out_of_reach", lambda *_arguments: "")  # the Python of the tests may be in a home
     for name, owner, mode in (("data", (4242, 4242), 0o700), ("config", (0, 4242), 0o750)):
         (host.root / name).mkdir()
         (host.root / name).chmod(mode)

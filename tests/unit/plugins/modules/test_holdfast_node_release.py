@@ -10,10 +10,10 @@ import typing as t
 
 import pytest
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _node_files as files
-from ansible_collections.holdfast.raft.plugins.module_utils._node_owner import kind_here
-from ansible_collections.holdfast.raft.plugins.module_utils._servers import HOLDFAST, KINDS, OPENBAO, VAULT, Kind
-from ansible_collections.holdfast.raft.plugins.module_utils._servers.release import PROCESSORS, read
+from ansible_collections.holdfast.raft.plugins.module_utils._host import config as files
+from ansible_collections.holdfast.raft.plugins.module_utils._host.ownership import kind_here
+from ansible_collections.holdfast.raft.plugins.module_utils._host.release import PROCESSORS, read
+from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST, KINDS, OPENBAO, VAULT, Kind
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed
 from ansible_collections.holdfast.raft.tests.unit.plugins.module_utils.test_node_files import options
 from ansible_collections.holdfast.raft.tests.unit.plugins.modules.test_holdfast_node import GIVEN, SUPERVISE, Host

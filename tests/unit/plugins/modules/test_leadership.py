@@ -9,8 +9,8 @@ import typing as t
 import pytest
 from ansible.plugins.callback import CallbackBase
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _membership
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster import Node
+from ansible_collections.holdfast.raft.plugins.module_utils._api.models import Node
+from ansible_collections.holdfast.raft.plugins.module_utils._raft import membership
 from ansible_collections.holdfast.raft.plugins.modules import raft_peer, raft_seal, raft_step_down, raft_tls, raft_upgrade
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, in_time, run_module
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_cluster import FakeCluster, Lab
@@ -64,7 +64,7 @@ def test_nobody_could_take_over(lab: Lab, cluster: FakeCluster) -> None:
 @pytest.mark.parametrize("check", [True, False])
 def test_autopilot_has_not_heard_of_the_others_yet(lab: Lab, cluster: FakeCluster, monkeypatch: pytest.MonkeyPatch, check: bool) -> None:
     """A moment after an election it calls them unhealthy, and the advice was to start another voter."""
-    monkeypatch.setattr(_membership, "LATE", 30.0)
+    monkeypatch.setattr(membership, "LATE", 30.0)
     readings: list[int] = []
 
     def heard() -> None:

@@ -12,9 +12,10 @@ import typing as t
 
 import pytest
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _bootstrap, _custody
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster import Node
-from ansible_collections.holdfast.raft.plugins.module_utils._session import read_nodes
+from ansible_collections.holdfast.raft.plugins.module_utils._api.models import Node
+from ansible_collections.holdfast.raft.plugins.module_utils._api.session import read_nodes
+from ansible_collections.holdfast.raft.plugins.module_utils._seal import init as seal_init
+from ansible_collections.holdfast.raft.plugins.module_utils._seal import key_store
 from ansible_collections.holdfast.raft.plugins.modules import raft_bootstrap
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, run_module
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_cluster import FakeNode, Lab
@@ -109,7 +110,7 @@ def test_peers_that_listen_later_are_waited_for(
         nodes = read_nodes(urls, settings)
         return [Node(n.url, error="refused") if n.url == late.url and len(readings) < 4 else n for n in nodes]
 
-    monkeypatch.setattr(_bootstrap, "read_nodes", read)
+    monkeypatch.setattr(seal_init, "read_nodes", read)
     result = run({**params, "peers": [early.url, late.url]})
     assert len(readings) >= 4
     assert node.initialized is not initialised
@@ -202,7 +203,7 @@ def test_two_runs_at_once_lose_nothing(node: FakeNode, params: dict[str, t.Any],
 
 
 def test_check_mode_leaves_a_run_under_way_alone(node: FakeNode, params: dict[str, t.Any]) -> None:
-    custody = _custody.FileCustody(params["shares_file"])
+    custody = key_store.FileCustody(params["shares_file"])
     custody.prepare()
     with pytest.raises(ModuleFailed, match="another run is initialising this cluster"):
         run(params, check=True)

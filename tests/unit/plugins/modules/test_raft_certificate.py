@@ -16,13 +16,13 @@ from cryptography.hazmat.primitives.asymmetric import ec, rsa
 from cryptography.hazmat.primitives.serialization import BestAvailableEncryption, Encoding, NoEncryption, PrivateFormat, pkcs7, pkcs12
 from cryptography.x509.oid import NameOID
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _certificate
+from ansible_collections.holdfast.raft.plugins.module_utils._pki import certificate as pki_certificate
 from ansible_collections.holdfast.raft.plugins.modules import raft_certificate
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, run_module
 
 
 def certificate_faults(certificate: str, key: str, ca: str = "") -> list[str]:
-    return _certificate.faults(*(text.encode() for text in (certificate, key, ca)), datetime.datetime.now(datetime.timezone.utc))
+    return pki_certificate.faults(*(text.encode() for text in (certificate, key, ca)), datetime.datetime.now(datetime.timezone.utc))
 
 
 def run(params: dict[str, t.Any], check: bool = False) -> dict[str, t.Any]:
@@ -111,10 +111,10 @@ def at(days: float) -> datetime.datetime:
 
 def issued(params: dict[str, t.Any], when: datetime.datetime) -> None:
     """The files of a run whose clock said C(when)."""
-    names = _certificate.normal_names(params.get("subject_alt_names", []))
-    wanted = _certificate.Wanted(params["usage"], params["common_name"], names, params.get("valid_days", 365), 30)
-    place = _certificate.Place(params["path"], params["privatekey_path"], params.get("ca_cert", ""), params.get("ca_key", ""))
-    _certificate.issue(place, wanted, when)
+    names = pki_certificate.normal_names(params.get("subject_alt_names", []))
+    wanted = pki_certificate.Wanted(params["usage"], params["common_name"], names, params.get("valid_days", 365), 30)
+    place = pki_certificate.Place(params["path"], params["privatekey_path"], params.get("ca_cert", ""), params.get("ca_key", ""))
+    pki_certificate.issue(place, wanted, when)
 
 
 def test_one_of_a_clock_that_was_ahead(server: dict[str, t.Any]) -> None:
@@ -245,7 +245,7 @@ def test_files_as_a_company_gives_them(tmp_path: pathlib.Path) -> None:
                 read = True
             except ssl.SSLError:
                 read = False
-            found = _certificate.faults(*contents, root.encode(), datetime.datetime.now(datetime.timezone.utc))
+            found = pki_certificate.faults(*contents, root.encode(), datetime.datetime.now(datetime.timezone.utc))
             assert (read, len(found)) == (not reason, int(bool(reason))), (reason, found)
             assert reason in "".join(found)
 

@@ -12,7 +12,7 @@ import typing as t
 
 import pytest
 
-from ansible_collections.holdfast.raft.plugins.module_utils._postgres import Database
+from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.postgres import Database
 from ansible_collections.holdfast.raft.plugins.modules import raft_dump
 from ansible_collections.holdfast.raft.tests.unit.conftest import ROOT
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, run_module

@@ -5,9 +5,9 @@ import typing as t
 
 import pytest
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _replication
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster import ClusterView, Server
-from ansible_collections.holdfast.raft.plugins.module_utils._rollout import Sight
+from ansible_collections.holdfast.raft.plugins.module_utils._api.models import ClusterView, Server
+from ansible_collections.holdfast.raft.plugins.module_utils._raft import replication
+from ansible_collections.holdfast.raft.plugins.module_utils._raft.restart_check import Sight
 from ansible_collections.holdfast.raft.plugins.modules import raft_gate
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, run_module
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_cluster import FakeCluster, Lab
@@ -89,7 +89,7 @@ def test_a_voter_that_gets_no_log_is_not_healthy_whatever_autopilot_says(
     lab: Lab, cluster: FakeCluster, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """It reaches the leader, which does not reach it: the restart of another one costs the quorum."""
-    monkeypatch.setattr(_replication, "ARRIVAL", 0.2)
+    monkeypatch.setattr(replication, "ARRIVAL", 0.2)
     lab.nodes["n3"].stuck_at = cluster.index
     refused(lab, cluster, "dispensable", "n3 answers and does not get the log")
     refused(lab, cluster, "serving", "n3 answers and does not get the log", node_id="n3")
@@ -97,14 +97,14 @@ def test_a_voter_that_gets_no_log_is_not_healthy_whatever_autopilot_says(
 
 
 def test_the_entry_is_written_for_each_check(lab: Lab, cluster: FakeCluster, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(_replication, "ARRIVAL", 0.2)
+    monkeypatch.setattr(replication, "ARRIVAL", 0.2)
     for state in ("dispensable", "serving"):
         before = cluster.index
         gate(lab, cluster, state)
         assert cluster.index > before
-    cluster.denied.add(_replication.ENTRY)
+    cluster.denied.add(replication.ENTRY)
     warnings: list[str] = []
-    monkeypatch.setattr(_replication, "warn", warnings.append)
+    monkeypatch.setattr(replication, "warn", warnings.append)
     gate(lab, cluster, "dispensable")  # The policy holdfast-members of version 0.1.0 does not allow the entry.
     assert warnings[0].startswith("the token may not write to cubbyhole/holdfast-check")
     members = {name: node.url for name, node in lab.nodes.items()}

@@ -9,9 +9,10 @@ import typing as t
 
 import pytest
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _client, _info
-from ansible_collections.holdfast.raft.plugins.module_utils._client import Settings
-from ansible_collections.holdfast.raft.plugins.module_utils._session import Cluster
+from ansible_collections.holdfast.raft.plugins.module_utils._api import client
+from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Settings
+from ansible_collections.holdfast.raft.plugins.module_utils._api.session import Cluster
+from ansible_collections.holdfast.raft.plugins.module_utils._raft import info as raft_info_module
 from ansible_collections.holdfast.raft.plugins.modules import acl_policy, raft_info
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, run_module
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_cluster import RAFT, Lab, Member
@@ -131,7 +132,7 @@ def test_what_cannot_be_read_is_a_problem(lab: Lab) -> None:
 def test_unknown_health_is_a_problem(lab: Lab, monkeypatch: pytest.MonkeyPatch, said: t.Any) -> None:
     """A dead voter went unnoticed. That autopilot tells nothing, after an election or where it is off, is no fault of the cluster."""
     cluster = lab.cluster("n1", "n2", "n3")
-    monkeypatch.setattr(_info, "PATIENCE", 0.2)
+    monkeypatch.setattr(raft_info_module, "PATIENCE", 0.2)
     for node in lab.nodes.values():
         monkeypatch.setattr(node, "_autopilot_state", lambda: said)
     result = run(lab.params(cluster))
@@ -227,8 +228,8 @@ def test_only_policies_are_of_a_namespace(lab: Lab, monkeypatch: pytest.MonkeyPa
     """Every other call fails in any but the root namespace, which a leftover variable may name."""
     monkeypatch.setenv("VAULT_NAMESPACE", "admin")
     cluster, seen = lab.cluster("n1"), set()
-    send = _client._headers
-    monkeypatch.setattr(_client, "_headers", lambda settings: seen.add(settings.namespace) or send(settings))
+    send = client._headers
+    monkeypatch.setattr(client, "_headers", lambda settings: seen.add(settings.namespace) or send(settings))
     run(lab.params(cluster))
     assert seen == {""}
     run_module(acl_policy.main, lab.params(cluster, name="a", state="absent"), check=True)

@@ -7,7 +7,7 @@ import typing as t
 import pytest
 from ansible.module_utils import basic
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _join
+from ansible_collections.holdfast.raft.plugins.module_utils._raft import join as raft_join_module
 from ansible_collections.holdfast.raft.plugins.modules import raft_join
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, run_module
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_cluster import FakeCluster, FakeNode, Lab, Member
@@ -91,7 +91,7 @@ def test_a_removed_server_with_its_old_data_is_not_waited_for(
     run(params)
     del cluster.members["n2"]
     joiner.sealed = True
-    monkeypatch.setattr(_join, "HEALTH_PATIENCE", 0.2)
+    monkeypatch.setattr(raft_join_module, "HEALTH_PATIENCE", 0.2)
     with pytest.raises(ModuleFailed, match=r"has no member n2.*If that server was removed from the cluster, stop it, move its data"):
         run({**params, "wait_timeout": 3600})
 

@@ -7,7 +7,7 @@ import typing as t
 import pytest
 from ansible.module_utils import basic
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _replication
+from ansible_collections.holdfast.raft.plugins.module_utils._raft import replication
 from ansible_collections.holdfast.raft.plugins.modules import raft_peer
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, run_module
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_cluster import FakeCluster, Lab, Member
@@ -39,7 +39,7 @@ def test_removes_two_the_leader_among_them(lab: Lab, cluster: FakeCluster) -> No
 
 def test_a_voter_that_gets_no_log_does_not_count(lab: Lab, cluster: FakeCluster, monkeypatch: pytest.MonkeyPatch) -> None:
     """Autopilot calls it healthy; with it and one other, nothing could be written any more."""
-    monkeypatch.setattr(_replication, "ARRIVAL", 0.2)
+    monkeypatch.setattr(replication, "ARRIVAL", 0.2)
     run(lab.params(cluster, node_ids=["n4", "n5"], state="absent"))
     lab.nodes["n3"].stuck_at = cluster.index
     with pytest.raises(ModuleFailed, match=r"only 1 of 2 voters would be known to be healthy.*n3 answers and does not get the log"):

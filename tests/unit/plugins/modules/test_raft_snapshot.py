@@ -13,8 +13,9 @@ import typing as t
 import pytest
 from ansible.module_utils import basic
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _archive, _snapshot
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import ArchiveError
+from ansible_collections.holdfast.raft.plugins.module_utils._snapshot import archive as snapshot_archive
+from ansible_collections.holdfast.raft.plugins.module_utils._snapshot import transfer
 from ansible_collections.holdfast.raft.plugins.modules import raft_snapshot
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, run_module
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_cluster import FakeCluster, Lab
@@ -301,7 +302,7 @@ def test_a_leader_that_refuses_proven_shares_is_not_waited_for(
     lab: Lab, cluster: FakeCluster, foreign: FakeCluster, path: pathlib.Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """OpenBao keeps its old seal configuration until it is restarted."""
-    monkeypatch.setattr(_snapshot, "REFUSAL_PATIENCE", 0.3)
+    monkeypatch.setattr(transfer, "REFUSAL_PATIENCE", 0.3)
     lab.nodes["n1"].after_force_unsealable = 10**6
     with pytest.raises(ModuleFailed, match=r"restart that server.*the state before the restore is in") as caught:
         run(lab.params(cluster, path=str(path), state="restored", force=True, shares=foreign.shares, wait_timeout=600))
@@ -483,7 +484,7 @@ def test_what_is_no_file_is_never_replaced_by_one(lab: Lab, cluster: FakeCluster
     assert stat.S_ISFIFO((tmp_path / "pipe").lstat().st_mode)
     assert sorted(os.listdir(tmp_path)) == ["link", "pipe"]
     with pytest.raises(ArchiveError):
-        _snapshot.check_target("a\0b")
+        transfer.check_target("a\0b")
 
 
 def test_an_empty_share_hides_no_message(lab: Lab, cluster: FakeCluster, path: pathlib.Path) -> None:
@@ -501,8 +502,8 @@ NOW = int(time.time())
 @pytest.fixture
 def dated(monkeypatch: pytest.MonkeyPatch) -> None:
     """Snapshots are a day old."""
-    check = _archive.check
-    monkeypatch.setattr(_archive, "check", lambda *given: dataclasses.replace(check(*given), made=NOW - 86400))
+    check = snapshot_archive.check
+    monkeypatch.setattr(snapshot_archive, "check", lambda *given: dataclasses.replace(check(*given), made=NOW - 86400))
 
 
 @pytest.mark.usefixtures("dated")

@@ -7,10 +7,10 @@ import typing as t
 
 import pytest
 
-from ansible_collections.holdfast.raft.plugins.module_utils._client import Client
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster import Node
-from ansible_collections.holdfast.raft.plugins.module_utils._session import try_node
-from ansible_collections.holdfast.raft.plugins.module_utils._workers import LEAST
+from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client
+from ansible_collections.holdfast.raft.plugins.module_utils._api.models import Node
+from ansible_collections.holdfast.raft.plugins.module_utils._api.session import try_node
+from ansible_collections.holdfast.raft.plugins.module_utils._api.workers import LEAST
 from ansible_collections.holdfast.raft.plugins.modules import raft_unseal
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, in_time, run_module
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_cluster import FakeCluster, Lab

@@ -9,8 +9,8 @@ import typing as t
 import pytest
 
 from ansible_collections.holdfast.raft.plugins.module_utils import _module
-from ansible_collections.holdfast.raft.plugins.module_utils._client import Settings
-from ansible_collections.holdfast.raft.plugins.module_utils._session import Cluster
+from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Settings
+from ansible_collections.holdfast.raft.plugins.module_utils._api.session import Cluster
 from ansible_collections.holdfast.raft.plugins.modules import raft_autopilot, raft_join, raft_peer
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, run_module
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_cluster import FakeCluster, Lab, Member

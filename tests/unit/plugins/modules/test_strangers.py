@@ -7,7 +7,7 @@ import typing as t
 
 import pytest
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _session
+from ansible_collections.holdfast.raft.plugins.module_utils._api import session
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import Unreachable
 from ansible_collections.holdfast.raft.tests.unit.plugins.building import Build
 
@@ -51,13 +51,13 @@ def test_a_server_that_only_a_jump_host_reaches(build: Build, monkeypatch: pytes
     """It was installed and started, and then not found."""
     url = build.hosts["n3"]["url"]
 
-    class Way(_session.Client):
+    class Way(session.Client):
         def get(self, path: str, **options: t.Any) -> t.Any:
             if self.url == url:
                 raise Unreachable(f"no connection to {url}/v1/{path}: {reason}")
             return super().get(path, **options)
 
-    monkeypatch.setattr(_session, "Client", Way)
+    monkeypatch.setattr(session, "Client", Way)
     build.hosts["n3"].update(running=False)
     if reached:
         assert build.run()["unsealing"] == ["n3"]

@@ -5,8 +5,8 @@ from __future__ import annotations
 
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import Found, Plan
-from ansible_collections.holdfast.raft.plugins.plugin_utils._values import Given
+from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.values import Given
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Found, Plan
 
 HOSTS: dict[str, dict[str, t.Any]] = {name: {} for name in ("n1", "n2", "n3")}
 HOME = "/home/ada"

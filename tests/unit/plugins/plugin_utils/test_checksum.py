@@ -9,7 +9,7 @@ import pathlib
 import pytest
 
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
-from ansible_collections.holdfast.raft.plugins.plugin_utils._checksum import verify
+from ansible_collections.holdfast.raft.plugins.plugin_utils._role.checksum import verify
 
 RIGHT, WRONG = (hashlib.sha256(content).hexdigest() for content in (b"release", b"other"))
 

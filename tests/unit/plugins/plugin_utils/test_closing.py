@@ -9,7 +9,7 @@ import typing as t
 
 import pytest
 
-from ansible_collections.holdfast.raft.plugins.plugin_utils._closing import Run, environment, lines, next_steps, problems
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.summary import Run, environment, lines, next_steps, problems
 
 URLS = [f"https://10.0.0.{n}:8200" for n in (1, 2, 3)]
 

@@ -7,7 +7,7 @@ import typing as t
 
 import pytest
 
-from ansible_collections.holdfast.raft.plugins.plugin_utils._elsewhere import group_of, refusal, unit_fault
+from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.unmanaged import group_of, refusal, unit_fault
 
 
 @pytest.mark.parametrize(

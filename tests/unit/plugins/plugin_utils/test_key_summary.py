@@ -7,7 +7,7 @@ import dataclasses
 
 import pytest
 
-from ansible_collections.holdfast.raft.plugins.plugin_utils._key_summary import Stored, after_migration, backups, verdict
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.key_summary import Stored, after_migration, backups, verdict
 from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import plan
 
 ALL = Stored("/init.json", "/seal.key", "/ca.key", "/old-keys")

@@ -10,8 +10,8 @@ import pytest
 import tomllib
 
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._servers.release import Release
-from ansible_collections.holdfast.raft.plugins.plugin_utils import _node_faults as configuration
+from ansible_collections.holdfast.raft.plugins.module_utils._host.release import Release
+from ansible_collections.holdfast.raft.plugins.plugin_utils._role import validation as configuration
 from ansible_collections.holdfast.raft.tests.unit.conftest import ROOT
 
 PEM = "-----BEGIN CERTIFICATE-----\nTUlJ\n-----END CERTIFICATE-----\n"

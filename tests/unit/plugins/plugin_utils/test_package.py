@@ -8,14 +8,14 @@ import pathlib
 import pytest
 
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
-from ansible_collections.holdfast.raft.plugins.plugin_utils import _package
-from ansible_collections.holdfast.raft.plugins.plugin_utils._package import Packages
+from ansible_collections.holdfast.raft.plugins.plugin_utils._role import package
+from ansible_collections.holdfast.raft.plugins.plugin_utils._role.package import Packages
 from ansible_collections.holdfast.raft.tests.unit.plugins.releases import packed, program
 
 
 def test_a_release_file_is_read_once_and_again_when_it_changes(tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> None:
     path, asked = tmp_path / "bao_2.6.2_Linux_x86_64.tar.gz", []
-    monkeypatch.setattr(_package, "read", lambda path, read=_package.read: asked.append(path) or read(path))
+    monkeypatch.setattr(package, "read", lambda path, read=package.read: asked.append(path) or read(path))
     for number, version in enumerate(("2.6.2", "2.6.2", "2.6.1"), 1):
         if number != 2:
             packed(path, {"bao": program() + version.encode()})

@@ -8,7 +8,7 @@ import typing as t
 
 import pytest
 
-from ansible_collections.holdfast.raft.plugins.plugin_utils._refusals import RULES, refused
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.validation import RULES, refused
 from ansible_collections.holdfast.raft.tests.unit.conftest import ROOT
 from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import plan
 

@@ -8,7 +8,7 @@ import typing as t
 
 import pytest
 
-from ansible_collections.holdfast.raft.plugins.plugin_utils._settings import SETTINGS, TAKEN, faults, known, taken
+from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.variables import SETTINGS, TAKEN, faults, known, taken
 from ansible_collections.holdfast.raft.tests.unit.conftest import ROOT
 
 # What plays hand on, or set for themselves.

@@ -9,7 +9,7 @@ import typing as t
 import pytest
 
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import Found
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Found
 from ansible_collections.holdfast.raft.plugins.plugin_utils._steps import build, clean, shrink, snapshot
 from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import Servers, plan
 

@@ -9,7 +9,7 @@ import typing as t
 
 import pytest
 
-from ansible_collections.holdfast.raft.plugins.plugin_utils._settings import used_by
+from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.variables import used_by
 from ansible_collections.holdfast.raft.tests.unit.plugins.lookup.test_cluster_hosts import play
 
 pytestmark = pytest.mark.slow

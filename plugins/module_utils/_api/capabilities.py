@@ -1,0 +1,35 @@
+# Copyright (c) 2026, the holdfast developers
+# Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
+# SPDX-License-Identifier: BSD-2-Clause
+
+"""Whether a token may do what is planned, asked before anything is done. Private to holdfast.raft."""
+
+from __future__ import annotations
+
+import typing as t
+
+from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import Forbidden
+
+UPDATE, DELETE = ("update",), ("delete",)
+SUDO = ("update", "sudo")  # for what only a privileged token may do
+
+Needs = t.Mapping[str, t.Sequence[str]]  # path -> capabilities
+
+
+def check(client: Client, needs: Needs) -> bool:
+    """Raises Forbidden when the policies of the token do not allow one of the calls. False when the token may not even ask that, which
+    the policy C(default) allows."""
+    if not needs:
+        return True
+    try:
+        found = client.put("sys/capabilities-self", {"paths": list(needs)}).data
+    except Forbidden:
+        return False
+    for path, wanted in needs.items():
+        has = set(found.get(path) or ())
+        missing = [] if "root" in has else [capability for capability in wanted if capability not in has]
+        if missing:
+            allows = f"no policy of this token allows to {' and '.join(missing)} {path}"
+            raise Forbidden(f"permission denied: {allows}", 403, client.url)
+    return True

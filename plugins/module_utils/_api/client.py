@@ -1,0 +1,384 @@
+# Copyright (c) 2026, the holdfast developers
+# Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
+# SPDX-License-Identifier: BSD-2-Clause
+
+"""Transport to one API address, on requests. Private to holdfast.raft.
+
+requests is imported when the first client is made, so that modules which do not need it do not pay for it.
+Redirects are followed by hand, so that the token goes to the leader that a 307 names. Wherever a server has named an address, token
+and shares never go down from https to http: C(Settings.refuses) is asked before every request.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import dataclasses
+import json
+import re
+import ssl
+import time
+import traceback
+import typing as t
+from urllib.parse import urljoin, urlsplit
+
+from ansible_collections.holdfast.raft.plugins.module_utils._api import tls as _tls
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import (
+    ApiError,
+    Forbidden,
+    MissingLibrary,
+    NotFound,
+    OutcomeUnknown,
+    Sealed,
+    Unreachable,
+    Untrusted,
+)
+
+MAX_REDIRECTS = 3
+START = 8 << 20  # bytes of a download of which only the beginning is needed
+CHUNK = 1 << 16
+REDIRECTS = (301, 302, 307, 308)
+TOO_MANY = 429  # what a rate limit answers; sys/health says with it that a server is a standby
+PATIENCE = 60.0  # seconds for a rate limit in work that has no deadline of its own
+CLASSES: dict[int, type[ApiError]] = {403: Forbidden, 404: NotFound, 503: Sealed}
+
+
+@dataclasses.dataclass(frozen=True)
+class Settings:
+    """How to talk to any server of one cluster. C(timeout) in seconds, for connecting and between two packets. C(given): the API
+    addresses that the user gave; all others are learnt from servers. C(deadline): until when rate limits are waited out."""
+
+    token: str | None = dataclasses.field(default=None, repr=False)
+    ca_cert: str | None = None
+    ca_path: str | None = None
+    client_cert: str | None = None
+    client_key: str | None = None
+    tls_server_name: str | None = None
+    validate_certs: bool = True
+    namespace: str | None = None
+    timeout: float = 30.0
+    use_proxy: bool = False
+    given: tuple[str, ...] = ()
+    deadline: float = dataclasses.field(default_factory=lambda: time.monotonic() + PATIENCE, compare=False)
+
+    def refuses(self, url: str) -> bool:
+        """Whether token and shares must not go to C(url): it is http, and the user gave neither it nor only http addresses."""
+        if not _is_plain(url) or (self.given and all(map(_is_plain, self.given))):
+            return False
+        return not any(f"{url}/".lower().startswith(f"{address.rstrip('/')}/".lower()) for address in self.given)
+
+    def reading(self, url: str) -> Settings:
+        """The settings to ask C(url) for what needs no token: without one where it must not go."""
+        return dataclasses.replace(self, token=None, given=(url,)) if self.refuses(url) else self
+
+
+@dataclasses.dataclass(frozen=True)
+class Answer:
+    """Status and JSON body ({} when there is none)."""
+
+    status: int
+    body: t.Mapping[str, t.Any]
+
+    @property
+    def data(self) -> t.Mapping[str, t.Any]:
+        """The payload: C(data) of an enveloped answer, the body of a bare one."""
+        return (self.body.get("data") or {}) if "request_id" in self.body else self.body
+
+
+def _is_plain(url: str) -> bool:
+    return url.strip().lower().startswith("http://")
+
+
+def check_address(url: str, what: str = "") -> None:
+    """Raises Unreachable when C(url) is no API address; C(what): the option that holds it."""
+    try:
+        parts = urlsplit(url)
+        labels = re.sub(r"\.$", "", parts.hostname or "").split(".")  # one is empty where a variable of an inventory is
+        usable = parts.scheme in ("http", "https") and all(0 < len(label) < 64 for label in labels) and parts.port != 0
+    except ValueError:  # a port that is no number, or too large; a bracket that is not closed
+        usable = False
+    if "@" in url:
+        raise Unreachable(f"{what or 'url'}: an API address has no user name and password: leave all up to the @ out, and give a token")
+    if not usable or " " in url:
+        raise Unreachable(f"{what}{': ' if what else ''}{url!r} is not an API address; it looks like https://host:8200")
+
+
+class Client:
+    """One API address. Raises Unreachable (no answer) or ApiError (an error status) from every call.
+
+    Raises RaftError when it is made with files for TLS that are of no use: no waiting would mend that.
+    """
+
+    def __init__(self, url: str, settings: Settings) -> None:
+        check_address(url)
+        self.url = url.rstrip("/")
+        self.settings = settings
+        self._session = _session(settings)
+
+    def get(self, path: str, ok: t.Sequence[int] = (200,)) -> Answer:
+        return self._json("GET", path, None, ok)
+
+    def put(self, path: str, body: t.Mapping[str, t.Any], timeout: float | None = None) -> Answer:
+        return self._json("PUT", path, body, (200, 204), timeout)
+
+    def delete(self, path: str, body: t.Mapping[str, t.Any] | None = None) -> Answer:
+        return self._json("DELETE", path, body, (200, 204))
+
+    def put_raw(self, path: str, body: t.Mapping[str, t.Any]) -> bytes:
+        """The bytes of a successful answer, unparsed: for what must be written before anything else is done with it."""
+        with self._send("PUT", path, json.dumps(body).encode()) as response:
+            content = _read(response)
+            if response.status_code != 200:
+                raise _error(response.status_code, self._where(path), content)
+            return content
+
+    def download(self, path: str, write: t.Callable[[bytes], t.Any], only_start: bool = False) -> int:
+        """Streams the body of GET C(path) into C(write); returns its length. The caller checks that it is complete.
+
+        C(only_start) says that the beginning is enough. Servers send all the same, but holdfast does not count it as a backup."""
+        length = 0
+        headers = {"Accept-Encoding": "identity", **({"Range": f"bytes=0-{START - 1}"} if only_start else {})}
+        with self._send("GET", path, None, headers) as response:
+            if response.status_code not in ((200, 206) if only_start else (200,)):
+                raise _error(response.status_code, self._where(path), _read(response))
+            with _transport_errors(self._where(path)):
+                for chunk in response.iter_content(CHUNK):
+                    length += len(chunk)
+                    write(chunk)
+        return length
+
+    def upload(self, path: str, stream: t.BinaryIO, timeout: float | None = None) -> Answer:
+        """Streams C(stream) as the body of POST C(path)."""
+        headers = {"Content-Type": "application/octet-stream"}
+        with self._send("POST", path, stream, headers, timeout) as response:
+            return _answer(response, self._where(path), (200, 204))
+
+    def _json(
+        self, method: str, path: str, body: t.Mapping[str, t.Any] | None, ok: t.Sequence[int], timeout: float | None = None
+    ) -> Answer:
+        data = None if body is None else json.dumps(body).encode()
+        headers = {} if body is None else {"Content-Type": "application/json"}
+        with self._send(method, path, data, headers, timeout) as response:
+            return _answer(response, self._where(path), ok)
+
+    def _where(self, path: str) -> str:
+        return f"{self.url}/v1/{path}"
+
+    def _send(
+        self,
+        method: str,
+        path: str,
+        body: bytes | t.BinaryIO | None,
+        headers: t.Mapping[str, str] | None = None,
+        timeout: float | None = None,
+    ) -> t.Any:
+        """The streamed response after redirects; a rewound C(body) is sent again to where a 307 points."""
+        url, said = self._where(path), "the servers name"
+        start = None if body is None or isinstance(body, bytes) else body.tell()
+        hops = 0
+        while hops <= MAX_REDIRECTS:
+            if self.settings.refuses(url):
+                raise Unreachable(f"{said} {url}: a token never leaves https; check api_addr of the servers")
+            with _transport_errors(url):
+                response = self._session.request(
+                    method,
+                    url,
+                    data=body,
+                    headers={**_headers(self.settings), **(headers or {})},
+                    timeout=(min(10.0, self.settings.timeout), timeout or self.settings.timeout),
+                    stream=True,
+                    allow_redirects=False,
+                )
+            limited = response.status_code == TOO_MANY and not path.startswith("sys/health")
+            pause = _pause(response.headers.get("Retry-After", "")) if limited else 0.0
+            if limited and time.monotonic() + pause < self.settings.deadline:
+                time.sleep(pause)
+            elif response.status_code in REDIRECTS and "Location" in response.headers:
+                said, url = f"{url} redirects to", urljoin(url, response.headers["Location"])
+                hops += 1
+            else:
+                return response
+            response.close()
+            if start is not None and not isinstance(body, bytes) and body is not None:
+                body.seek(start)
+        raise Unreachable(f"{self._where(path)} redirects more than {MAX_REDIRECTS} times; check api_addr of the servers")
+
+
+def _pause(asked: str) -> float:
+    """Seconds until a server that limits requests takes another one. C(asked): its header Retry-After."""
+    return min(max(float(asked), 0.1), 3600.0) if asked.isdecimal() else 1.0
+
+
+def _headers(settings: Settings) -> dict[str, str]:
+    headers = {"X-Vault-Request": "true", "Accept": "*/*"}
+    if settings.token:
+        headers["X-Vault-Token"] = settings.token
+    if settings.namespace:
+        headers["X-Vault-Namespace"] = settings.namespace
+    return headers
+
+
+def _context(settings: Settings) -> ssl.SSLContext:
+    """What TLS trusts and shows. Takes every certificate of C(ca_cert) for an anchor, as Go does, an intermediate CA too."""
+    from urllib3.util.ssl_ import create_urllib3_context  # pylint: disable=import-outside-toplevel
+
+    files = ("ca_cert", "ca_path", "client_cert", "client_key")
+    _tls.check_files(**{name: getattr(settings, name) for name in files})
+    context: ssl.SSLContext = create_urllib3_context(cert_reqs=ssl.CERT_REQUIRED if settings.validate_certs else ssl.CERT_NONE)
+    if settings.validate_certs:
+        context.verify_flags |= _tls.PARTIAL_CHAIN
+        _tls.trust(context, settings.ca_cert, settings.ca_path, otherwise=_bundle)
+    if settings.client_cert:
+        _tls.identify(context, settings.client_cert, settings.client_key)
+    return context
+
+
+def _bundle() -> str:
+    """The CAs that requests brings along."""
+    from requests.utils import DEFAULT_CA_BUNDLE_PATH  # pylint: disable=import-outside-toplevel
+
+    return str(DEFAULT_CA_BUNDLE_PATH)
+
+
+def _session(settings: Settings) -> t.Any:
+    """A requests session: no netrc, no environment proxies unless asked, and the TLS name that was asked for."""
+    try:
+        import requests  # pylint: disable=import-outside-toplevel
+        import urllib3  # pylint: disable=import-outside-toplevel
+        from requests.adapters import HTTPAdapter  # pylint: disable=import-outside-toplevel
+    except ImportError:
+        raise MissingLibrary("requests", traceback.format_exc()) from None
+    context = _context(settings)
+
+    class Adapter(HTTPAdapter):
+        """Only C(context) says what is trusted and shown, whatever requests finds in the environment (REQUESTS_CA_BUNDLE) or brings along.
+
+        Checks the certificate against C(tls_server_name), where it is given, instead of the host of the URL, and sends it as SNI.
+        """
+
+        def init_poolmanager(self, *args: t.Any, **kwargs: t.Any) -> None:
+            super().init_poolmanager(*args, **{**kwargs, **self._tls()})
+
+        def proxy_manager_for(self, proxy: str, **kwargs: t.Any) -> t.Any:
+            own = {"proxy_ssl_context": context} if proxy.lower().startswith("https:") else {}
+            return super().proxy_manager_for(proxy, **{**kwargs, **own, **self._tls()})
+
+        def send(self, request: t.Any, *args: t.Any, **kwargs: t.Any) -> t.Any:
+            return super().send(request, *args, **{**kwargs, "verify": settings.validate_certs, "cert": None})
+
+        def get_connection_with_tls_context(self, request: t.Any, verify: t.Any, proxies: t.Any = None, cert: t.Any = None) -> t.Any:
+            """For C(True), requests 2.32.2 puts a context of its own in the place of this one; C(None) means the same without that."""
+            return super().get_connection_with_tls_context(request, t.cast(t.Any, None if verify else False), proxies, cert)
+
+        def cert_verify(self, *args: t.Any, **kwargs: t.Any) -> None:
+            """Loads nothing: requests would add the CAs that it brings along."""
+
+        def _tls(self) -> dict[str, t.Any]:
+            name = settings.tls_server_name
+            return {"ssl_context": context, **({"server_hostname": name, "assert_hostname": name} if name else {})}
+
+    session = requests.Session()
+    session.trust_env = settings.use_proxy
+    session.mount("https://", Adapter())
+    if not settings.validate_certs:
+        urllib3.disable_warnings(urllib3.exceptions.InsecureRequestWarning)
+    return session
+
+
+@contextlib.contextmanager
+def _transport_errors(url: str) -> t.Iterator[None]:
+    """requests' exceptions -> Unreachable or OutcomeUnknown, with the innermost reason only."""
+    import requests  # pylint: disable=import-outside-toplevel
+    import urllib3  # pylint: disable=import-outside-toplevel
+
+    try:
+        yield
+    except requests.exceptions.SSLError as exc:
+        reason = _reason(exc)
+        raise (Untrusted if _of_certificates(reason) else Unreachable)(f"no TLS connection to {url}: {reason}", url=url) from exc
+    except requests.exceptions.ConnectTimeout:
+        raise Unreachable(f"no connection to {url}: timed out", url=url) from None
+    except requests.exceptions.ReadTimeout:
+        raise OutcomeUnknown(f"{url} did not answer in time; the request may have taken effect", url=url) from None
+    except (requests.exceptions.ConnectionError, requests.exceptions.ChunkedEncodingError) as exc:
+        reason = _reason(exc)
+        if _of_certificates(reason):
+            raise Untrusted(f"no TLS connection to {url}: {reason}", url=url) from exc
+        if isinstance(exc, requests.exceptions.ChunkedEncodingError) or "reset" in reason or "closed" in reason:
+            raise OutcomeUnknown(f"{url} broke the connection off: {reason}", url=url) from exc
+        raise Unreachable(f"no connection to {url}: {reason}", url=url) from exc
+    except requests.exceptions.InvalidHeader:  # its text holds the header, which may be the token
+        raise Unreachable(f"cannot ask {url}: the token or the namespace cannot be sent in a header", url=url) from None
+    except (requests.exceptions.RequestException, urllib3.exceptions.HTTPError, OSError) as exc:
+        # HTTPError: what requests lets through, such as a host name that cannot be one.
+        raise Unreachable(f"cannot ask {url}: {_reason(exc)}", url=url) from exc
+
+
+def _of_certificates(reason: str) -> bool:
+    """Whether a certificate was refused, or is missing: OpenSSL's names of the alerts of RFC 8446, and of its own check."""
+    return any(
+        word in reason.lower().replace("_", " ")
+        for word in ("certificate required", "certificate verify failed", "bad certificate", "unknown ca", "certificate unknown")
+    )
+
+
+def _reason(exc: BaseException) -> str:
+    """The innermost cause in words, without the object addresses that urllib3 prints."""
+    seen: BaseException = exc
+    for _depth in range(8):
+        inner = getattr(seen, "reason", None)
+        if not isinstance(inner, BaseException):
+            inner = next((arg for arg in seen.args if isinstance(arg, BaseException)), None)
+        if inner is None:
+            inner = seen.__cause__ if not seen.args else None
+        if inner is None:
+            break
+        seen = inner
+    verify = getattr(seen, "verify_message", "")
+    text = getattr(seen, "strerror", None) or str(seen.args[-1] if seen.args else seen)
+    text = re.sub(r"^.*\[Errno -?\d+\] ", "", text)  # "HTTPSConnection(host='...'): Failed to establish ...: [Errno 111] ..."
+    return f"{text} ({verify})" if verify and verify not in text else text
+
+
+def _read(response: t.Any) -> bytes:
+    with _transport_errors(response.url):
+        return t.cast(bytes, response.content)
+
+
+def _answer(response: t.Any, where: str, ok: t.Sequence[int]) -> Answer:
+    content = _read(response)
+    if response.status_code not in ok:
+        raise _error(response.status_code, where, content)
+    body = _decode(content)
+    if body is None:
+        raise ApiError(
+            f"{where} answered {response.status_code} with a body that is not a JSON object; is this the API of a Vault-like server?",
+            response.status_code,
+            where,
+        )
+    return Answer(response.status_code, body)
+
+
+def _decode(content: bytes) -> dict[str, t.Any] | None:
+    """The first JSON object of a body (OpenBao's bootstrap writes two), {} for an empty one, None for anything else."""
+    text = content.decode("utf-8", "replace").strip()
+    if not text:
+        return {}
+    try:
+        body, _end = json.JSONDecoder().raw_decode(text)
+    except ValueError:
+        return None
+    return body if isinstance(body, dict) else None
+
+
+def _error(status: int, where: str, content: bytes) -> ApiError:
+    errors = [_plain(str(error)) for error in (_decode(content) or {}).get("errors") or []]
+    text = "; ".join(errors) or ("it may want https" if status == 400 and where.startswith("http:") else "no reason given")
+    return CLASSES.get(status, ApiError)(f"{where} answered {status}: {text}", status, where, errors)
+
+
+def _plain(text: str) -> str:
+    """C(1 error occurred:\\n\\t* permission denied\\n\\n) -> C(permission denied)."""
+    lines = [line.strip(" \t*") for line in text.strip().splitlines()]
+    if len(lines) > 1 and lines[0].endswith(("error occurred:", "errors occurred:")):
+        lines = lines[1:]
+    return " ".join(line for line in lines if line)

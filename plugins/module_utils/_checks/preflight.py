@@ -1,0 +1,341 @@
+# Copyright (c) 2026, the holdfast developers
+# Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
+# SPDX-License-Identifier: BSD-2-Clause
+
+"""Whether a build can be finished, judged before its first change. Private to holdfast.raft."""
+
+from __future__ import annotations
+
+import contextlib
+import dataclasses
+import importlib.util
+import sys
+import typing as t
+
+from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client
+from ansible_collections.holdfast.raft.plugins.module_utils._api.models import NON_VOTER, VOTER, ClusterView, Node, Server
+from ansible_collections.holdfast.raft.plugins.module_utils._api.session import RAFT
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import Forbidden, NotFound, Refused
+from ansible_collections.holdfast.raft.plugins.module_utils._products import FOR_OTHERS, HOLDFAST, KINDS, version_numbers
+from ansible_collections.holdfast.raft.plugins.module_utils._raft.join import taken
+from ansible_collections.holdfast.raft.plugins.module_utils._raft.planner import check_restart, plan
+from ansible_collections.holdfast.raft.plugins.module_utils._raft.restart_check import Sight, name_of
+from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import share_bytes
+
+SHAMIR = "shamir"
+UNCHANGED = "nothing was changed"
+SEAL_AND_AUDIT_FORMAT = 3  # from which on a cluster of holdfast may have an automatic seal and audit devices
+LIBRARIES = ("requests", "cryptography")
+
+
+def check_libraries() -> None:
+    """Raises Refused without what the API and the certificates need: servers would be installed before anybody missed it."""
+    missing = [name for name in LIBRARIES if importlib.util.find_spec(name) is None]
+    if missing:
+        raise Refused(f"run: pip install {' '.join(missing)}, for {sys.executable}, which runs ansible-playbook; {UNCHANGED}")
+
+
+@dataclasses.dataclass(frozen=True)
+class Host:
+    """One server of the inventory. C(present): it takes part in the run, and the rest was seen on it: its process runs, its
+    data directory holds a journal, and what runs is older than what the inventory says (C(restart))."""
+
+    host: str
+    node_id: str
+    url: str
+    non_voter: bool = False
+    present: bool = False
+    running: bool = False
+    state: bool = False
+    restart: bool = False
+
+
+@dataclasses.dataclass(frozen=True)
+class Work:
+    """What the run has to do at the API, by host."""
+
+    initialized: bool
+    restarting: tuple[Host, ...] = ()
+    sealed: tuple[Host, ...] = ()
+    joining: tuple[Host, ...] = ()
+    fresh: tuple[Host, ...] = ()  # of those that join: they hold nothing yet, so they restart without a gate
+    threshold: int = 0
+    unformed: bool = False  # the data is in a database, and no server has state of a Raft cluster: the first one forms it anew
+
+    def needing_shares(self, leave_sealed: bool) -> list[Host]:
+        """The hosts that need unseal shares. What others unseal needs none here."""
+        return [] if leave_sealed else list(dict.fromkeys([*self.restarting, *self.sealed, *self.joining]))
+
+    def described(self, leave_sealed: bool) -> str:
+        """The same as words."""
+        parts = [("to be restarted", self.restarting), ("sealed or stopped", self.sealed), ("to join", self.joining)]
+        wanted = self.needing_shares(leave_sealed)
+        named = [(words, [host.host for host in hosts if host in wanted]) for words, hosts in parts]
+        return "; ".join(f"{', '.join(hosts)} {words}" for words, hosts in named if hosts)
+
+
+def work_of(hosts: t.Sequence[Host], nodes: t.Mapping[str, Node], no_ca: bool = False) -> Work:
+    """What is to be done on the hosts of the run. C(nodes): URL -> what it says; empty when nothing could be asked.
+    C(no_ca): the CA is still to be made, so a host outside of the run cannot be asked later either.
+
+    Raises Refused when a new cluster would be made though a host outside of the run may have one.
+    """
+    answers = [node for node in nodes.values() if node.reachable and node.initialized]
+    initialized = bool(answers) or any(host.state for host in hosts)
+    present = [host for host in hosts if host.present]
+    if not initialized:
+        silent = [host.host for host in hosts if not host.present and (no_ca or (host.url in nodes and not nodes[host.url].reachable))]
+        if present and silent:
+            raise Refused(
+                f"{', '.join(silent)} of the group do not answer and take no part in this run, so they may have a cluster already; "
+                f"{UNCHANGED}. The first build needs all hosts: run it without --limit, and take hosts that are lost out of the group"
+            )
+        return Work(False, fresh=tuple(host for host in present if host.restart))
+    automatic = bool(answers) and all(node.seal_type not in ("", SHAMIR) for node in answers)
+    restarting: list[Host] = []
+    sealed: list[Host] = []
+    joining: list[Host] = []
+    fresh: list[Host] = []
+    for host in present:
+        node = nodes.get(host.url)
+        answer = node if node is not None and node.reachable else None
+        # With ha_storage every server is initialised as soon as the storage is.
+        empty = not answer.initialized if answer and not answer.shared else not host.state
+        if empty:
+            joining.append(host)
+        elif answer.sealed if answer else not host.running:
+            sealed.append(host)
+        if host.restart:
+            (fresh if empty else restarting).append(host)
+    threshold = 0 if automatic else max((node.threshold for node in answers), default=1) or 1
+    unformed = bool(answers) and all(node.shared for node in answers) and all(host.present and not host.state for host in hosts)
+    return Work(True, tuple(restarting), tuple(sealed), tuple(joining), tuple(fresh), threshold, unformed)
+
+
+def seal_type(nodes: t.Iterable[Node]) -> str:
+    """Return the seal on which all answering servers agree. Return nothing if none answers, or if one waits for a seal migration."""
+    types = {"" if node.migrates else node.seal_type for node in nodes if node.reachable and node.initialized}
+    return types.pop() if len(types) == 1 else ""
+
+
+def is_silent(host: Host, nodes: t.Mapping[str, Node], outdated: t.Sequence[Host]) -> bool:
+    """Whether a host cannot be asked before its restart: it runs, and does not answer at the address of the inventory."""
+    node = nodes.get(host.url)
+    return host in outdated and node is not None and not node.reachable
+
+
+def kind_to_install(servers: t.Sequence[str], nodes: t.Iterable[Node]) -> str:
+    """Which kind of server the hosts get, from texts such as C(Vault 2.0.1). Raises Refused when that is not the same for all, or older
+    than the version that leads: no server of OpenBao or Vault can read what a newer one has written."""
+    leading = next((node for node in nodes if node.reachable and node.is_leader), None)
+    for kind, _blank, version in (server.partition(" ") for server in servers):
+        if version and leading and leading.product == kind and version_numbers(leading.version) > version_numbers(version):
+            raise Refused(
+                f"holdfast_release is {kind} {version}, and the cluster is led by {leading.version}, which no older version can follow; "
+                f"{UNCHANGED}. Set it to a release of {leading.version} or later. The way back is a snapshot from before the upgrade, in a "
+                f"new cluster of {version}"
+            )
+    kinds = sorted({server.partition(" ")[0] for server in servers}) or [HOLDFAST.name]
+    if len(kinds) > 1:
+        raise Refused(
+            f"the hosts of the run would get servers of {' and '.join(kinds)}, which make no cluster; {UNCHANGED}. Set holdfast_release "
+            "for all of them, such as in the group"
+        )
+    return kinds[0]
+
+
+def check_oldest(servers: t.Sequence[str]) -> None:
+    """Refuse a new cluster of a version that is too old. A cluster that exists is not checked, so that it can be upgraded."""
+    for name, _blank, version in (server.partition(" ") for server in servers):
+        if version and version_numbers(version) < KINDS[name].oldest:
+            raise Refused(
+                f"holdfast_release is {name} {version}, and a new cluster needs {'.'.join(map(str, KINDS[name].oldest))} or later; "
+                f"{UNCHANGED}. Use a newer release file"
+            )
+
+
+def check_servers(hosts: t.Sequence[Host], strangers: t.Mapping[str, str], kind: str) -> None:
+    """Raises Refused when others than servers of C(kind) answer at the addresses of the inventory: a run would install one beside
+    them, and it would take their port when they restart. C(strangers): URL -> who answers."""
+    found = [f"{strangers[host.url]} answers at {host.url} ({host.host})" for host in hosts if host.url in strangers]
+    if found:
+        raise Refused(
+            f"{', '.join(found)}, and this playbook installs servers of {kind}; {UNCHANGED}. With servers of OpenBao and Vault these "
+            f"work: {FOR_OTHERS}; for a restart set holdfast_service to their systemd unit. For new servers of {kind} beside them, give "
+            "those other ports (holdfast_node_api_addr)"
+        )
+
+
+def check_ways(hosts: t.Sequence[Host], unreached: t.Mapping[str, str]) -> None:
+    """Raises Refused when this controller could not talk to a server that it installs. C(unreached): URL -> why."""
+    found = [f"{host.url} of {host.host} ({unreached[host.url]})" for host in hosts if host.url in unreached]
+    if found:
+        raise Refused(
+            f"this controller cannot reach {', '.join(found)}; {UNCHANGED}. The playbooks ask the API of every server from here, not "
+            "through SSH: open its port, run them on a machine that reaches it, such as the jump host, or name another address "
+            "(holdfast_node_api_addr)"
+        )
+
+
+def shares_problem(work: Work, shares: t.Sequence[str], place: str) -> str:
+    """Why C(shares) cannot unseal a server of the cluster, as far as can be told without one; empty when they may."""
+    distinct = {share_bytes(share) for share in shares}
+    if None in distinct:
+        return f"{place} gives unseal shares that are encrypted or damaged"
+    if len(distinct) < work.threshold:
+        return f"{place} gives {len(distinct)} different unseal shares, and {work.threshold} are needed"
+    return ""
+
+
+def check_shares(work: Work, leave_sealed: bool, problem: str) -> None:
+    """Raises Refused when shares are needed and C(problem) says why there are none."""
+    if problem and work.threshold and work.needing_shares(leave_sealed):
+        raise Refused(
+            f"{work.described(leave_sealed)}: this needs the unseal shares, and {problem}; {UNCHANGED}. {advice(work, leave_sealed)}"
+        )
+
+
+def check_token(work: Work, leave_sealed: bool, problem: str) -> None:
+    """Raises Refused when the membership has to be read and C(problem) says why it cannot be."""
+    if problem:
+        later = ". With holdfast_restart=false the servers go on as they are" if work.restarting and not work.joining else ""
+        raise Refused(
+            f"{work.described(leave_sealed) or _named(work)}: this needs a token that may read the membership, and {problem}; "
+            f"{UNCHANGED}. {advice(work, leave_sealed)}{later}. When there is no token any more, see The root token in docs/access.md"
+        )
+
+
+def check_audit(leader: Client) -> None:
+    """Raises Refused when a server with audit devices would stay sealed."""
+    try:
+        _check_finished(leader, "holdfast_audit", "would not audit")
+    except Forbidden:
+        raise Refused(
+            f"holdfast_audit needs a token that may read {RAFT}/upgrade, to see that the upgrade is finished; {UNCHANGED}. "
+            "The policy holdfast-members allows it once the playbook policies has written it anew"
+        ) from None
+
+
+def check_auto_unseal(leader: Client) -> None:
+    """Refuse a seal migration before the upgrade is finished. If the token may not ask, the first restarted server refuses it."""
+    with contextlib.suppress(Forbidden):
+        _check_finished(leader, "holdfast_seal", "has only unseal keys")
+
+
+def _check_finished(leader: Client, variable: str, because: str) -> None:
+    try:
+        written = int(leader.get(f"{RAFT}/upgrade").data["format"])
+    except NotFound:
+        written = 0
+    if written < SEAL_AND_AUDIT_FORMAT:
+        raise Refused(
+            f"{variable} has to wait until the upgrade is finished, since an earlier version {because}; {UNCHANGED}. "
+            "Leave it out, run the playbook upgrade with holdfast_finish_upgrade=true, and then set it"
+        )
+
+
+def check_joins(work: Work, sight: Sight, leave_sealed: bool) -> None:
+    """Raises Refused when servers are to join a cluster that has no leader, and the run unseals nothing that could become one, or
+    under the identity of a voter."""
+    if work.joining and not work.unformed and sight.view is None and (leave_sealed or not work.sealed):
+        raise Refused(
+            f"{', '.join(host.host for host in work.joining)} cannot join: {sight.unknown}; {UNCHANGED}. Start and unseal the "
+            "cluster's servers first, and run again"
+        )
+    for host in work.joining:
+        server = sight.view.get(host.node_id) if sight.view else None
+        if server is not None and server.voter:
+            raise Refused(f"{taken(host.node_id, host.url)}; {UNCHANGED}")
+
+
+def check_identities(hosts: t.Sequence[Host], nodes: t.Mapping[str, Node], sight: Sight) -> None:
+    """Raises Refused when the inventory gives a member another node_id than it has: a server of holdfast would not start again, and what is
+    done to one by its name would reach none, or another one. C(nodes): URL -> what it says."""
+    for host in hosts:
+        node = nodes.get(host.url)
+        member = host.state or (node is not None and node.reachable and node.initialized and not node.shared)
+        if host.present and member and sight.view is not None and sight.view.get(host.node_id) is None:
+            known = sight.view.meant(host.node_id, host.url)
+            if known is not None:
+                raise Refused(
+                    f"{host.host} is the member {known.node_id} of the cluster, and the inventory calls it {host.node_id}; {UNCHANGED}. "
+                    f"The identity of a server never changes: set holdfast_node_id={known.node_id} for it"
+                )
+
+
+def as_called(hosts: t.Sequence[Host], work: Work, sight: Sight) -> tuple[list[Host], Work]:
+    """The same with the identities that the members at the addresses of C(hosts) have."""
+    named = {host: dataclasses.replace(host, node_id=name_of(sight.view, host.node_id, host.url)) for host in hosts}
+    restarting, sealed, joining, fresh = (
+        tuple(named[host] for host in part) for part in (work.restarting, work.sealed, work.joining, work.fresh)
+    )
+    return list(named.values()), dataclasses.replace(work, restarting=restarting, sealed=sealed, joining=joining, fresh=fresh)
+
+
+def check_restarts(work: Work, hosts: t.Sequence[Host], sight: Sight, leave_sealed: bool) -> None:
+    """Raises Refused when a restart would not be safe even when all that comes before it has been done."""
+    if sight.view is None and work.sealed and not leave_sealed:
+        return  # unsealing comes first; whether a restart is safe is asked again before each
+    foreseen = _foreseen(work, sight, leave_sealed)
+    for host in work.restarting:
+        try:
+            check_restart(foreseen.view, foreseen.serving, host.node_id, alone=len(hosts) == 1, unknown=foreseen.unknown)
+        except Refused as exc:
+            moved = sight.view is None and all(other.running for other in hosts if other.present)
+            way_out = (
+                "All of them run: if the inventory has new addresses for them, change those of one host at a time"
+                if moved
+                else "Bring the other servers back first, and run again"
+            )
+            raise Refused(f"{host.host} has a pending change: {exc}; {UNCHANGED}. {way_out}") from None
+
+
+def leader_last(hosts: t.Sequence[Host], sight: Sight) -> list[Host]:
+    """C(hosts) in the order to restart them in: leadership moves once."""
+    leader = sight.view.leader.node_id if sight.view and sight.view.leader else ""
+    return sorted(hosts, key=lambda host: host.node_id == leader)
+
+
+def is_settled(work: Work, hosts: t.Sequence[Host], sight: Sight) -> bool:
+    """Whether every server of the run is an unsealed member in its role: then there is nothing to do at the API."""
+    if not work.initialized or work.sealed or work.joining or work.restarting or sight.view is None or sight.view.leader is None:
+        return False
+    present = [host for host in hosts if host.present]
+    if any(not sight.serving.get(host.node_id) for host in present):
+        return False
+    try:
+        return not plan(sight.view, {host.node_id: NON_VOTER if host.non_voter else VOTER for host in present})
+    except Refused:
+        return False
+
+
+def _foreseen(work: Work, sight: Sight, leave_sealed: bool) -> Sight:
+    """What will be seen before the first restart: every other server of the run started, unsealed and a member."""
+    if sight.view is None:
+        return sight
+    view, serving = sight.view, dict(sight.serving)
+    # The address of a dead server of others is not known, so it may have another name than its host: then nobody is added for it.
+    opened = [] if leave_sealed else [host for host in work.sealed if view.get(host.node_id)]
+    for host in [*work.joining, *opened]:
+        server = view.get(host.node_id) or Server(host.node_id, "", voter=not host.non_voter)
+        view = view.having(dataclasses.replace(server, healthy=True))
+        serving[host.node_id] = True
+    return Sight(view if view is sight.view else _counted(view), serving, sight.unknown)
+
+
+def _counted(view: ClusterView) -> ClusterView:
+    healthy = sum(1 for server in view.voters if server.healthy)
+    return dataclasses.replace(view, failure_tolerance=max(0, healthy - view.majority))
+
+
+def _named(work: Work) -> str:
+    """The hosts for which a token is needed."""
+    return ", ".join(host.host for host in dict.fromkeys([*work.restarting, *work.joining]))
+
+
+def advice(work: Work, leave_sealed: bool) -> str:
+    """What to do about missing keys."""
+    text = "Run from the controller that has this cluster's keys (holdfast_shares_file or holdfast_shares_command)"
+    if work.restarting and not work.joining and not leave_sealed:
+        text += ", or, when others unseal, set holdfast_leave_sealed=true to restart without unsealing"
+    return text

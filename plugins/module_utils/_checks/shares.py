@@ -1,0 +1,89 @@
+# Copyright (c) 2026, the holdfast developers
+# Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
+# SPDX-License-Identifier: BSD-2-Clause
+
+"""Proves that unseal keys, recovery keys and a static seal key belong to a running cluster."""
+
+from __future__ import annotations
+
+import contextlib
+import typing as t
+
+from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client
+from ansible_collections.holdfast.raft.plugins.module_utils._api.session import RAFT
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import Forbidden, RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._products import has_auto_unseal, rekey_path
+from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import share_bytes
+from ansible_collections.holdfast.raft.plugins.module_utils._seal.rekey import Rekey
+from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.archive import Enough, Glimpse
+from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.metadata import Contents
+
+
+class Proof(t.NamedTuple):
+    """The result for one kind of key. `reason` says why a key is unproven."""
+
+    status: t.Literal["proven", "wrong", "unproven"]
+    reason: str = ""
+
+
+class Proofs(t.NamedTuple):
+    """The results for a cluster. `shares` is about its unseal keys or, under an automatic seal, its recovery keys."""
+
+    shares: Proof
+    seal_key: Proof
+    seal_type: str
+    seal_key_id: str
+    seal_key_index: int  # of the given seal key that protects the root key; -1 if none does
+
+
+def prove_keys(leader: Client, shares: t.Sequence[str], seal_keys: t.Sequence[bytes] = (), may_begin_rekey: bool = False) -> Proofs:
+    """Try the keys on the first records of a snapshot, which changes nothing.
+
+    That cannot work for recovery keys without a static seal key, or without Raft storage. With `may_begin_rekey`, the shares are then
+    given to a rekey that needs verification, which is cancelled before it takes effect.
+    """
+    seal = leader.get("sys/seal-status").body
+    state = present_state(leader)
+    unreadable = "the token may not read a snapshot, or the storage has none"
+    of_seal, index = Proof("unproven", unreadable if seal_keys else "no seal key was given"), -1
+    if state is not None and seal_keys and state.seal_type == "static":
+        index = next((number for number, key in enumerate(seal_keys) if state.opens_with_seal_key(key)), -1)
+        of_seal = _proof(index >= 0)
+    usable = list({share_bytes(share): share for share in shares if share_bytes(share)}.values())
+    needed = int(seal.get("t") or 1)
+    if len(usable) < needed:
+        of_shares = Proof("unproven", f"{len(usable)} readable keys are here, and {needed} are needed")
+    elif state is not None and (accepted := state.accepts(usable, seal_keys)) is not None:
+        of_shares = _proof(accepted)
+    elif may_begin_rekey:
+        of_shares = _by_rekey(Rekey(leader, rekey_path(seal), has_auto_unseal(seal)), usable)
+    else:
+        of_shares = Proof("unproven", unreadable if state is None else "only a rekey attempt could try them")
+    return Proofs(of_shares, of_seal, state.seal_type if state else str(seal.get("type") or ""), state.seal_key_id if state else "", index)
+
+
+def present_state(leader: Client) -> Contents | None:
+    """Return the seal's records from the beginning of a snapshot, or None if they cannot be read."""
+    contents = Contents(leader.url)
+
+    def look(piece: bytes) -> None:
+        contents.glance(piece)
+        if contents.provable:  # Records are sorted by name, so the others of the seal have come by now.
+            raise Enough
+
+    with contextlib.suppress(Enough, RaftError):
+        leader.download(f"{RAFT}/snapshot", Glimpse(look).feed, only_start=True)
+    return contents if contents.provable else None
+
+
+def _proof(accepted: bool) -> Proof:
+    return Proof("proven" if accepted else "wrong")
+
+
+def _by_rekey(attempt: Rekey, shares: t.Sequence[str]) -> Proof:
+    try:
+        return Proof("unproven", "a rekey is in progress") if attempt.under_way() else _proof(attempt.takes(shares))
+    except Forbidden:
+        return Proof("unproven", "trying them needs a token with the policy holdfast-rekey")
+    except RaftError as exc:
+        return Proof("unproven", str(exc))

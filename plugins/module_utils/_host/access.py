@@ -1,0 +1,142 @@
+# Copyright (c) 2026, the holdfast developers
+# Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
+# SPDX-License-Identifier: BSD-2-Clause
+
+"""What a server would not find, though it is on the host: its account has few rights, and its systemd unit hides much from it.
+Private to holdfast.raft."""
+
+from __future__ import annotations
+
+import itertools
+import os
+import pathlib
+import pwd
+import re
+import typing as t
+
+from ansible_collections.holdfast.raft.plugins.module_utils._host.config import Options, Places, audit_directories, variables
+from ansible_collections.holdfast.raft.plugins.module_utils._host.removal import left_over
+from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.libpq import environment_of
+
+# By the unit's ProtectHome and PrivateTmp.
+HIDDEN = ("/home", "/root", "/run/user", "/tmp", "/var/tmp")
+# In spite of its ProtectSystem.
+WRITABLE = ("/dev", "/proc", "/sys", "/tmp", "/var/tmp")
+STANZA = ("leader_ca_cert_file", "leader_client_cert_file", "leader_client_key_file")
+LISTENER = ("tls_cert_file", "tls_key_file", "tls_client_ca_file")
+
+
+class Account(t.NamedTuple):
+    """That of the server. C(uid): None when there is none yet."""
+
+    name: str
+    uid: int | None
+
+    @classmethod
+    def of(cls, options: Options) -> Account:
+        if not options["create_user"]:
+            return cls(pwd.getpwuid(os.getuid()).pw_name, os.getuid())
+        try:
+            return cls(options["user"], pwd.getpwnam(options["user"]).pw_uid)
+        except KeyError:
+            return cls(options["user"], None)
+
+
+def out_of_reach(options: Options, places: Places, home: str, interpreter: t.Sequence[str], unit: bool) -> str:
+    """Why the server could not start with these paths; "" when nothing speaks against it. C(home): the installation; C(interpreter): what
+    it needs of Python; C(unit): whether it runs under the unit that C(_node_files.unit) writes."""
+    account = Account.of(options)
+    wanted = [*(("python", path) for path in interpreter), ("prefix", home), ("config_dir", places.config), ("data_dir", places.data)]
+    faults = itertools.chain(
+        _directories(options, unit),
+        _mounted("prefix", home, os.ST_NOEXEC, "noexec"),
+        _mounted("data_dir", places.data, os.ST_RDONLY, "read-only"),
+        *(_unseen(name, path, account, unit) for name, path in (*wanted, *_files(options))),
+        _written(options, places, account, unit),
+    )
+    return next((f"holdfast_node_{fault}" for fault in faults), "")
+
+
+def _directories(options: Options, unit: bool) -> t.Iterator[str]:
+    for name in ("prefix", "config_dir", "data_dir"):
+        path = options[name]
+        if os.path.lexists(path) and not os.path.isdir(path):
+            yield f"{name}: {path} is {'a link to nothing' if os.path.islink(path) else 'no directory'}"
+        if unit and re.search(r"[\s%\"'\\]", path):
+            yield f"{name}: {path!r} has a character that systemd reads in its own way: choose another name"
+
+
+def _mounted(name: str, path: str, flag: int, word: str) -> t.Iterator[str]:
+    there = next(filter(os.path.isdir, [path, *reversed(_above(path))]), "/")
+    if os.statvfs(there).f_flag & flag:
+        yield f"{name}: {path} is on a file system that is mounted {word}: mount it otherwise, or choose another place"
+
+
+def _unseen(name: str, path: str, account: Account, unit: bool) -> t.Iterator[str]:
+    for place in _way(path):
+        seen = path if place == path else f"{path}, which leads to {place},"
+        for top in HIDDEN if unit else ():
+            if _below(place, top) or _below(place, os.path.realpath(top)):
+                yield f"{name}: {seen} is hidden from the server by its unit, like all below {top}: choose another place"
+        closed = [above for above in _above(place) if _barred(above, account, 0o011)]
+        closed += [place] if os.path.isfile(place) and _barred(place, account, 0o044) else []
+        if closed:
+            yield (
+                f"{name}: {seen} cannot be read by the server, whose account {account.name} has no right to {closed[0]}: give it that, or "
+                "choose another place"
+            )
+
+
+def _written(options: Options, places: Places, account: Account, unit: bool) -> t.Iterator[str]:
+    """What further keys of the configuration have the server write elsewhere than in its data directory."""
+    storage = "storage_settings" if options["storage"] == "raft" else "ha_storage_settings"
+    for name, key, way_out in (
+        ("settings", "pid_file", f"leave it out, since nothing here needs it, or have it in {places.data}"),
+        (storage, "path", "leave it out, and name the directory with holdfast_node_data_dir"),
+    ):
+        path = os.path.realpath(os.path.join("/", str(options[name].get(key) or places.data)))
+        open_to_it = any(_below(path, place) for place in (os.path.realpath(places.data), *WRITABLE))
+        if not open_to_it and (unit or _barred(path if os.path.exists(path) else os.path.dirname(path), account, 0o022)):
+            yield f"{name}: the server may not write to {path}, its {key}: {way_out}"
+    for directory in audit_directories(options):
+        supervised = not unit and account.uid != os.getuid() and _below(directory, options["log_dir"])  # made for the supervisor alone
+        if supervised or (os.path.isdir(directory) and _barred(directory, account, 0o022)):
+            yield f"audit: the server may not write to {directory}: name a file in a directory of its own"
+
+
+def _files(options: Options) -> t.Iterator[tuple[str, str]]:
+    """What a server reads at its start beside its own, and the option that names it."""
+    listener = options["listener_settings"]
+    if not listener.get("tls_disable", not options["_given"]["tls"]):
+        yield from (("listener_settings", listener[name]) for name in LISTENER if listener.get(name))
+    for stanza in options["retry_join"] or []:
+        yield from (("retry_join", stanza[name]) for name in STANZA if stanza.get(name))
+    if options["storage"] == "postgresql":
+        given = {**environment_of(options["postgresql_url"] or ""), **variables(options)}
+        if given.get("PGSSLMODE", "").startswith("verify") and given.get("PGSSLROOTCERT", "").startswith("/"):
+            yield "postgresql_url", given["PGSSLROOTCERT"]
+
+
+def _way(path: str) -> list[str]:
+    """A path, and where its links lead."""
+    found = [os.path.normpath(os.path.join("/", path))]
+    while os.path.islink(found[-1]) and len(found) < 40:
+        found.append(os.path.normpath(os.path.join(os.path.dirname(found[-1]), os.readlink(found[-1]))))
+    return list(dict.fromkeys([*found, os.path.realpath(found[-1])]))
+
+
+def _below(path: str, top: str) -> bool:
+    return f"{path}/".startswith(f"{top}/")
+
+
+def _above(path: str) -> list[str]:
+    return [str(place) for place in reversed(pathlib.PurePath(path).parents)]
+
+
+def _barred(path: str, account: Account, bits: int) -> bool:
+    """Whether an account surely lacks a right: C(bits) of the group are the most that an access list gives to anybody."""
+    try:
+        status = os.stat(path)
+    except OSError:
+        return False
+    return account.uid not in (0, status.st_uid) and not status.st_mode & bits and not left_over(path, 0o700)

@@ -1,0 +1,199 @@
+# Copyright (c) 2026, the holdfast developers
+# Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
+# SPDX-License-Identifier: BSD-2-Clause
+
+"""Changes of files, directories and accounts, each predicted in check mode and named in the result. Private to holdfast.raft."""
+
+from __future__ import annotations
+
+import grp
+import json
+import os
+import pwd
+import shutil
+import stat
+import tempfile
+import typing as t
+
+from ansible.module_utils.basic import AnsibleModule
+
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import text_of
+
+LIST = "files.json"
+
+
+class Owner(t.NamedTuple):
+    """Of a file or directory, and its mode. C(None): whoever makes it."""
+
+    user: str | None
+    group: str | None
+    mode: int
+
+
+class Changes:
+    """What a run changes, or would change when C(dry)."""
+
+    def __init__(self, module: AnsibleModule, dry: bool) -> None:
+        self.module = module
+        self.dry = dry
+        self.done: list[str] = []
+        self.diff: list[dict[str, str]] = []
+
+    def do(self, text: str, action: t.Callable[[], t.Any]) -> None:
+        """Notes C(text), and calls C(action) unless this is only a prediction. What C(action) changes is a part of it."""
+        self.done.append(text)
+        if not self.dry:
+            noted = len(self.done)
+            action()
+            del self.done[noted:]
+
+    def preview(self, action: t.Callable[[], t.Any]) -> None:
+        """In a prediction, the diff of what C(action) would change, as a part of something that is noted already."""
+        if self.dry:
+            noted = len(self.done)
+            action()
+            del self.done[noted:]
+
+    def directory(self, path: str, owner: Owner) -> None:
+        if not _fits(path, owner) or not os.path.isdir(path):
+            self.do(f"directory {path}", lambda: _make(path, owner))
+
+    def file(self, path: str, content: str, owner: Owner, shown: t.Callable[[str], str] | None = None) -> bool:
+        """Whether C(path) gets another content. It is the old or the new file at any moment. C(shown): what of a content is no secret."""
+        before = text_of(path)
+        if before == content and _fits(path, owner):
+            return False
+        if shown and shown(before) != shown(content):
+            self.diff.append({"before_header": path, "after_header": path, "before": shown(before), "after": shown(content)})
+        self.do(f"file {path}", lambda: self._write(path, content, owner))
+        return before != content
+
+    def no_file(self, path: str) -> None:
+        if os.path.lexists(path):
+            self.do(f"no {path}", lambda: os.unlink(path))
+
+    def _write(self, path: str, content: str, owner: Owner) -> None:
+        handle, partial = tempfile.mkstemp(dir=os.path.dirname(path), prefix=".new-")
+        try:
+            with os.fdopen(handle, "w", encoding="utf-8") as stream:
+                stream.write(content)
+                stream.flush()
+                os.fsync(stream.fileno())
+            _own(partial, owner)
+            self.module.atomic_move(partial, path)
+            _own(path, owner)  # it takes over the attributes of the old file
+        finally:
+            if os.path.exists(partial):
+                os.unlink(partial)
+
+    def account(self, user: str, group: str, home: str) -> None:
+        """A system account without a shell, in C(group), which is made with it when both have one name. C(home) is not made."""
+        if user in (entry.pw_name for entry in pwd.getpwall()):
+            return
+        self.do(f"account {user}", lambda: self._add_account(user, group, home))
+
+    def _add_account(self, user: str, group: str, home: str) -> None:
+        if shutil.which("useradd"):
+            command = ["useradd", "--system", "--no-create-home", "--home-dir", home, "--shell", "/usr/sbin/nologin"]
+            command += ["--user-group"] if group == user and not _has_group(group) else ["--gid", group]
+        else:  # BusyBox
+            if not _has_group(group):
+                self._run(["addgroup", "-S", group])
+            command = ["adduser", "-S", "-D", "-H", "-h", home, "-s", "/sbin/nologin", "-G", group]
+        self._run([*command, user])
+
+    def no_account(self, user: str, home: str) -> None:
+        """Removes an account that C(account) has made. One with another home was there before, and may be somebody else's."""
+        if any((entry.pw_name, entry.pw_dir) == (user, home) for entry in pwd.getpwall()):
+            self.do(f"no account {user}", lambda: self._run([next(filter(shutil.which, ("userdel", "deluser")), "userdel"), user]))
+
+    def _run(self, command: list[str]) -> None:
+        status, output, error = self.module.run_command(command)
+        if status:
+            raise RaftError(f"{' '.join(command)} failed: {' '.join((error or output).split())}")
+
+
+def _has_group(name: str) -> bool:
+    return name in (entry.gr_name for entry in grp.getgrall())
+
+
+def _fits(path: str, owner: Owner) -> bool:
+    try:
+        status = os.stat(path)
+    except OSError:
+        return False
+    return stat.S_IMODE(status.st_mode) == owner.mode and _ids(owner) in ((status.st_uid, status.st_gid), None)
+
+
+def _ids(owner: Owner) -> tuple[int, int] | None:
+    """UID and GID; None where they are not to be changed, or not known yet (a prediction)."""
+    try:
+        user = pwd.getpwnam(owner.user or "root")
+        return (user.pw_uid, grp.getgrnam(owner.group).gr_gid if owner.group else user.pw_gid) if owner.user else None
+    except KeyError:
+        return None
+
+
+def _make(path: str, owner: Owner) -> None:
+    os.makedirs(path, 0o700, exist_ok=True)
+    _own(path, owner)
+
+
+def _own(path: str, owner: Owner) -> None:
+    ids = _ids(owner)
+    if ids is not None:
+        os.chown(path, *ids)
+    os.chmod(path, owner.mode)
+
+
+def keep(place: str, files: t.Iterable[str]) -> None:
+    """Copies C(files) into the directory C(place), and notes those that are not there; C(bring_back) makes all of them what they were."""
+    shutil.rmtree(place, ignore_errors=True)
+    os.mkdir(place, 0o700)
+    names = {}
+    for number, file in enumerate(files):
+        names[file] = str(number) if os.path.exists(file) else ""
+        if names[file]:
+            _copy(file, os.path.join(place, names[file]))
+    with open(os.path.join(place, LIST), "w", encoding="utf-8") as stream:
+        json.dump(names, stream)
+
+
+def amend(place: str, file: str, edit: t.Callable[[str], str]) -> None:
+    """Edit the copy of a file that `keep` has made."""
+    name = json.loads(text_of(os.path.join(place, LIST)))[file]
+    before = text_of(os.path.join(place, name)) if name else ""
+    if (after := edit(before)) != before:
+        with open(os.path.join(place, name), "w", encoding="utf-8") as stream:
+            stream.write(after)
+
+
+def bring_back(place: str) -> bool:
+    """Whether there was something to bring back: doing it again changes nothing."""
+    try:
+        with open(os.path.join(place, LIST), encoding="utf-8") as stream:
+            names = json.load(stream)
+    except OSError:
+        return False
+    for file, name in names.items():
+        if name:
+            _copy(os.path.join(place, name), file)
+        elif os.path.exists(file):
+            os.unlink(file)
+    shutil.rmtree(place)
+    return True
+
+
+def _copy(source: str, target: str) -> None:
+    """With mode, times and owner; C(target) is the old file or the new one at any moment."""
+    partial = os.path.join(os.path.dirname(target), f".{os.path.basename(target)}.new")
+    if os.path.lexists(partial):
+        os.unlink(partial)
+    status = os.stat(source)
+    os.close(os.open(partial, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600))
+    shutil.copyfile(source, partial)
+    shutil.copystat(source, partial)
+    if os.getuid() == 0:
+        os.chown(partial, status.st_uid, status.st_gid)
+    os.replace(partial, target)

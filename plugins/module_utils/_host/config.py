@@ -1,0 +1,340 @@
+# Copyright (c) 2026, the holdfast developers
+# Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
+# SPDX-License-Identifier: BSD-2-Clause
+
+"""The text of the files that a node reads at its start, from the options of holdfast_node. Nothing here touches the host.
+Private to holdfast.raft."""
+
+from __future__ import annotations
+
+import dataclasses
+import hashlib
+import json
+import re
+import typing as t
+
+from ansible_collections.holdfast.raft.plugins.module_utils._address import endpoint, listener, url
+from ansible_collections.holdfast.raft.plugins.module_utils._audit import devices_in
+from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST, Kind
+
+Options = t.Mapping[str, t.Any]
+
+MANAGED = "# Managed by Ansible, with holdfast.raft.holdfast_node: changes made here do not last."
+
+SYSTEMD = "/etc/systemd/system"
+# needrestart restarts services after an update of a library that they use, on Ubuntu by itself: all servers would come up sealed.
+NEEDRESTART = ("/etc/needrestart", "/etc/needrestart/conf.d")
+LEFT_ALONE = f"""{MANAGED}
+# A restart seals a server. The playbook rolling_restart restarts one after the other, and unseals each.
+$nrconf{{override_rc}}{{qr(^WORD)}} = 0;
+"""
+HIDDEN = '"…"'
+# What is called after the server where nothing else is asked for.
+NAMED = {
+    "prefix": "/opt/holdfast",
+    "config_dir": "/etc/holdfast",
+    "data_dir": "/var/lib/holdfast",
+    "run_dir": "/run/holdfast",
+    "log_dir": "/var/log/holdfast",
+    "user": "holdfast",
+}
+
+
+def named(options: Options, kind: Kind) -> dict[str, t.Any]:
+    """The options for a server of C(kind): what is as it would be for holdfast was not asked for."""
+    own = {name: value.replace("holdfast", kind.word) for name, value in NAMED.items() if options[name] == value}
+    return {**options, **own}
+
+
+@dataclasses.dataclass(frozen=True)
+class Places:
+    """Where one instance has its things."""
+
+    config: str
+    data: str
+    run: str
+    log: str
+    unit: str
+    kind: Kind = HOLDFAST
+
+    @classmethod
+    def of(cls, options: Options, kind: Kind = HOLDFAST) -> Places:
+        name = options["instance"]
+        config, data, run, log = (
+            f"{options[directory].rstrip('/')}/{name}" for directory in ("config_dir", "data_dir", "run_dir", "log_dir")
+        )
+        return cls(config, data, run, log, kind.word if name == "default" else f"{kind.word}-{name}", kind)
+
+    @property
+    def configuration(self) -> str:
+        return f"{self.config}/{self.kind.word}.hcl"
+
+    @property
+    def environment(self) -> str:
+        return f"{self.config}/environment"
+
+    @property
+    def ca(self) -> str:
+        return f"{self.config}/ca.pem"
+
+    @property
+    def certificate(self) -> str:
+        return f"{self.config}/tls.pem"
+
+    @property
+    def key(self) -> str:
+        return f"{self.config}/tls.key"
+
+    @property
+    def owed(self) -> str:
+        """Is there while the process has not been told yet to load its files again."""
+        return f"{self.config}/reload"
+
+    @property
+    def kept(self) -> str:
+        """The files that it ran with before the last switch."""
+        return f"{self.config}/previous"
+
+    @property
+    def unit_file(self) -> str:
+        return f"{SYSTEMD}/{self.unit}.service"
+
+    @property
+    def log_file(self) -> str:
+        return f"{self.log}/{self.kind.word}.log"
+
+
+class Addresses(t.NamedTuple):
+    """What a server is reached at, and where it listens."""
+
+    api: str
+    cluster: str
+    listen: str
+    cluster_listen: str
+
+    @classmethod
+    def of(cls, options: Options) -> Addresses:
+        """The given ones; else the cluster port is one above that of the API, and a server listens on all addresses."""
+        api = url(options["api_addr"])
+        above = endpoint(api)[1] + 1
+        cluster = url(options["cluster_addr"], above) if options["cluster_addr"] else url(api, above, keep=False)
+        return cls(api, cluster, options["listen_address"] or listener(api), options["cluster_listen_address"] or listener(cluster))
+
+
+def joins(options: Options, places: Places) -> list[dict[str, t.Any]]:
+    """The stanzas retry_join as the configuration has them: no empty keys; without a CA of their own they trust that of the listeners."""
+    result = []
+    for stanza in options["retry_join"] or []:
+        kept = {key: int(value) if key == "auto_join_port" else str(value) for key, value in stanza.items() if value not in (None, "")}
+        if options["_given"]["ca"] and not kept.get("leader_ca_cert") and not kept.get("leader_ca_cert_file"):
+            kept["leader_ca_cert_file"] = places.ca
+        result.append(kept)
+    return result
+
+
+def lasting(options: Options, kind: Kind = HOLDFAST) -> dict[str, t.Any]:
+    """The options without those that a running node takes up when it is told to reload."""
+    kept = {
+        table: {name: value for name, value in options[table].items() if name not in kind.reloaded}
+        for table in ("settings", "listener_settings")
+    }
+    return {**options, "log_level": None, "seal": "", "audit": "", **kept}
+
+
+def configuration(options: Options, places: Places, stanzas: t.Sequence[t.Mapping[str, t.Any]]) -> str:
+    """The configuration of one server (HCL), in the order in which people read it."""
+    addresses = Addresses.of(options)
+    head = {
+        "api_addr": addresses.api,
+        "cluster_addr": addresses.cluster,
+        "cluster_name": options["cluster_name"],
+        "log_level": options["log_level"],
+        "log_format": options["log_format"],
+    }
+    tls: dict[str, t.Any] = {"tls_disable": True}
+    if options["_given"]["tls"]:
+        tls = {"tls_cert_file": places.certificate, "tls_key_file": places.key, "tls_min_version": options["tls_min_version"]}
+    listening = {"address": addresses.listen, "cluster_address": addresses.cluster_listen, **tls}
+    settings = {**dict(places.kind.settings), **options["settings"]}
+    lines = [MANAGED, *_keys(head), *_keys(settings, ordered=True), "", *_storage(options, places, stanzas), ""]
+    lines += ['listener "tcp" {', *_keys(listening, "  "), *_keys(options["listener_settings"], "  ", ordered=True), "}"]
+    return "\n".join(lines) + "\n" + protected(options, places.kind)
+
+
+def protected(options: Options, kind: Kind) -> str:
+    """The end of a configuration, which may hold secrets: what protects the root key, and where the audit log goes."""
+    lines = []
+    for name, settings in sorted(json.loads(options["seal"] or "{}").items()):
+        lines += ["", f"seal {_string(name)} {{", *_keys(settings or {}, "  ", ordered=True), "}"]
+    for device in devices_in(json.loads(options["audit"] or "[]")) if kind.declares_audit else []:
+        given = {"description": device.description or None, "options": device.options}
+        lines += ["", f"audit {_string(device.type)} {_string(device.path)} {{", *_keys(given, "  "), "}"]
+    return "".join(f"{line}\n" for line in lines)
+
+
+def hidden(configuration: str) -> str:
+    """A configuration as everybody may see it: without a client's private key, and without the values in the blocks of `protected`."""
+    text = re.sub(r"(leader_client_key = ).*", rf"\1{HIDDEN}", configuration)
+    return re.sub(
+        r'^(?:seal|audit) "[^{]*\{\n.*?^\}', lambda block: re.sub(r" = .*", f" = {HIDDEN}", block[0]), text, flags=re.DOTALL | re.MULTILINE
+    )
+
+
+def without_joins(text: str) -> str:
+    """A configuration without what only a server reads that has no data yet."""
+    return re.sub(r"\n\n  retry_join(?:_as_non_voter = true| \{.*?\n  \})", "", text, flags=re.DOTALL)
+
+
+def _storage(options: Options, places: Places, stanzas: t.Sequence[t.Mapping[str, t.Any]]) -> list[str]:
+    raft = {"path": places.data, "node_id": options["node_id"]}
+    own = _keys(options["storage_settings"], "  ", ordered=True)
+    if options["storage"] != "raft":
+        ha_storage = ['ha_storage "raft" {', *_keys(raft, "  "), *_keys(options["ha_storage_settings"], "  ", ordered=True), "}"]
+        return [f'storage "{options["storage"]}" {{', *_keys({"table": options["postgresql_table"]}, "  "), *own, "}", "", *ha_storage]
+    lines = ['storage "raft" {', *_keys(raft, "  "), *own]
+    for stanza in stanzas:
+        lines += ["", "  retry_join {", *_keys(stanza, "    ", ordered=True), "  }"]
+    if stanzas and options["non_voter"] and "retry_join_as_non_voter" not in options["storage_settings"]:
+        lines += ["", "  retry_join_as_non_voter = true"]
+    return [*lines, "}"]
+
+
+def _keys(values: t.Mapping[str, t.Any], indent: str = "", ordered: bool = False) -> list[str]:
+    names = sorted(values) if ordered else values
+    return [f"{indent}{name} = {_value(values[name])}" for name in names if values[name] is not None]
+
+
+def _value(value: t.Any) -> str:
+    if isinstance(value, dict):
+        return "{ " + "".join(f"{_string(str(key))} = {_value(value[key])}, " for key in sorted(value)) + "}"
+    if isinstance(value, (list, tuple)):
+        return f"[{', '.join(_value(item) for item in value)}]"
+    return _string(value) if isinstance(value, str) else json.dumps(value)
+
+
+def _string(text: str) -> str:
+    """Quote a string for HCL. Its escapes are JSON's, except that it has no surrogate pairs and reads none inside `${…}`."""
+    escaped = "".join(f"\\U{ord(character):08x}" if ord(character) > 0xFFFF else json.dumps(character)[1:-1] for character in text)
+    return '"' + re.sub(r"\$(?=\{(?![^{}\\]*\}))", r"\\u0024", escaped) + '"'
+
+
+def _description(text: str) -> str:
+    """Escape a string for the Description line of a unit, where a line break or a final backslash would change the next line."""
+    return re.sub(r"[\x00-\x1f]|\\(?=\s*\Z)", "?", text).replace("%", "%%")
+
+
+def variables(options: Options) -> dict[str, str]:
+    """The environment of the process: what must not stand in the configuration."""
+    given = {str(name): str(value) for name, value in json.loads(options["service_environment"] or "{}").items()}
+    if options["storage"] == "postgresql" and options["postgresql_url"]:
+        given["BAO_PG_CONNECTION_URL"] = options["postgresql_url"]
+    return given
+
+
+def environment_file(given: t.Mapping[str, str]) -> str:
+    """In the form that systemd's EnvironmentFile and supervise.py read: every value in double quotes."""
+    return "".join('{}="{}"\n'.format(name, re.sub(r'(["\\`$])', r"\\\1", given[name])) for name in sorted(given))
+
+
+def environment_digest(given: t.Mapping[str, str], salt: str) -> str:
+    """Tells whether C(given) changed; "" without any. It becomes part of a hash that anybody on the host may read, so it takes long
+    to compute: a short password cannot be found by trying."""
+    if not given:
+        return ""
+    return hashlib.scrypt(json.dumps(given, sort_keys=True).encode(), salt=salt.encode(), n=2**14, r=8, p=1, dklen=16).hex()
+
+
+def audit_directories(options: Options) -> list[str]:
+    """Where the audit log is written, beside the data directory."""
+    return sorted({device.directory for device in devices_in(json.loads(options["audit"] or "[]")) if device.directory})
+
+
+def unit(options: Options, places: Places, account: str, home: str, has_environment: bool, extras: t.Sequence[str], digest: str) -> str:
+    """The systemd unit. C(home): the installation that it runs from. C(digest) stands in the process's environment."""
+    group = options["group"] if options["create_user"] else account
+    return UNIT.format(
+        managed=MANAGED,
+        node_id=_description(options["node_id"]),
+        cluster_name=_description(options["cluster_name"]),
+        account=account,
+        group=group or account,
+        digest=digest,
+        environment=f"EnvironmentFile={places.environment}\n" if has_environment else "",
+        command=" ".join(command(places, home)),
+        writable=" ".join([places.data, *audit_directories(options)]),
+        what=places.kind.name,
+        swap="" if places.kind == HOLDFAST else "MemorySwapMax=0\n",  # Only holdfast locks its keys in memory.
+        netlink=" AF_NETLINK" if "mdns" in extras or places.kind != HOLDFAST else "",  # they list the interfaces
+    )
+
+
+def command(places: Places, home: str) -> list[str]:
+    """What runs the node."""
+    return [f"{home}/bin/{places.kind.program}", "server", f"-config={places.configuration}"]
+
+
+def check(places: Places, home: str) -> list[str]:
+    """What judges the configuration before a switch; nothing where the server cannot."""
+    return [f"{home}/bin/{places.kind.program}", *places.kind.check, f"-config={places.configuration}"] if places.kind.check else []
+
+
+def certificate_digest(pem: str) -> str:
+    """Of the base64 text of the first certificate, without white space; "" when there is none."""
+    found = re.search(r"-----BEGIN CERTIFICATE-----([^-]+)-----END", pem)
+    return hashlib.sha256(re.sub(r"\s", "", found.group(1)).encode()).hexdigest() if found else ""
+
+
+UNIT = """{managed}
+[Unit]
+Description={what} node {node_id} of {cluster_name}
+Wants=network-online.target
+After=network-online.target
+StartLimitIntervalSec=0
+
+[Service]
+Type=notify
+NotifyAccess=main
+User={account}
+Group={group}
+Environment=HOLDFAST_CONFIG_HASH={digest}
+{environment}ExecStart={command}
+ExecReload=/bin/kill -HUP $MAINPID
+Restart=on-failure
+RestartSec=2
+# A large journal takes its time; supervise.py waits as long.
+TimeoutStartSec=300
+TimeoutStopSec=60
+LimitNOFILE=65536
+LimitCORE=0
+{swap}UMask=0077
+
+# What the node never needs, it cannot do.
+NoNewPrivileges=yes
+CapabilityBoundingSet=
+AmbientCapabilities=
+ProtectSystem=strict
+ReadWritePaths={writable}
+ProtectHome=yes
+PrivateTmp=yes
+PrivateDevices=yes
+ProtectKernelTunables=yes
+ProtectKernelModules=yes
+ProtectKernelLogs=yes
+ProtectControlGroups=yes
+ProtectClock=yes
+ProtectHostname=yes
+ProtectProc=invisible
+RestrictNamespaces=yes
+RestrictRealtime=yes
+RestrictSUIDSGID=yes
+RestrictAddressFamilies=AF_INET AF_INET6 AF_UNIX{netlink}
+LockPersonality=yes
+MemoryDenyWriteExecute=yes
+RemoveIPC=yes
+SystemCallArchitectures=native
+SystemCallFilter=@system-service
+SystemCallErrorNumber=EPERM
+
+[Install]
+WantedBy=multi-user.target
+"""

@@ -1,0 +1,107 @@
+# Copyright (c) 2026, the holdfast developers
+# Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
+# SPDX-License-Identifier: BSD-2-Clause
+
+"""What there is on a host, seen without a change. Private to holdfast.raft."""
+
+from __future__ import annotations
+
+import base64
+import dataclasses
+import glob
+import hashlib
+import json
+import mmap
+import os
+import re
+import socket
+import ssl
+
+from ansible_collections.holdfast.raft.plugins.module_utils._address import endpoint
+from ansible_collections.holdfast.raft.plugins.module_utils._host import config as files
+
+LOST = "lost+found"  # in the root of many file systems, and nobody's data
+
+
+@dataclasses.dataclass(frozen=True)
+class Installed:
+    """What is installed below a prefix: complete environments, and the one that C(current) points to ("" without one)."""
+
+    complete: tuple[str, ...]
+    current: str
+
+    @classmethod
+    def below(cls, prefix: str) -> Installed:
+        marks = glob.glob(os.path.join(glob.escape(prefix), "*", ".complete"))
+        found = [os.path.dirname(mark) for mark in marks if not os.path.islink(os.path.dirname(mark))]
+        link = os.path.join(prefix, "current")
+        return cls(tuple(sorted(map(os.path.basename, found))), os.path.basename(os.readlink(link)) if os.path.islink(link) else "")
+
+
+def in_use(place: str) -> bool:
+    """Whether a process or a unit runs from below C(place)."""
+    for path in (*glob.glob("/proc/[0-9]*/cmdline"), *glob.glob(f"{files.SYSTEMD}/*.service")):
+        text = text_of(path)
+        if text.startswith(f"{place}/") or f"={place}/" in text:
+            return True
+    return False
+
+
+def has_state(data: str) -> bool:
+    """Whether a data directory belongs to a cluster: it holds a Raft journal or the identity that belongs to one. OpenBao and Vault make
+    an empty journal at their first start."""
+    journal = os.path.join(data, "raft", "raft.db")  # of OpenBao or Vault
+    if os.path.exists(journal):
+        with open(journal, "rb") as stream:
+            return os.path.getsize(journal) > 0 and mmap.mmap(stream.fileno(), 0, access=mmap.ACCESS_READ).find(b"CurrentTerm") >= 0
+    places = (os.path.join(data, name) for name in ("raft", "identity"))
+    return any(os.path.isdir(path) and bool(set(os.listdir(path)) - {LOST}) for path in places)
+
+
+def storage(configuration: str) -> str:
+    """Where a configuration has its data: C(raft), or the kind and the table of a database; "" when there is none."""
+    found = re.search(r'^storage "(\w+)" \{(?:\s*table\s*=\s*("(?:[^"\\]|\\.)*"))?', configuration, re.MULTILINE)
+    return "" if not found else found.group(1) if not found.group(2) else f"{found.group(1)} {json.loads(found.group(2))}"
+
+
+def text_of(path: str) -> str:
+    """The content of a file, with its line ends as they are; "" when it is not there."""
+    try:
+        with open(path, encoding="utf-8", errors="replace", newline="") as stream:
+            return stream.read()
+    except OSError:
+        return ""
+
+
+def certificates(path: str) -> str:
+    """The certificates of a PEM file, and nothing else that stands in it."""
+    return "\n".join(re.findall(r"-----BEGIN CERTIFICATE-----.+?-----END CERTIFICATE-----", text_of(path), re.DOTALL))
+
+
+def hash_of_process(pid: int) -> str | None:
+    """The configuration's hash that a process was started with; None when it has ended. Raises PermissionError: only root may read it,
+    and in many containers not even root."""
+    try:
+        with open(f"/proc/{pid}/environ", "rb") as stream:
+            pairs = [pair.split(b"=", 1) for pair in stream.read().split(b"\0") if b"=" in pair]
+        return dict(pairs).get(b"HOLDFAST_CONFIG_HASH", b"").decode()
+    except PermissionError:
+        raise
+    except OSError:
+        return None
+
+
+def served(listen: str) -> str:
+    """The hash of the certificate that a listener shows, as _node_files.certificate_digest has it. "" when it shows none.
+
+    Nothing is verified and nothing is sent: the question is only whether the process has loaded the file that is there."""
+    host, port = endpoint(listen)
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    context.check_hostname = False
+    context.verify_mode = ssl.CERT_NONE
+    try:
+        place = {"0.0.0.0": "127.0.0.1", "::": "::1", "": "127.0.0.1"}.get(host, host)
+        with socket.create_connection((place, port), timeout=5) as plain, context.wrap_socket(plain) as stream:
+            return hashlib.sha256(base64.b64encode(stream.getpeercert(True) or b"")).hexdigest()
+    except (OSError, ValueError):
+        return ""

@@ -1,0 +1,91 @@
+# Copyright (c) 2026, the holdfast developers
+# Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
+# SPDX-License-Identifier: BSD-2-Clause
+
+"""OpenBao and Vault on a host: one program, from a file that their makers have published. Private to holdfast.raft."""
+
+from __future__ import annotations
+
+import fcntl
+import os
+import platform
+import shutil
+import typing as t
+
+from ansible.module_utils.basic import AnsibleModule
+
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError, Refused
+from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import Installed, in_use, text_of
+from ansible_collections.holdfast.raft.plugins.module_utils._host.release import Release, read
+from ansible_collections.holdfast.raft.plugins.module_utils._products import KINDS
+
+MARK = ".complete"
+
+
+class Program:
+    """See _types.Server. The mark of an installation is the digest of its program."""
+
+    target = ""
+    needs: t.Sequence[str] = ()
+
+    def __init__(self, module: AnsibleModule, prefix: str) -> None:
+        given = module.params["_given"]
+        self._release = Release(*given["release"])
+        self._kind, self._prefix, self._supervisor = KINDS[self._release.server], prefix, given.get("supervisor", "")
+
+    @property
+    def name(self) -> str:
+        wanted, host = self._release, platform.machine()
+        what = f"{wanted.server} {wanted.version}"
+        if wanted.processor != host:
+            raise Refused(
+                f"holdfast_release is {what} for the processor {wanted.processor}, and this host has {host}: set it to the file for "
+                "that, for this host alone. Nothing was changed"
+            )
+        name = f"{self._kind.word}-{wanted.version}"
+        if text_of(f"{self._prefix}/{name}/{MARK}") not in ("", wanted.digest):
+            raise Refused(
+                f"holdfast_release is another build of {what} than the one in {self._prefix}/{name}: add something to the version in the "
+                f"name of the file, such as {wanted.version}+2. Nothing was changed"
+            )
+        return name
+
+    def works(self, home: str) -> bool:
+        return os.access(f"{home}/bin/{self._kind.program}", os.X_OK)
+
+    def install(self, archive: str, home: str) -> None:
+        with open(f"{self._prefix}/.lock", "w", encoding="utf-8") as lock:
+            fcntl.flock(lock, fcntl.LOCK_EX)  # several instances of one host may install at the same time
+            if not os.path.exists(f"{home}/{MARK}"):
+                self._fill(archive, home)
+            before = Installed.below(self._prefix)
+            if before.current != os.path.basename(home):
+                _point(f"{self._prefix}/current", os.path.basename(home))
+                for name in before.complete:
+                    if name not in (os.path.basename(home), before.current) and not in_use(f"{self._prefix}/{name}"):
+                        shutil.rmtree(f"{self._prefix}/{name}")
+
+    def _fill(self, archive: str, home: str) -> None:
+        shutil.rmtree(home, ignore_errors=True)  # what an interrupted run left
+        for directory in ("bin", "libexec"):
+            os.makedirs(f"{home}/{directory}")
+        program = f"{home}/bin/{self._kind.program}"
+        if read(archive, program).digest != self._release.digest:
+            raise RaftError(f"{archive} has changed since the controller has read it: run again")
+        os.chmod(program, 0o755)
+        with open(program, "rb") as written:
+            os.fsync(written.fileno())
+        shutil.copyfile(self._supervisor, f"{home}/libexec/supervise.py")
+        with open(f"{home}/{MARK}", "w", encoding="utf-8") as mark:
+            mark.write(self._release.digest)
+            mark.flush()
+            os.fsync(mark.fileno())
+
+
+def _point(link: str, name: str) -> None:
+    """At any moment it leads to the old place or the new one."""
+    partial = f"{link}.new"
+    if os.path.lexists(partial):
+        os.unlink(partial)
+    os.symlink(name, partial)
+    os.replace(partial, link)

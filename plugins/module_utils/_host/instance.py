@@ -1,0 +1,430 @@
+# Copyright (c) 2026, the holdfast developers
+# Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
+# SPDX-License-Identifier: BSD-2-Clause
+
+"""One node on one host: looked at, brought to what it should be, switched and removed. Private to holdfast.raft.
+
+A process runs with the files that it was started with. One that is out of date keeps them, and its version, until it is switched:
+it would take up new ones after a crash, too. A switch that does not work is undone.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import fcntl
+import glob
+import grp
+import hashlib
+import json
+import os
+import pwd
+import shutil
+import typing as t
+
+from ansible.module_utils.basic import AnsibleModule
+
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError, Refused
+from ansible_collections.holdfast.raft.plugins.module_utils._host import config as files
+from ansible_collections.holdfast.raft.plugins.module_utils._host import conflicts as neighbours
+from ansible_collections.holdfast.raft.plugins.module_utils._host import facts as sight
+from ansible_collections.holdfast.raft.plugins.module_utils._host.access import out_of_reach
+from ansible_collections.holdfast.raft.plugins.module_utils._host.changes import Changes, Owner, amend, bring_back, keep
+from ansible_collections.holdfast.raft.plugins.module_utils._host.install_binary import Program
+from ansible_collections.holdfast.raft.plugins.module_utils._host.install_holdfast import Holdfast
+from ansible_collections.holdfast.raft.plugins.module_utils._host.installer import Server
+from ansible_collections.holdfast.raft.plugins.module_utils._host.ownership import CLUSTER, LEFT, check_kind, kind_here, why_it_stays
+from ansible_collections.holdfast.raft.plugins.module_utils._host.removal import drop, left_over, removable, remove
+from ansible_collections.holdfast.raft.plugins.module_utils._host.service import Process, Service, Start, Systemd
+from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST, KINDS
+from ansible_collections.holdfast.raft.plugins.module_utils._seal import blocks
+
+Result = t.Dict[str, t.Any]
+COMMANDS = "/usr/local/bin"  # where sudo finds them too
+LISTED = 5
+NOT_SWITCHED = "it could not be switched to its new configuration or version"
+
+
+class ArchiveNeeded(Exception):
+    """The version is not installed here, and its archive is not on this host yet. C(target) is what it must hold wheels for."""
+
+    def __init__(self, target: str) -> None:
+        super().__init__(target)
+        self.target = target
+
+
+class Node:
+    """One instance. C(dry): nothing is changed, only predicted."""
+
+    def __init__(self, module: AnsibleModule, dry: bool) -> None:
+        given = module.params["_given"]
+        self._release: list[str] = (given or {}).get("release") or []
+        self.kind = KINDS[self._release[0]] if self._release else HOLDFAST if given else kind_here(module.params)
+        self.options = files.named(module.params, self.kind)
+        self.places = files.Places.of(self.options, self.kind)
+        self.changes = Changes(module, dry)
+        self.prefix = self.options["prefix"].rstrip("/")
+        self._module = module
+        self._process = Process(module, self.places, self.prefix)
+        manager = self.options["service_manager"]
+        systemd = manager == "systemd" or (manager == "auto" and os.path.isdir("/run/systemd/system"))
+        self._service: Service = Systemd(module, self.places) if systemd else self._process
+        self._systemd = systemd
+        self._account = self.options["user"] if self.options["create_user"] else pwd.getpwuid(os.getuid()).pw_name
+
+    def look(self) -> Result:
+        """What is there. C(running), C(has_data) (Raft state), C(storage) (see _node_sight.storage), C(ca) and C(certificate) as PEM."""
+        return {
+            "server": " ".join(self._release[:2]) or self.kind.name,
+            "configuration": self.places.configuration,
+            "running": self._service.running() is not None,
+            "has_data": sight.has_state(self.places.data),
+            "storage": sight.storage(sight.text_of(self.places.configuration)),
+            "ca": sight.certificates(self.places.ca),
+            "certificate": sight.certificates(self.places.certificate),
+            "log_command": self._service.log_command,
+        }
+
+    def present(self, switch: bool, always: bool = False) -> Result:
+        """Installs, configures and starts it. C(switch): one that is out of date is restarted; C(always): any one that runs is.
+
+        Raises ArchiveNeeded, with nothing done yet, and RaftError.
+        """
+        found = self.look()
+        self._refuse(found)
+        start, texts = self._wanted()
+        found["seal"] = self._seal(texts[self.places.configuration])
+        fault = self._out_of_reach(start.home, self._server.needs)
+        if fault:
+            raise Refused(f"{fault}. Nothing was changed")
+        owed = found["running"] and os.path.exists(self.places.owed)  # a run was cut off before the process had read its files again
+        if owed and not self.changes.dry:
+            bring_back(self.places.kept)
+            os.unlink(self.places.owed)
+        self._install(start)
+        self._surround()
+        hashes = (self._service.running() or "").split("-"), start.digest.split("-")
+        # A server that holds data has no use for retry_join: other stanzas wait for its next start.
+        outdated = found["running"] and (hashes[0][0] != hashes[1][0] or (not found["has_data"] and hashes[0] != hashes[1]))
+        restarted = found["running"] and (always or (outdated and switch))
+        if restarted:
+            self.changes.do("restart", lambda: self._switch(start, texts))
+            self.changes.preview(lambda: self._write(texts))
+        elif not outdated:
+            if found["running"] and (owed or self._differs(texts[self.places.configuration])):
+                self.changes.do("reload", lambda: self._reload(start, texts))
+                self.changes.preview(lambda: self._write(texts))
+            else:
+                self._write(texts)
+            if not found["running"] or not self._service.settled():
+                self.changes.do("start", lambda: self._service.start(start))
+        if found["running"] and not restarted and "reload" not in self.changes.done and self._stale():
+            self.changes.do("reload", self._service.reload)
+        return {**found, "restart": bool(outdated and not restarted), "version": os.path.basename(start.home)}
+
+    def _seal(self, configuration: str) -> blocks.HostSeal:
+        """Describe the seal that the host has, and the one of the new configuration."""
+        variables = files.variables(self.options)
+        elsewhere = blocks.is_set_elsewhere(self.options["settings"], variables)
+        missing = blocks.missing_settings(json.loads(self.options["seal"] or "{}"), variables, self.kind == HOLDFAST)
+        return blocks.HostSeal(
+            configured=blocks.describe(sight.text_of(self.places.configuration)),
+            wanted=None if elsewhere else blocks.describe(configuration),
+            missing=[] if missing and self._service.altered else missing,  # A drop-in file of the unit may set the variables.
+        )
+
+    def previous(self) -> Result:
+        """Has a switched node run as before; one that was not switched, or has no way back, stays as it is."""
+        if os.path.exists(self.places.kept) and self.options["way_back"]:
+            self.changes.do("back", self._back)
+        return self.look()
+
+    def _back(self) -> None:
+        if bring_back(self.places.kept):
+            self._service.again()
+
+    def absent(self) -> Result:
+        """Stops it and removes what is its own; with the last instance of the host also the installed versions, empty directories and the
+        account. Nothing that others have put there is touched. C(kept) says why a server stays that O(remove_only) protects."""
+        found = self.look()
+        only = self.options["remove_only"]
+        if self.changes.dry and only == LEFT:  # where nothing is changed, it has not left yet
+            only = CLUSTER
+        kept = neighbours.others(self.places, self._service.unit) or why_it_stays(
+            sight.text_of(self.places.configuration), only, self.options["cluster_name"], found["running"]
+        )
+        if kept:
+            self._module.warn(kept)
+            return {**found, "kept": kept}
+        if found["running"] or (self._systemd and os.path.exists(self.places.unit_file)):
+            self.changes.do("stop", self._service.stop)
+        places = self.places
+        left = [] if self.changes.dry else _processes(f"-config={places.configuration}")
+        if left:
+            raise Refused(
+                f"the node still runs (PID {left[0]}), and not under {'systemd' if self._systemd else 'the supervisor'}; its data were not "
+                "removed. Name what runs it with holdfast_node_service_manager, or stop it"
+            )
+        # The configuration last: it tells the next run whose server this was, when something could not be removed.
+        faults: list[str] = []
+        for directories in ((places.data, places.run, places.log), (places.config,)):
+            for directory in filter(removable, directories):
+                self.changes.do(f"no {directory}", lambda directory=directory: faults.extend(remove(directory)))  # type: ignore[misc]
+            _complain(faults)
+        if os.path.isdir(self.prefix) and not self.changes.dry:
+            with open(os.path.join(self.prefix, ".lock"), "w", encoding="utf-8") as lock:
+                fcntl.flock(lock, fcntl.LOCK_EX)  # instances of one host may leave at the same time
+                self._leave()
+        return {**found, "running": False, "has_data": False, "kept": ""}
+
+    def _refuse(self, found: Result) -> None:
+        """What could never work, or would harm others, before anything changes."""
+        options, there = self.options, found["storage"] if found["has_data"] else ""
+        if not options["_given"].get("looks"):
+            check_kind(self._module.params, self.kind)
+        wanted = "raft" if options["storage"] == "raft" else f"{options['storage']} {options['postgresql_table']}"
+        if there and there != wanted:
+            raise Refused(
+                f"holdfast_storage: this server's cluster has its data in {_place(there)}, and the inventory says {_place(wanted)}. Data "
+                "does not move from one storage to another: build a new cluster for that, under another name. Nothing was changed"
+            )
+        looks = options["_given"].get("looks")
+        other = "" if looks else neighbours.in_the_way(options, self.places, self._service.pid, self._service.unit)
+        if other:
+            raise Refused(f"{other}. Nothing was changed")
+
+    def _out_of_reach(self, home: str, interpreter: t.Sequence[str]) -> str:
+        """What the server would not find. A host that is only rebooted has it, and a changed unit may show it."""
+        if self.options["_given"].get("looks") or self._service.altered:
+            return ""
+        return out_of_reach(self.options, self.places, home, interpreter, self._systemd)
+
+    def _wanted(self) -> tuple[Start, dict[str, str]]:
+        """What the process is to run with, and the files for it."""
+        options, places = self.options, self.places
+        package = options["_given"]
+        self._server: Server = Holdfast(self._module) if self.kind == HOLDFAST else Program(self._module, self.prefix)
+        home = f"{self.prefix}/{self._server.name}"
+        given = files.variables(options)
+        stanzas = files.joins(options, places)
+        bare = files.configuration(files.lasting(options, self.kind), places, [])
+
+        def unit(digest: str) -> str:
+            if not self._systemd:
+                return ""
+            return files.unit(options, places, self._account, home, bool(given), package["extras"], digest)
+
+        protected = files.protected(options, self.kind)
+        secret = files.environment_digest({**given, **({"": protected} if protected else {})}, options["node_id"])
+        digest = hashlib.sha256("\0".join((bare, home, unit(""), secret)).encode()).hexdigest()
+        digest += f"-{hashlib.sha256(json.dumps(stanzas, sort_keys=True).encode()).hexdigest()[:8]}"
+        listen = files.Addresses.of(options).listen
+        start = Start(home, self._account if options["create_user"] else "", bool(given), digest, listen)
+        texts = {places.environment: files.environment_file(given), places.configuration: files.configuration(options, places, stanzas)}
+        if self._systemd:
+            texts[places.unit_file] = unit(digest)
+        return start, texts
+
+    def _install(self, start: Start) -> None:
+        name, installed = os.path.basename(start.home), sight.Installed.below(self.prefix)
+        if name in installed.complete and installed.current == name and self._works(start.home):
+            return
+        archive = self.options["_given"]["path"]
+        if not archive and not self.changes.dry:
+            raise ArchiveNeeded(self._server.target)
+        self.changes.do(f"version {name}", lambda: self._run_installer(archive, start.home))
+
+    def _works(self, home: str) -> bool:
+        """Whether the server can run from an installation, whose Python may have gone, or be one that it cannot reach."""
+        return self._server.works(home) and not self._out_of_reach(home, [f"{home}/bin/python"])
+
+    def _run_installer(self, archive: str, home: str) -> None:
+        """It makes anew what has no mark."""
+        mark = f"{home}/.complete"
+        if os.path.exists(mark) and not self._works(home):
+            with contextlib.suppress(FileNotFoundError):  # another instance of this host was faster
+                os.unlink(mark)
+        os.makedirs(self.prefix, 0o755, exist_ok=True)
+        self._server.install(archive, home)
+
+    def _owner(self, mode: int) -> Owner:
+        """Of what the process reads: with an account of its own it cannot change that."""
+        if not self.options["create_user"]:
+            return Owner(None, None, mode & 0o700)
+        return Owner("root", self._group(), mode)
+
+    def _its_own(self, mode: int) -> Owner:
+        """Of what only the account of the process has a right to."""
+        options = self.options
+        return Owner(options["user"], options["group"] or options["user"], mode) if options["create_user"] else Owner(None, None, mode)
+
+    def _group(self) -> str:
+        """The group that the process has. The supervisor gives it that of its account, whatever the option says."""
+        wanted = str(self.options["group"] or self.options["user"])
+        if self._systemd:
+            return wanted
+        try:
+            return grp.getgrgid(pwd.getpwnam(self.options["user"]).pw_gid).gr_name
+        except KeyError:  # a prediction: there is no account yet
+            return wanted
+
+    def _surround(self) -> None:
+        """Account, directories, certificates, and what keeps others from restarting the node."""
+        options, places, changes = self.options, self.places, self.changes
+        if options["create_user"]:
+            changes.account(options["user"], options["group"] or options["user"], options["data_dir"])
+        own = self._its_own(0o700)
+        wanted = {options["config_dir"]: self._owner(0o750), options["data_dir"]: own}
+        instance = {places.config: self._owner(0o750), places.data: own}
+        if not self._systemd:
+            # The supervisor's own: as root it believes what is in them, so they are nothing that a server could change.
+            its = Owner("root", "root", 0o700) if options["create_user"] else Owner(None, None, 0o700)
+            wanted.update({options["run_dir"]: its, options["log_dir"]: its})
+            instance.update({places.run: its, places.log: its})
+        for directory, owner in wanted.items():
+            # One that is there may be everybody's, such as /var/log. Those of the supervisor were the account's in an earlier version.
+            supervised = not self._systemd and directory in (options["run_dir"], options["log_dir"])
+            if not os.path.isdir(directory) or (supervised and self._has_account(directory)) or left_over(directory, owner.mode):
+                changes.directory(directory, owner)
+        for directory, owner in instance.items():
+            changes.directory(directory, owner)
+        for directory in filter(lambda path: not os.path.isdir(path), files.audit_directories(options)):
+            changes.directory(directory, own)
+        for path, name in ((places.ca, "tls_ca_content"), (places.certificate, "tls_cert_content"), (places.key, "tls_key_content")):
+            if options[name]:
+                changes.file(path, options[name], self._owner(0o640))
+        if self._systemd:
+            for directory in files.NEEDRESTART:
+                if not os.path.isdir(directory):
+                    changes.directory(directory, Owner("root", "root", 0o755))
+            changes.file(self._left_alone, files.LEFT_ALONE.replace("WORD", self.kind.word), Owner("root", "root", 0o644), shown=str)
+            there = any(os.path.lexists(f"{place}/{self.kind.program}") for place in (COMMANDS, "/usr/bin"))
+            if not there and os.path.isdir(COMMANDS):
+                changes.do(self._command, lambda: os.symlink(self._program, self._command))
+
+    @property
+    def _program(self) -> str:
+        """The command line, of whichever version is current."""
+        return f"{self.prefix}/current/bin/{self.kind.program}"
+
+    @property
+    def _command(self) -> str:
+        return f"{COMMANDS}/{self.kind.program}"
+
+    @property
+    def _left_alone(self) -> str:
+        return f"{files.NEEDRESTART[-1]}/{self.kind.word}.conf"
+
+    def _has_account(self, directory: str) -> bool:
+        """Whether C(directory) belongs to the account of the node, and that has fewer rights than root."""
+        try:
+            account = pwd.getpwnam(self.options["user"]).pw_uid if self.options["create_user"] else 0
+        except KeyError:
+            return False
+        return account != 0 and os.stat(directory).st_uid == account
+
+    def _differs(self, configuration: str) -> bool:
+        """Whether there is something in it for a process that runs."""
+        return files.without_joins(sight.text_of(self.places.configuration)) != files.without_joins(configuration)
+
+    def _reload(self, start: Start, texts: t.Mapping[str, str]) -> None:
+        """Has the process read new files, which it can start with, too."""
+        places = self.places
+        keep(places.kept, [places.configuration, places.environment, *self._service.files])
+        with open(places.owed, "w", encoding="utf-8"):
+            pass
+        try:
+            self._write(texts)
+            self._process.check(start)
+        except (RaftError, OSError) as exc:
+            bring_back(places.kept)
+            os.unlink(places.owed)
+            raise RaftError(f"{NOT_SWITCHED}, and runs with the old ones. The reason: {exc}") from exc
+        self._service.reload()
+        os.unlink(places.owed)
+        shutil.rmtree(places.kept)  # it was not switched, so there is no way back
+
+    def _stale(self) -> bool:
+        """Whether the listener shows another certificate than the file: a run may have been cut off before the reload."""
+        wanted = files.certificate_digest(self.options["tls_cert_content"] or "")
+        return bool(wanted) and sight.served(files.Addresses.of(self.options).listen) not in ("", wanted)
+
+    def _write(self, texts: t.Mapping[str, str]) -> None:
+        places = self.places
+        for path, text in texts.items():
+            if path == places.unit_file:
+                self.changes.file(path, text, Owner("root", "root", 0o644), shown=str)
+            elif path == places.environment:
+                owner = Owner("root", "root", 0o600) if self.options["create_user"] else Owner(None, None, 0o600)
+                self.changes.file(path, text, owner) if text else self.changes.no_file(path)
+            else:
+                secret = files.hidden(text) != text
+                self.changes.file(path, text, self._its_own(0o600) if secret else self._owner(0o640), shown=files.hidden)
+
+    def _switch(self, start: Start, texts: t.Mapping[str, str]) -> None:
+        places, stopped = self.places, False
+        keep(places.kept, [places.configuration, places.environment, *self._service.files])
+        try:
+            self._write(texts)
+            self._process.check(start)
+            amend(places.kept, places.configuration, lambda old: blocks.for_rollback(old, texts[places.configuration]))
+            stopped = True
+            self._service.restart(start)
+        except (RaftError, OSError) as exc:
+            if stopped and not self.options["way_back"]:
+                raise RaftError(
+                    "it does not run with its new version, and stays down, since the one before cannot follow the newer one that leads the "
+                    f"cluster. The reason: {exc}. Correct that, and run again; the only way back is a snapshot from before the upgrade, in "
+                    "a new cluster"
+                ) from exc
+            now = "runs with the old ones"
+            if bring_back(places.kept) and stopped:
+                try:
+                    self._service.again()
+                except RaftError as again:
+                    now = f"does not run with the old ones either ({again})"
+            raise RaftError(f"{NOT_SWITCHED}, and {now}. The reason: {exc}") from exc
+
+    def _leave(self) -> None:
+        """What the instances of a host share, after the last of them. Another one keeps a directory here, or runs from here."""
+        options = self.options
+        units = filter(neighbours.is_ours, map(sight.text_of, glob.glob(f"{files.SYSTEMD}/{self.kind.word}*.service")))
+        spared = files.NEEDRESTART if self._systemd and not any(units) else ()
+        if spared:
+            self.changes.no_file(self._left_alone)
+        shared = [options["config_dir"], options["data_dir"], options["run_dir"], options["log_dir"]]
+        configured, stored = (glob.glob(os.path.join(glob.escape(path), "*")) for path in shared[:2])
+        if any(os.path.exists(f"{path}/{kind.word}.hcl") for path in configured for kind in KINDS.values()):
+            return
+        if any(map(sight.has_state, stored)) or sight.in_use(self.prefix):
+            return
+        for path in glob.glob(os.path.join(glob.escape(self.prefix), "*", ".complete")):
+            if not os.path.islink(os.path.dirname(path)):
+                _complain(remove(os.path.dirname(path)))
+        for name in ("current", ".lock"):
+            if os.path.lexists(os.path.join(self.prefix, name)):
+                os.unlink(os.path.join(self.prefix, name))
+        if os.path.islink(self._command) and os.readlink(self._command) == self._program:
+            os.unlink(self._command)
+        self.changes.done += [f"no {path}" for path in (*shared, self.prefix, *reversed(spared)) if drop(path)]
+        if options["create_user"]:
+            self.changes.no_account(options["user"], options["data_dir"])
+
+
+def _complain(faults: list[str]) -> None:
+    """Raises RaftError for what could not be removed."""
+    if faults:
+        more = f" and {len(faults) - LISTED} more" if len(faults) > LISTED else ""
+        raise RaftError(
+            f"the node was stopped, but this could not be removed: {', '.join(faults[:LISTED])}{more}. Make it removable, and run again"
+        )
+
+
+def _processes(word: str) -> list[int]:
+    """Those that were started with C(word) as an argument."""
+    found = ((path.split("/")[2], sight.text_of(path).split("\0")) for path in glob.glob("/proc/[0-9]*/cmdline"))
+    return [int(pid) for pid, words in found if word in words]
+
+
+def _place(storage: str) -> str:
+    kind, _blank, table = storage.partition(" ")
+    return f"the table {table} of {kind}" if table else kind

@@ -1,0 +1,95 @@
+# Copyright (c) 2026, the holdfast developers
+# Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
+# SPDX-License-Identifier: BSD-2-Clause
+
+"""Whose server is on a host, before it is removed with its data. Private to holdfast.raft."""
+
+from __future__ import annotations
+
+import http.client
+import json
+import re
+import ssl
+import time
+import typing as t
+
+from ansible_collections.holdfast.raft.plugins.module_utils._address import endpoint
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import Refused
+from ansible_collections.holdfast.raft.plugins.module_utils._host.config import MANAGED, Options, Places, named
+from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import text_of
+from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST, KINDS, Kind
+
+ANY, CLUSTER, LEFT = "any", "cluster", "left"
+PATIENCE = 20.0  # seconds: a server learns of its removal from the others
+HERE = {"0.0.0.0": "127.0.0.1", "::": "::1", "": "127.0.0.1"}
+
+
+def kind_here(options: Options) -> Kind:
+    """Which server of the cluster is on this host, by its configuration: the inventory may not say it any more."""
+    return next((kind for kind, cluster, _places in _ours(options) if cluster == options["cluster_name"]), HOLDFAST)
+
+
+def check_kind(options: Options, wanted: Kind) -> None:
+    """Raises Refused where a server of another kind has the name or the place of the one that is wanted: none can read another's data."""
+    own = Places.of(named(options, wanted), wanted)
+    for kind, cluster, places in _ours(options):
+        if kind != wanted and (cluster == options["cluster_name"] or places.config == own.config):
+            way = "leave out holdfast_release" if kind == HOLDFAST else f"set holdfast_release to a release of {kind.name}"
+            raise Refused(
+                f"this host has a server of {kind.name} in the cluster {cluster} ({places.configuration}), and one of {wanted.name} cannot "
+                f"read its data: {way}, or remove that cluster first, with the playbook clean. Nothing was changed"
+            )
+
+
+def _ours(options: Options) -> t.Iterator[tuple[Kind, str, Places]]:
+    """Servers that holdfast_node has made as this instance of the host, and the names of their clusters."""
+    for kind in KINDS.values():
+        places = Places.of(named(options, kind), kind)
+        text = text_of(places.configuration)
+        if text.startswith(MANAGED):
+            yield kind, setting(text, "cluster_name"), places
+
+
+def why_it_stays(configuration: str, only: str, cluster: str, running: bool) -> str:
+    """Why the server of this host is not to be removed; "" when it may be. C(configuration) is the text that it was started with, C(only)
+    one of the words above, C(cluster) the name of the cluster whose server may go."""
+    if only == ANY or not configuration:
+        return ""
+    found = setting(configuration, "cluster_name")
+    if found != cluster:
+        return f"the server on this host belongs to the cluster {found}, not to {cluster}: it and its data stay"
+    ends = time.monotonic() + PATIENCE
+    while only == LEFT and running and is_member(configuration):
+        if time.monotonic() >= ends:
+            return "the server on this host says that it is a member of its cluster: it and its data stay"
+        time.sleep(0.5)
+    return ""
+
+
+def setting(configuration: str, name: str) -> str:
+    """A text in a configuration that holdfast_node has written; "" when it is not there."""
+    found = re.search(rf'^\s*{name} = ("(?:[^"\\]|\\.)*")', configuration, re.MULTILINE)
+    return t.cast(str, json.loads(found.group(1))) if found else ""
+
+
+def is_member(configuration: str) -> bool:
+    """Whether the server says that it has a cluster's data and was not removed. One that does not answer has nothing to say.
+
+    Its certificate is not verified, for nothing is sent that would be secret."""
+    host, port = endpoint(setting(configuration, "address"))
+    host = HERE.get(host, host)
+    if setting(configuration, "tls_cert_file"):
+        context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+        context.check_hostname = False
+        context.verify_mode = ssl.CERT_NONE
+        client: http.client.HTTPConnection = http.client.HTTPSConnection(host, port, timeout=5, context=context)
+    else:
+        client = http.client.HTTPConnection(host, port, timeout=5)
+    try:
+        client.request("GET", "/v1/sys/seal-status")
+        about = json.loads(client.getresponse().read(65536))
+        return bool(about["initialized"]) and about.get("removed_from_cluster") is False
+    except (OSError, http.client.HTTPException, ValueError, LookupError, TypeError):
+        return False
+    finally:
+        client.close()

@@ -1,0 +1,144 @@
+# Copyright (c) 2026, the holdfast developers
+# Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
+# SPDX-License-Identifier: BSD-2-Clause
+
+"""Release files of OpenBao and Vault, as their makers publish them: what is in one, read without running anything of it.
+Private to holdfast.raft."""
+
+from __future__ import annotations
+
+import bz2
+import gzip
+import hashlib
+import lzma
+import os
+import re
+import tarfile
+import typing as t
+import zipfile
+import zlib
+
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._products import OPENBAO, VAULT, Kind
+
+EXAMPLE = "openbao_2.6.2_linux_amd64.tar.gz"
+# Of an ELF header, as the kernel calls them.
+PROCESSORS = {3: "i686", 21: "ppc64le", 22: "s390x", 40: "armv7l", 62: "x86_64", 183: "aarch64", 243: "riscv64"}
+LINUX = (0, 3)
+# Where the sources of a program are, which a program in Go says.
+SOURCES = {OPENBAO: b"github.com/openbao/openbao", VAULT: b"github.com/hashicorp/vault"}
+PACKED: dict[bytes, t.Callable[[t.Any], t.Any]] = {b"\x1f\x8b": gzip.open, b"\xfd7": lzma.open, b"BZ": bz2.open}
+RPM = b"\xed\xab\xee\xdb"
+ZSTD = b"\x28\xb5"
+DAMAGED = (OSError, EOFError, ValueError, RuntimeError, tarfile.TarError, zipfile.BadZipFile, zlib.error, lzma.LZMAError)
+PIECE = 1 << 20
+
+
+class Release(t.NamedTuple):
+    """C(digest): the SHA-256 of the program, whatever it was packed in."""
+
+    server: str
+    version: str
+    processor: str
+    digest: str
+
+
+def is_release(path: str) -> bool:
+    """Whether C(path) is to be read here: the archive of holdfast is a tar that begins with its installer."""
+    try:
+        with tarfile.open(path) as tar:
+            return getattr(tar.next(), "name", "") != "install.py"
+    except DAMAGED:
+        return True
+
+
+def read(path: str, target: str = "") -> Release:
+    """What a release file holds; its program is written to C(target). Raises RaftError with what is wrong with the file."""
+    found = None
+    try:
+        with open(path, "rb") as stream, open(target or os.devnull, "wb") as copy:
+            for name, content in _contents(stream):
+                kind = next((kind for kind in SOURCES if kind.program == os.path.basename(name)), None)
+                head = content.read(PIECE) if kind and not found else b""
+                if kind and head[:4] == b"\x7fELF" and head[7] in LINUX:
+                    found = _read(path, kind, head, content, copy)
+    except DAMAGED as exc:
+        if isinstance(exc, OSError) and exc.errno:
+            raise RaftError(f"{path} cannot be read: {exc.strerror}") from None
+        raise RaftError(f"{path} is damaged, or no release file ({exc}): fetch it again") from None
+    if found is None:
+        raise RaftError(f"{path} holds no server for Linux: give a .tar.gz, .zip or .deb of OpenBao or Vault, or an archive of holdfast")
+    return found
+
+
+def _read(path: str, kind: Kind, head: bytes, content: t.IO[bytes], copy: t.IO[bytes]) -> Release:
+    """Of the program that begins with C(head)."""
+    named = re.search(r"_v?(\d+\.\d+\.\d+)([0-9A-Za-z.+~-]*)_", os.path.basename(path))
+    if named is None:
+        raise RaftError(f"the name of {path} does not say the version: give it the one under which it was published, such as {EXAMPLE}")
+    digest, missing, before, piece = hashlib.sha256(), {SOURCES[kind], named.group(1).encode()}, b"", head
+    while piece:
+        digest.update(piece)
+        copy.write(piece)
+        missing = {word for word in missing if word not in before + piece} if missing else missing
+        before, piece = piece[-64:], content.read(PIECE)
+    if missing:
+        raise RaftError(
+            f"{path} holds a program {kind.program} that is not {kind.name} {named.group(1)}: give a release file under the name "
+            f"that it was published with, such as {EXAMPLE}"
+        )
+    number = int.from_bytes(head[18:20], "little" if head[5] == 1 else "big")
+    return Release(kind.name, "".join(named.groups()), PROCESSORS.get(number, f"number {number}"), digest.hexdigest())
+
+
+class _Part:
+    """The next C(size) bytes of a file."""
+
+    def __init__(self, stream: t.IO[bytes], size: int) -> None:
+        self._stream, self._left = stream, size
+
+    def read(self, size: int = -1) -> bytes:
+        found = self._stream.read(self._left if size < 0 else min(size, self._left))
+        self._left -= len(found)
+        return found
+
+
+def _contents(stream: t.IO[bytes]) -> t.Iterator[tuple[str, t.IO[bytes]]]:
+    """Name and content of each file in a .tar.gz, .zip or .deb, to be read in this order."""
+    if stream.read(len(RPM)) == RPM:
+        raise RaftError(f"{stream.name} is an rpm package, which cannot be unpacked here: fetch the .tar.gz or .zip of the same release")
+    if zipfile.is_zipfile(stream):
+        with zipfile.ZipFile(stream) as packed:
+            for entry in packed.infolist():
+                with packed.open(entry) as content:
+                    yield entry.filename, content
+        return
+    size = stream.seek(0, os.SEEK_END)
+    stream.seek(0)
+    if stream.read(8) != b"!<arch>\n":
+        stream.seek(0)
+        yield from _unpacked(stream, size)
+        return
+    while header := stream.read(60):  # of a .deb: its files are in data.tar
+        size = int(header[48:58])
+        if header.startswith(b"data.tar"):
+            yield from _unpacked(stream, size)
+            return
+        stream.seek(size + size % 2, os.SEEK_CUR)
+
+
+def _unpacked(stream: t.IO[bytes], size: int) -> t.Iterator[tuple[str, t.IO[bytes]]]:
+    """The files of a tar, which is read to its very end: there is the sum that says whether it is whole."""
+    start = stream.read(2)
+    stream.seek(-len(start), os.SEEK_CUR)
+    if start == ZSTD:
+        raise RaftError(f"{stream.name} is packed with zstd, which Python cannot read: fetch the .zip or .tar.gz of the same release")
+    part: t.Any = _Part(stream, size)
+    plain = PACKED[start](part) if start in PACKED else part
+    with tarfile.open(fileobj=plain, mode="r|") as tar:
+        for member in tar:
+            content = tar.extractfile(member)
+            if content is not None:
+                yield member.name, content
+    while plain.read(PIECE):
+        pass

@@ -1,0 +1,434 @@
+# Copyright (c) 2026, the holdfast developers
+# Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
+# SPDX-License-Identifier: BSD-2-Clause
+
+"""A small CA for the API listeners, on the cryptography library. Private to holdfast.raft.
+
+Keys are EC P-256. A renewal keeps the key, so a renewed CA goes on vouching for what it signed.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import dataclasses
+import datetime
+import ipaddress
+import os
+import re
+import tempfile
+import typing as t
+
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import CustodyError, RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._pki import x509 as pki_x509
+from ansible_collections.holdfast.raft.plugins.module_utils._pki.x509 import issued_by, not_after, not_before
+from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import VAULT_HEADER
+
+try:
+    from cryptography import x509
+    from cryptography.exceptions import UnsupportedAlgorithm
+    from cryptography.hazmat.primitives import hashes, serialization
+    from cryptography.hazmat.primitives.asymmetric import ec
+    from cryptography.x509.oid import ExtendedKeyUsageOID, NameOID
+except ImportError:
+    pass  # _x509.require_library tells
+
+LONGEST_NAME = 64  # characters (RFC 5280, ub-common-name)
+MOST_DAYS = 36500
+CLOCK_SKEW = datetime.timedelta(minutes=5)
+EXPOSED = 0o026  # rights at a key that endanger it; a service may read it through its group
+KEY_MODE = "mode of the key"
+
+
+@dataclasses.dataclass(frozen=True)
+class Wanted:
+    """A certificate as it should be. C(usage) is C(ca), C(server) or C(client); C(names) are C(DNS:...) and C(IP:...). What it is for
+    stands in these; of a longer C(common_name) the beginning is taken. Raises RaftError for what no certificate can say."""
+
+    usage: str
+    common_name: str
+    names: tuple[str, ...]
+    valid_days: int
+    renew_before_days: int
+
+    def __post_init__(self) -> None:
+        if not self.common_name:
+            raise RaftError("a certificate needs a common name")
+        if not 0 < self.valid_days <= MOST_DAYS:
+            raise RaftError(f"a certificate can be valid for 1 to {MOST_DAYS} days, not {self.valid_days}")
+        object.__setattr__(self, "common_name", self.common_name[:LONGEST_NAME])
+
+
+@dataclasses.dataclass(frozen=True)
+class Place:
+    """The files of one certificate and of the CA that signs it (its own, for a CA)."""
+
+    cert: str
+    key: str
+    ca_cert: str
+    ca_key: str
+
+
+@dataclasses.dataclass(frozen=True)
+class Finding:
+    """What is there (C(shown), for a diff), and what is wrong with it. A new one must be issued for all C(reasons) but C(KEY_MODE)."""
+
+    shown: dict[str, t.Any]
+    reasons: tuple[str, ...]
+
+
+def normal_names(names: t.Sequence[str]) -> tuple[str, ...]:
+    """The names in one spelling and order. Raises RaftError for one that is neither C(DNS:) nor C(IP:)."""
+    result = set()
+    for name in names:
+        kind, _colon, value = name.partition(":")
+        if kind == "DNS" and value:
+            try:
+                result.add(f"DNS:{value.lower().encode('idna').decode() if not value.isascii() else value.lower()}")
+            except ValueError:
+                raise RaftError(f"{name!r} is not a host name") from None
+        elif kind == "IP":
+            try:
+                result.add(f"IP:{ipaddress.ip_address(value)}")
+            except ValueError:
+                raise RaftError(f"{name!r} is not an IP address") from None
+        else:
+            raise RaftError(f"{name!r} is not a valid subject alternative name; write DNS:host or IP:address")
+    return tuple(sorted(result))
+
+
+def inspect(place: Place, wanted: Wanted, now: datetime.datetime) -> Finding:
+    """Compares what is there with C(wanted)."""
+    key, certificate = load_key(place.key), load_certificate(place.cert)
+    reasons = []
+    if key is None:
+        reasons.append("no key")
+    elif _exposed(place.key):
+        reasons.append(KEY_MODE)
+    if certificate is None:
+        return Finding({}, (*reasons, "no certificate"))
+    issuer = certificate if wanted.usage == "ca" else load_certificate(place.ca_cert)
+    shown = describe(certificate)
+    if key is not None and _public(key.public_key()) != _public(certificate.public_key()):
+        reasons.append("certificate of another key")
+    if issuer is None or not issued_by(certificate, issuer):
+        reasons.append("not signed by this CA")
+    for name, value in (("common_name", wanted.common_name), ("names", list(wanted.names)), ("usage", wanted.usage)):
+        if shown[name] != value:
+            reasons.append(f"other {name}")
+    if not_before(certificate) > now:
+        reasons.append("not yet valid")
+    if not_after(certificate) - now < datetime.timedelta(days=wanted.renew_before_days):
+        reasons.append("expires soon")
+    return Finding(shown, tuple(reasons))
+
+
+def require_usable_ca(place: Place, wanted: Wanted, now: datetime.datetime) -> None:
+    """Raises RaftError for a CA that is there and cannot sign now. It is never replaced automatically, since clients trust it."""
+    path, key_path = (place.cert, place.key) if wanted.usage == "ca" else (place.ca_cert, place.ca_key)
+    ca = load_certificate(path)
+    if ca is None:
+        return
+    way_out = f"move {path} away to have a new one issued with the key {key_path}, and give the new one to every client"
+    if outside(ca, now):
+        raise RaftError(f"the CA {path} {outside(ca, now)}; correct the clock, or {way_out}")
+    key = load_key(key_path)
+    if key is None or _public(key.public_key()) != _public(ca.public_key()):
+        fault = "is missing" if key is None else "does not belong to it"
+        if wanted.usage == "ca" and os.path.exists(f"{os.path.splitext(path)[0]}-next.pem"):
+            raise RaftError(f"the change to another CA was cut off in {path}; run holdfast_rotate=ca_switch again, which ends it")
+        raise RaftError(f"the key {key_path} of the CA {path} {fault}; bring the right key back from a backup, or {way_out}")
+
+
+def outside(certificate: x509.Certificate, now: datetime.datetime) -> str:
+    """Why a certificate is not valid at C(now), after its name in a sentence; empty when it is."""
+    if not_before(certificate) > now:
+        return f"is not valid before {_text(not_before(certificate))}, and the controller's clock says {_text(now)}"
+    if not_after(certificate) <= now:
+        return f"expired at {_text(not_after(certificate))}, and the controller's clock says {_text(now)}"
+    return ""
+
+
+def faults(certificate: bytes, key: bytes, ca: bytes, now: datetime.datetime) -> list[str]:
+    """What is wrong with a server's certificate (its chain may follow it), its key, and the CA that clients check it with, all PEM.
+
+    Any certificate of C(ca) is an anchor, as for Go's clients; an empty C(ca) is not looked at."""
+    chain, anchors = certificates_in(certificate), certificates_in(ca)
+    if not chain and certificates_in(key):
+        return ["the file of the certificate has none, but that of the key: they are swapped"]
+    if not chain or form(certificate) == SHIFTED:
+        return [f"the certificate {form(certificate)}"]
+    found = [f"the certificate {outside(chain[0], now)}"] if outside(chain[0], now) else []
+    try:
+        if form(key) in (SHIFTED, OPENSSH):
+            raise ValueError  # cryptography reads it, and a server does not
+        public = _public(serialization.load_pem_private_key(key, password=None).public_key())
+        if public != _public(chain[0].public_key()):
+            if any(public == _public(other.public_key()) for other in chain):
+                return [f"its file begins with the certificate of {_called(chain[0].subject)}, and the server's own must come first"]
+            found.append("the key does not belong to the certificate")
+    except (ValueError, TypeError, UnsupportedAlgorithm):
+        found.append(f"the key {form(key)}")
+    if not ca:
+        return found
+    if not anchors:
+        return [*found, f"the CA {form(ca)}"]
+    return found + _untrusted(chain, anchors, now)
+
+
+SHIFTED = "is indented or quoted, and each line of PEM must begin at the left"
+OPENSSH = "has the form of OpenSSH, which no server reads: openssl genpkey makes a new one for another certificate"
+# What begins or is within a file that is not what it should be. FILE stands for its name.
+FORMS = (
+    (r"\A\s*\Z", "is missing"),
+    (r"\A\x30.{1,5}\x02\x01\x03", "is PKCS#12: openssl pkcs12 -in FILE -nodes -out NEW writes both certificate and key to one file"),
+    (r"\A\x30.{1,5}\x06\x09\x2a\x86\x48\x86\xf7\x0d\x01\x07", "is PKCS#7: openssl pkcs7 -inform DER -print_certs -in FILE -out NEW"),
+    (r"\A\x30.{1,5}\x02\x01[\x00\x01]", "is DER: openssl pkey -inform DER -in FILE -out NEW"),
+    (r"\A\x30[\x80-\x84]", "is DER: openssl x509 -inform DER -in FILE -out NEW"),
+    (r"^-----BEGIN (?:PKCS7|CMS)-", "is PKCS#7: openssl pkcs7 -print_certs -in FILE -out NEW"),
+    (r"^-----BEGIN (?:NEW )?CERTIFICATE REQUEST-", "is only the request for one, which a CA has to sign"),
+    (r"^-----BEGIN ENCRYPTED|^Proc-Type: 4,ENCRYPTED", "has a passphrase, and no server can ask for it: openssl pkey -in FILE -out NEW"),
+    (r"^-----BEGIN OPENSSH PRIVATE KEY-", OPENSSH),
+    (r"^(?!\xef\xbb\xbf-)[^-\n]+-----BEGIN ", SHIFTED),
+)
+
+
+def form(content: bytes) -> str:
+    """What is wrong with a file that has no certificate or key in PEM that can be read."""
+    found = (text for pattern, text in FORMS if re.search(pattern.encode("latin-1"), content, re.DOTALL | re.MULTILINE))
+    return next(found, "is damaged, or something else than PEM")
+
+
+def _called(name: x509.Name) -> str:
+    return f'"{name.rfc4514_string()}"'
+
+
+def _untrusted(chain: list[x509.Certificate], anchors: list[x509.Certificate], now: datetime.datetime) -> list[str]:
+    """Why no way leads from the first of C(chain) to an anchor, over certificates that are valid now."""
+    current = chain[0]
+    for _step in chain:
+        if current in anchors:
+            return []
+        signers = [ca for ca in anchors if issued_by(current, ca)]
+        if any(not outside(ca, now) for ca in signers):
+            return []
+        if signers:
+            return [f"the CA {outside(signers[0], now)}"]
+        between = next((ca for ca in chain[1:] if ca is not current and issued_by(current, ca)), None)
+        if between is None:
+            break
+        if outside(between, now):
+            return [f"the intermediate CA {outside(between, now)}"]
+        current = between
+    if current.issuer in [ca.subject for ca in anchors]:
+        return ["the certificate was signed by another CA of the same name"]
+    return [
+        f"the certificate was not signed by the CA, but by {_called(current.issuer)}: if that is an intermediate CA, its certificate must "
+        "follow the server's own in the same file"
+    ]
+
+
+def certificates_in(pem: bytes) -> list[x509.Certificate]:
+    """All certificates of a PEM text, [] when it has none that can be read."""
+    try:
+        return pki_x509.load_all(pem)
+    except ValueError:
+        return []
+
+
+def pem_of(certificates: t.Sequence[x509.Certificate]) -> bytes:
+    return b"".join(certificate.public_bytes(serialization.Encoding.PEM) for certificate in certificates)
+
+
+def _text(moment: datetime.datetime) -> str:
+    return moment.strftime("%Y-%m-%dT%H:%M:%SZ")
+
+
+def issue(place: Place, wanted: Wanted, now: datetime.datetime, new_key: bool = False) -> None:
+    """Writes key (kept when there is one, unless C(new_key)) and certificate; each file appears whole or not at all, new keys with 0600."""
+    key = None if new_key else load_key(place.key)
+    if key is None:
+        key = ec.generate_private_key(ec.SECP256R1())
+        write(os.path.realpath(place.key), _pem_of(key), 0o600)
+    elif _exposed(place.key):
+        _hide(place.key)
+    if wanted.usage == "ca":
+        ca_key, ca_name = key, _name(wanted.common_name)
+    else:
+        signer, ca = load_key(place.ca_key), load_certificate(place.ca_cert)
+        if signer is None or ca is None:
+            raise RaftError(f"no CA in {place.ca_cert} and {place.ca_key}; make it first, with usage=ca")
+        ca_key, ca_name = signer, ca.subject
+    # Beside a CA there may be others that are trusted too, while it is replaced.
+    others = certificates_in(_content(place.cert) or b"")[1:] if wanted.usage == "ca" else []
+    write(place.cert, pem_of([_certificate(wanted, key, ca_key, ca_name, now), *others]), 0o644)
+
+
+def keep(
+    place: Place, wanted: Wanted, now: datetime.datetime, check_mode: bool, new_key: bool = False
+) -> tuple[list[str], dict[str, t.Any], dict[str, t.Any]]:
+    """Makes or renews a certificate unless it is as wanted: why, and what a diff shows of it before and after. Raises RaftError.
+    A key that others may read gets another mode, and is no reason for a new certificate.
+
+    C(new_key): a certificate that is made anew gets a new key, too."""
+    if wanted.renew_before_days >= wanted.valid_days:
+        raise RaftError("renew_before_days must be less than valid_days, or every run would make a new certificate")
+    require_usable_ca(place, wanted, now)
+    found = inspect(place, wanted, now)
+    if set(found.reasons) <= {KEY_MODE}:
+        if found.reasons and not check_mode:
+            _hide(place.key)
+        return list(found.reasons), found.shown, found.shown
+    if not check_mode:
+        issue(place, wanted, now, new_key)
+        return list(found.reasons), found.shown, inspect(place, wanted, now).shown
+    not_after = _text(now + datetime.timedelta(days=wanted.valid_days))
+    after = {"common_name": wanted.common_name, "names": list(wanted.names), "usage": wanted.usage, "not_after": not_after}
+    return list(found.reasons), found.shown, after
+
+
+def describe(certificate: x509.Certificate) -> dict[str, t.Any]:
+    """What a diff shows of a certificate."""
+    names = certificate.subject.get_attributes_for_oid(NameOID.COMMON_NAME)
+    return {
+        "common_name": names[0].value if names else "",
+        "names": _names_in(certificate),
+        "usage": _usage_of(certificate),
+        "not_after": _text(not_after(certificate)),
+    }
+
+
+def load_key(path: str) -> ec.EllipticCurvePrivateKey | None:
+    """The key in a file, or None when there is no file. Raises CustodyError for a file that holds no usable key."""
+    content = _content(path)
+    if content is None:
+        return None
+    if content.startswith(VAULT_HEADER):
+        raise CustodyError(
+            f"{path} is encrypted with Ansible Vault, which the keys of the collection's own CA cannot be. Run ansible-vault decrypt on it "
+            "for this run, and encrypt it again afterwards"
+        )
+    try:
+        key = serialization.load_pem_private_key(content, password=None)
+    except (ValueError, TypeError, UnsupportedAlgorithm):
+        raise CustodyError(f"{path} contains no unencrypted PEM key; move it away and a new key will be generated") from None
+    if not isinstance(key, ec.EllipticCurvePrivateKey):
+        raise CustodyError(f"{path} contains a key that is not an elliptic-curve key; move it away and a new key will be generated")
+    return key
+
+
+def load_certificate(path: str) -> x509.Certificate | None:
+    """The certificate in a file, or None when there is no file or none in it (a certificate can be made again)."""
+    content = _content(path)
+    try:
+        return x509.load_pem_x509_certificate(content) if content else None
+    except ValueError:
+        return None
+
+
+def _certificate(wanted: Wanted, key: t.Any, ca_key: t.Any, ca_name: x509.Name, now: datetime.datetime) -> x509.Certificate:
+    ca = wanted.usage == "ca"
+    builder = (
+        x509.CertificateBuilder()
+        .subject_name(_name(wanted.common_name))
+        .issuer_name(ca_name)
+        .public_key(key.public_key())
+        .serial_number(x509.random_serial_number())
+        .not_valid_before(now - CLOCK_SKEW)
+        .not_valid_after(now + datetime.timedelta(days=wanted.valid_days))
+        .add_extension(x509.BasicConstraints(ca=ca, path_length=0 if ca else None), critical=True)
+        .add_extension(_key_usage(ca), critical=True)
+        .add_extension(x509.SubjectKeyIdentifier.from_public_key(key.public_key()), critical=False)
+        .add_extension(x509.AuthorityKeyIdentifier.from_issuer_public_key(ca_key.public_key()), critical=False)
+    )
+    if not ca:
+        purpose = ExtendedKeyUsageOID.SERVER_AUTH if wanted.usage == "server" else ExtendedKeyUsageOID.CLIENT_AUTH
+        builder = builder.add_extension(x509.ExtendedKeyUsage([purpose]), critical=False)
+    if wanted.names:
+        builder = builder.add_extension(x509.SubjectAlternativeName([_general(n) for n in wanted.names]), critical=False)
+    return builder.sign(ca_key, hashes.SHA256())
+
+
+def _key_usage(ca: bool) -> x509.KeyUsage:
+    return x509.KeyUsage(
+        digital_signature=not ca,
+        content_commitment=False,
+        key_encipherment=False,
+        data_encipherment=False,
+        key_agreement=False,
+        key_cert_sign=ca,
+        crl_sign=ca,
+        encipher_only=False,
+        decipher_only=False,
+    )
+
+
+def _general(name: str) -> x509.GeneralName:
+    kind, _colon, value = name.partition(":")
+    return x509.DNSName(value) if kind == "DNS" else x509.IPAddress(ipaddress.ip_address(value))
+
+
+def _names_in(certificate: x509.Certificate) -> list[str]:
+    try:
+        names = certificate.extensions.get_extension_for_class(x509.SubjectAlternativeName).value
+    except x509.ExtensionNotFound:
+        return []
+    found = [f"DNS:{name.lower()}" for name in names.get_values_for_type(x509.DNSName)]
+    return sorted(found + [f"IP:{address}" for address in names.get_values_for_type(x509.IPAddress)])
+
+
+def _usage_of(certificate: x509.Certificate) -> str:
+    with contextlib.suppress(x509.ExtensionNotFound):
+        if certificate.extensions.get_extension_for_class(x509.BasicConstraints).value.ca:
+            return "ca"
+        usages = certificate.extensions.get_extension_for_class(x509.ExtendedKeyUsage).value
+        return "server" if ExtendedKeyUsageOID.SERVER_AUTH in usages else "client"
+    return "none"
+
+
+def _name(common_name: str) -> x509.Name:
+    return x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, common_name)])
+
+
+def _public(key: t.Any) -> bytes:
+    encoding, form = serialization.Encoding.DER, serialization.PublicFormat.SubjectPublicKeyInfo
+    return t.cast(bytes, key.public_bytes(encoding, form))
+
+
+def _pem_of(key: ec.EllipticCurvePrivateKey) -> bytes:
+    return key.private_bytes(serialization.Encoding.PEM, serialization.PrivateFormat.PKCS8, serialization.NoEncryption())
+
+
+def _exposed(key: str) -> bool:
+    """Whether a key can be read by others than its owner and group, or changed by others than its owner."""
+    return bool(os.stat(key).st_mode & EXPOSED)
+
+
+def _hide(key: str) -> None:
+    try:
+        os.chmod(key, 0o600)
+    except OSError as exc:
+        raise CustodyError(f"others may read or change the key {key}, and its mode cannot be mended: {exc.strerror}") from exc
+
+
+def _content(path: str) -> bytes | None:
+    try:
+        with open(path, "rb") as stream:
+            return stream.read()
+    except FileNotFoundError:
+        return None
+    except OSError as exc:
+        raise CustodyError(f"{path} cannot be read: {exc.strerror}") from exc
+
+
+def write(path: str, content: bytes, mode: int) -> None:
+    """Whole or not at all. Through a file of mode 0600 in the same directory; its name and final mode come last."""
+    try:
+        fd, partial = tempfile.mkstemp(prefix=".pki-", dir=os.path.dirname(os.path.abspath(path)))
+        with os.fdopen(fd, "wb") as stream:
+            stream.write(content)
+            stream.flush()
+            os.fchmod(stream.fileno(), mode)
+            os.fsync(stream.fileno())
+        os.replace(partial, path)
+    except OSError as exc:
+        raise CustodyError(f"{path} cannot be written: {exc.strerror}") from exc

@@ -1,0 +1,97 @@
+# Copyright (c) 2026, the holdfast developers
+# Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
+# SPDX-License-Identifier: BSD-2-Clause
+
+"""Replacing a CA while its clients go on: both are trusted from the first stage to the last. Private to holdfast.raft.
+
+The first certificate of ca.pem is the CA that signs, with ca.key; all of them are trusted. Each stage can be cut off and run again.
+"""
+
+from __future__ import annotations
+
+import datetime
+import os
+import typing as t
+
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._pki import certificate
+
+BEGIN, SWITCH, FINISH = "begin", "switch", "finish"
+
+
+class Rotation:
+    """The CA in C(directory), and the next one beside it."""
+
+    def __init__(self, directory: str, wanted: certificate.Wanted, check_mode: bool) -> None:
+        self._wanted = wanted
+        self._check_mode = check_mode
+        self._ca, self._key, self._next, self._next_key = (
+            os.path.join(directory, name) for name in ("ca.pem", "ca.key", "ca-next.pem", "ca-next.key")
+        )
+
+    def take(self, stage: str, now: datetime.datetime) -> list[str]:
+        """What was changed (would be, in check mode) by C(stage); [] when it was done before. Raises RaftError for one out of turn."""
+        trusted = self._trusted()
+        if not trusted:
+            raise RaftError(f"there is no CA in {self._ca} to replace; build the cluster first")
+        if stage == BEGIN:
+            return self._begin(now)
+        if stage == SWITCH:
+            return self._switch(trusted)
+        if os.path.exists(self._next):
+            raise RaftError("the next CA signs nothing yet: let it do so first, with holdfast_rotate=ca_switch")
+        if len(trusted) == 1:
+            return []
+        self._do(lambda: certificate.write(self._ca, certificate.pem_of(trusted[:1]), 0o644))
+        return ["the CA before is no longer trusted"]
+
+    def _begin(self, now: datetime.datetime) -> list[str]:
+        found = []
+        if not os.path.exists(self._next):
+            if len(self._trusted()) > 1:
+                return []  # it signs already
+            found.append("a next CA")
+            place = certificate.Place(self._next, self._next_key, "", "")
+            # Without its certificate, a key is what a switch that was cut off has left: that of the CA which signs now.
+            self._do(lambda: certificate.issue(place, self._wanted, now, new_key=True))
+            if self._check_mode:
+                return [*found, "the next CA is trusted"]
+        following = self._read(self._next)[0]
+        if following not in self._trusted():
+            found.append("the next CA is trusted")
+            self._do(lambda: certificate.write(self._ca, certificate.pem_of([*self._trusted(), following]), 0o644))
+        return found
+
+    def _switch(self, trusted: list[t.Any]) -> list[str]:
+        if not os.path.exists(self._next):
+            if len(trusted) > 1:
+                return []
+            raise RaftError("there is no next CA yet: make it first, with holdfast_rotate=ca_begin, and give ca.pem to all clients")
+        following = self._read(self._next)[0]
+        if following not in trusted:
+            raise RaftError("the next CA is not trusted yet: run holdfast_rotate=ca_begin again, and give ca.pem to all clients")
+        self._do(lambda: self._take_over(following, trusted))
+        return ["the next CA signs from now on"]
+
+    def _take_over(self, following: t.Any, trusted: list[t.Any]) -> None:
+        """In an order in which the key always is that of the first certificate, or the next CA is still there to go on with."""
+        certificate.write(self._ca, certificate.pem_of([following, *(one for one in trusted if one != following)]), 0o644)
+        with open(self._next_key, "rb") as stream:
+            certificate.write(self._key, stream.read(), 0o600)
+        os.unlink(self._next)
+        os.unlink(self._next_key)
+
+    def _trusted(self) -> list[t.Any]:
+        return self._read(self._ca)
+
+    @staticmethod
+    def _read(path: str) -> list[t.Any]:
+        try:
+            with open(path, "rb") as stream:
+                return certificate.certificates_in(stream.read())
+        except FileNotFoundError:
+            return []
+
+    def _do(self, action: t.Callable[[], t.Any]) -> None:
+        if not self._check_mode:
+            action()

@@ -1,0 +1,130 @@
+# Copyright (c) 2026, the holdfast developers
+# Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
+# SPDX-License-Identifier: BSD-2-Clause
+
+"""The CA and the certificates of a cluster's API, in one directory of the controller. Private to holdfast.raft."""
+
+from __future__ import annotations
+
+import datetime
+import os
+import re
+import typing as t
+
+from ansible.module_utils.common.arg_spec import ArgumentSpecValidator
+
+from ansible_collections.holdfast.raft.plugins.module_utils import _ephemeral
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._pki import ca_checks, x509
+from ansible_collections.holdfast.raft.plugins.module_utils._pki import certificate as pki_certificate
+from ansible_collections.holdfast.raft.plugins.module_utils._pki.rotation import FINISH, Rotation
+
+RESERVED = re.compile(r"ca|ca-next|client-.*|\..*|.*/.*", re.DOTALL)  # beside the names of hosts
+SPEC: dict[str, dict[str, t.Any]] = {
+    "path": {"type": "path", "required": True},
+    "state": {"type": "str", "choices": ["present", "absent"], "default": "present"},
+    "ca_common_name": {"type": "str", "default": "holdfast API CA"},
+    "ca_valid_days": {"type": "int", "default": 3650},
+    "valid_days": {"type": "int", "default": 365},
+    "renew_before_days": {"type": "int", "default": 30},
+    "servers": {"type": "list", "elements": "dict", "default": []},
+    "clients": {"type": "list", "elements": "str", "default": []},
+    "new_keys": {"type": "bool", "default": False},
+    "older_than": {"type": "int"},
+    "ca_rotation": {"type": "str", "choices": ["begin", "switch", "finish"]},
+    "allow_ephemeral": {"type": "bool", "default": False},
+}
+
+
+def certificates(params: t.Mapping[str, t.Any]) -> list[tuple[str, pki_certificate.Wanted]]:
+    """Names of the files without their ending, and what they should be: the CA first. Raises RaftError."""
+
+    def wanted(usage: str, common_name: str, names: t.Sequence[str] = ()) -> pki_certificate.Wanted:
+        days = params["ca_valid_days" if usage == "ca" else "valid_days"]
+        return pki_certificate.Wanted(usage, common_name, pki_certificate.normal_names(list(names)), days, params["renew_before_days"])
+
+    found = [("ca", wanted("ca", params["ca_common_name"]))]
+    for server in params["servers"]:
+        if not server.get("host") or not server.get("names"):
+            raise RaftError("each of servers needs host, which names the file, and names, what the certificate is for")
+        if RESERVED.fullmatch(str(server["host"])):
+            raise RaftError(f"a host cannot be called {server['host']}, for its files would be those of the CA or of a client")
+        found.append((str(server["host"]), wanted("server", str(server["host"]), server["names"])))
+    found += [(f"client-{name}", wanted("client", name)) for name in params["clients"]]
+    files = [name for name, _wanted in found]
+    twice = sorted({name for name in files if files.count(name) > 1})
+    if twice:
+        raise RaftError(f"two certificates would be in one file: {', '.join(twice)}")
+    return found
+
+
+def keep(params: t.Mapping[str, t.Any], check_mode: bool) -> dict[str, t.Any]:
+    """Makes and renews what C(params), the options of holdfast_pki, ask for, and returns the module's result. Raises RaftError, also where
+    what is made would be gone with a job's container: the next one could sign nothing without the key of the CA."""
+    x509.require_library()
+    if not params["allow_ephemeral"] and _ephemeral.fault(params["path"]):
+        predicted = _keep(params, check_mode=True)
+        if predicted["changed"]:
+            _ephemeral.check(params["path"], False)
+        return predicted
+    return _keep(params, check_mode)
+
+
+def _keep(params: t.Mapping[str, t.Any], check_mode: bool) -> dict[str, t.Any]:
+    directory = params["path"]
+    asked = certificates(params)
+    missing = not os.path.isdir(directory)
+    if missing and not check_mode:
+        os.makedirs(directory, 0o700)
+    now = datetime.datetime.now(datetime.timezone.utc)
+    issued: dict[str, list[str]] = {}
+    diff = []
+    stage = params["ca_rotation"]
+    if stage:
+        if stage == FINISH:
+            ca_checks.check_switched(os.path.join(directory, "ca.pem"), params["servers"])
+        found = Rotation(directory, asked[0][1], check_mode).take(stage, now)
+        issued = {"ca.pem": found} if found else {}
+    for name, wanted in asked:
+        file = os.path.join(directory, f"{name}.pem")
+        if missing and check_mode:
+            issued[f"{name}.pem"] = ["no certificate"]
+            continue
+        ca = () if wanted.usage == "ca" else (os.path.join(directory, "ca.pem"), os.path.join(directory, "ca.key"))
+        place = pki_certificate.Place(file, os.path.join(directory, f"{name}.key"), *(ca or ("", "")))
+        new_key = params["new_keys"] and wanted.usage != "ca"
+        reasons, before, after = pki_certificate.keep(place, wanted, now, check_mode, new_key)
+        kept = set(reasons) <= {pki_certificate.KEY_MODE} and wanted.usage != "ca"
+        if kept and (reason := _outdated(place, wanted, params["older_than"], now)):
+            end = now + datetime.timedelta(days=wanted.valid_days)
+            reasons, after = [*reasons, reason], {**after, "not_after": f"{end:%Y-%m-%dT%H:%M:%SZ}"}
+            if not check_mode:
+                pki_certificate.issue(place, wanted, now, new_key)
+                after = pki_certificate.inspect(place, wanted, now).shown
+        if reasons:
+            issued.setdefault(f"{name}.pem", []).extend(reasons)
+            diff.append({"before_header": file, "after_header": file, "before": before, "after": after})
+    return {"changed": missing or bool(issued), "issued": issued, "diff": diff}
+
+
+def _outdated(place: pki_certificate.Place, wanted: pki_certificate.Wanted, days: int | None, now: datetime.datetime) -> str:
+    """Why a certificate that is as wanted is to be replaced all the same, where those are that were made C(days) ago; else empty."""
+    certificate = pki_certificate.load_certificate(place.cert)
+    if days is None or certificate is None:
+        return ""
+    begin, end = x509.not_before(certificate), x509.not_after(certificate)
+    if now - begin >= datetime.timedelta(days=days):
+        return f"made {(now - begin).days} days ago"
+    # It begins a little before it was made.
+    return f"valid for {(end - begin).days} days" if (end - begin).days != wanted.valid_days else ""
+
+
+def due(options: dict[str, t.Any]) -> dict[str, list[str]]:
+    """What C(keep) would make or renew, and why, by the names of the files, with these options of holdfast_pki as a user gives them. Where
+    only the mode of a key is to be mended, no new certificate is made, and the name is that of the key. Raises RaftError."""
+    checked = ArgumentSpecValidator(SPEC).validate(options)
+    if checked.error_messages:
+        raise RaftError(f"pki: {'; '.join(checked.error_messages)}")
+    issued: dict[str, list[str]] = keep(checked.validated_parameters, check_mode=True)["issued"]
+    only_mode = [pki_certificate.KEY_MODE]
+    return {f"{os.path.splitext(name)[0]}.key" if reasons == only_mode else name: reasons for name, reasons in issued.items()}

@@ -1,0 +1,337 @@
+# Copyright (c) 2026, the holdfast developers
+# Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
+# SPDX-License-Identifier: BSD-2-Clause
+
+"""Letting a server join a cluster. Private to holdfast.raft."""
+
+from __future__ import annotations
+
+import contextlib
+import dataclasses
+import typing as t
+
+from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client, check_address
+from ansible_collections.holdfast.raft.plugins.module_utils._api.models import LEARNER, VOTER, ClusterView, Node, Server, role_of
+from ansible_collections.holdfast.raft.plugins.module_utils._api.session import RAFT, Cluster, read_node
+from ansible_collections.holdfast.raft.plugins.module_utils._api.waiter import Waiter
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import ApiError, RaftError, Refused, Sealed, TimedOut, Unreachable
+from ansible_collections.holdfast.raft.plugins.module_utils._raft.auto_join import settings_of
+from ansible_collections.holdfast.raft.plugins.module_utils._raft.join_status import JoinStatus, read_join_status
+from ansible_collections.holdfast.raft.plugins.module_utils._raft.membership import HEALTH_PATIENCE, informed_view, reconcile
+from ansible_collections.holdfast.raft.plugins.module_utils._raft.planner import ABSENT
+from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import from_file
+from ansible_collections.holdfast.raft.plugins.module_utils._seal.unseal import needed, unseal
+
+MOVE = "stop it, move its data directory away, start it, and run again"
+NO_LEADER = "unable to fetch leadership entry"
+NO_ACTIVE = "active cluster node not found"
+NO_CHALLENGE = "failed to get raft challenge"  # all that OpenBao and Vault say of a leader that they cannot talk to
+ALL_LOST = (
+    "Start and unseal the servers that formed the cluster. If the Raft directories of all of them are lost, stop every server, run UPDATE "
+    "openbao_kv_store_fence SET cluster_id = '' in the database (with another holdfast_postgresql_table, its name and _fence), and use the "
+    "playbook build"
+)
+PEM = ("leader_ca_cert", "leader_client_cert", "leader_client_key")
+FIELDS = ("leader_api_addr", "auto_join", "auto_join_scheme", "auto_join_port", "leader_tls_servername", "retry", "non_voter")
+
+
+def request_of(params: t.Mapping[str, t.Any]) -> dict[str, t.Any]:
+    """The body of C(join): the fields that were given, certificates read from their files. Raises RaftError for what no server
+    could use; no value of a secret is repeated."""
+    body = {name: params[name] for name in (*FIELDS, *PEM) if params[name]}
+    for name in PEM:
+        if params[f"{name}_file"]:
+            body[name] = from_file(params[f"{name}_file"]).decode("utf-8", "replace")
+    if ("leader_client_cert" in body) != ("leader_client_key" in body):
+        raise RaftError("leader_client_cert and leader_client_key must be given together; one is missing")
+    for name in PEM:
+        label = "PRIVATE KEY-----" if name.endswith("key") else "-----BEGIN CERTIFICATE-----"
+        if name in body and label not in body[name]:
+            raise RaftError(f"{name} is not PEM: it contains no {'private key' if name.endswith('key') else 'certificate'}")
+    for name, options in (("node_id", params), ("leader_tls_servername", body)):
+        if name in options and (not options[name].strip() or len(options[name].split()) > 1):
+            raise RaftError(f"{name} must be one word")
+    if "leader_api_addr" in body:
+        check_address(body["leader_api_addr"], "leader_api_addr")
+    for url in params["cluster_url"] or []:
+        check_address(url, "cluster_url")
+    if "auto_join" in body:
+        settings_of(body["auto_join"])
+    port = params["auto_join_port"]
+    if port is not None and not 0 < port < 65536:
+        raise RaftError(f"auto_join_port must be between 1 and 65535, not {port}")
+    return body
+
+
+def taken(node_id: str, url: str) -> str:
+    """What is said of an empty server with the identity of a voter."""
+    return (
+        f"{node_id} is a voter of this cluster already, but {url} is empty: give it another node_id, or, if it lost its disk, remove "
+        f"the old member first: with playbooks, ansible-playbook holdfast.raft.shrink -e holdfast_remove={node_id} "
+        "-e holdfast_wipe=false (the host's name), then holdfast.raft.build; with modules, raft_peer with state=absent, or replace"
+    )
+
+
+@dataclasses.dataclass
+class Join:
+    """One run: observe, join, finish. C(cluster) is None without a token: then the membership stays unknown."""
+
+    joiner: Client
+    node_id: str
+    cluster: Cluster | None
+    request: t.Mapping[str, t.Any]
+    shares: t.Sequence[str]
+    role: str
+    wait_for: str
+    replace: bool
+    waiter: Waiter
+    log_command: str = ""  # shows the log of the joining server, on its host
+    node: Node = dataclasses.field(init=False)
+    view: ClusterView | None = None
+    background: bool = False  # the server asks on by itself, and this run does not wait for it
+    asked: bool = False  # whether the server has accepted the request
+    predicted: bool = False  # check mode has only predicted the cluster, so there are no token and no shares yet
+    unseen: str = ""  # why the membership could not be read the last time; empty when it was
+
+    def observe(self) -> dict[str, t.Any]:
+        """Reads both sides. Raises Refused when the server does not belong here, or could not use the request."""
+        self.node = self.waiter.until(lambda: read_node(self.joiner), lambda node: True, f"{self.joiner.url} to answer", (Unreachable,))
+        self.view = self._read_view()
+        self._judge()
+        if not self.node.initialized and "auto_join" in self.request and "leader_api_addr" in self.request:
+            self._refuse_both()
+        if self.background:
+            status = self.status()
+            return self._state(joining=bool(status and status.pending))
+        return self._state()
+
+    def predict(self) -> dict[str, t.Any]:
+        """The state that the run would lead to."""
+        sealed = self.node.sealed and not self.shares and self.node.seal_type == "shamir" and not self.predicted
+        member, role = self._member(), self.role if self.cluster or self.predicted else "unknown"
+        if role == VOTER and self.wait_for == "member" and not (member and member.voter):
+            role = LEARNER
+        if self.background and not self.node.initialized:
+            return self._state(joining=True)
+        return {"initialized": True, "sealed": sealed, "role": role, **({"joining": False} if self.background else {})}
+
+    def join(self) -> None:
+        """Phase one, where it is needed."""
+        if self.node.shared:
+            self._open()
+        member = self._member()
+        if not self.node.outside and (member or self.view is None or not self.node.sealed):
+            return
+        seen, self.view = self.view, None  # no longer what is there, from here on
+        if member and self.cluster:
+            reconcile(self.cluster, {self.node_id: ABSENT}, self.waiter, seen=seen)
+        try:
+            self._ask()
+            self.asked = True
+        except ApiError as exc:
+            more = [self._unheard()] if exc.says(NO_CHALLENGE) else []
+            more += [self._log()] if exc.status == 500 and self.log_command else []
+            raise ApiError("; ".join([str(exc), *more]), exc.status, exc.url, exc.errors) from exc
+        if self.background:
+            self.node = read_node(self.joiner)
+            return
+        self.node = self.waiter.until(lambda: read_node(self.joiner), lambda node: not node.outside, f"{self.joiner.url} to begin the join")
+
+    def _ask(self) -> None:
+        """The request. With C(ha_storage) it has no address: the leader is found through the storage, when it has left word there."""
+        if not self.node.shared:
+            self.joiner.put(f"{RAFT}/join", self.request)
+            return
+        request = {name: value for name, value in self.request.items() if name != "leader_api_addr"}
+
+        def attempt() -> bool:
+            try:
+                self.joiner.put(f"{RAFT}/join", request)
+            except ApiError as exc:
+                if exc.says(NO_LEADER):
+                    return False
+                if exc.says(NO_ACTIVE):
+                    raise ApiError(f"{exc}. {ALL_LOST}", exc.status, exc.url, exc.errors) from exc
+                raise
+            return True
+
+        try:
+            self.waiter.until(attempt, bool, f"{self.joiner.url} to find a leader in the storage")
+        except TimedOut as exc:
+            raise TimedOut(f"{exc}. {ALL_LOST}", **exc.details) from exc
+
+    def _open(self) -> None:
+        """C(ha_storage): a server is unsealed before it joins. Raises Refused without the shares for that."""
+        if not self.node.initialized:
+            # It may have started before another server initialised the storage, and looks again when it is asked.
+            reason = ""
+            try:
+                self.joiner.put(f"{RAFT}/join", {})
+            except ApiError as exc:
+                reason = str(exc)
+            self.node = read_node(self.joiner)
+            if not self.node.initialized:
+                raise Refused(
+                    f"{self.joiner.url} finds nothing in its {self.node.storage_type} storage, so there is no cluster to join: {reason}"
+                )
+        if not self.node.sealed or (self._member() and not self.shares):
+            return
+        if not self.shares and self.node.seal_type == "shamir":
+            raise Refused(
+                f"{self.joiner.url} has ha_storage, so it must be unsealed before it joins: give the unseal shares, or unseal it first"
+            )
+        self.node = unseal(self.joiner, self.shares, self.waiter)
+        self._judge()
+
+    def _judge(self) -> None:
+        """C(_refuse), with patience for a member that has just started: it shows nothing of its cluster until the leader has sent to it."""
+        if self.node.initialized and self.node.outside and self._member():
+            patience = Waiter(min(HEALTH_PATIENCE, self.waiter.left()))
+            with contextlib.suppress(TimedOut):
+                self.node = patience.until(lambda: read_node(self.joiner), lambda node: not node.outside, "word from the leader")
+        self._refuse()
+
+    def finish(self, wait: bool) -> dict[str, t.Any]:
+        """Phase two and the waiting: unsealed, a member, and in its role, as far as shares and token allow it."""
+        if self.background and not self.node.initialized:
+            self.view = self._read_view()
+            return self._state(joining=True)
+        if self.node.sealed:
+            self.view = None
+            # With an automatic seal there is nothing to give, but the server still takes its time.
+            opens = self.shares or self.node.seal_type != "shamir"
+            self.node = unseal(self.joiner, self.shares, self.waiter, wait) if opens else read_node(self.joiner)
+        if self.cluster and wait and not self.node.sealed:
+            seen = self.view if self._member() else self._arrive()
+            self.view = reconcile(self.cluster, {self.node_id: self.role}, self.waiter, wait=self.wait_for == "role", seen=seen).after
+        elif self.view is None:
+            self.view = self._read_view()
+        return self._state(joining=False) if self.background else self._state()
+
+    def status(self) -> JoinStatus | None:
+        """What the server says of its attempts; None when it does not tell."""
+        return read_join_status(self.joiner)
+
+    def told(self, status: JoinStatus | None) -> str:
+        """Class and number of the failed attempts, and where their reasons are."""
+        return f"{status}; {self._log()}" if status and status.pending else self._log()
+
+    def explained(self, exc: TimedOut) -> RaftError:
+        """C(exc) with what the server says of a join that it goes on with by itself."""
+        status = self.status()
+        details = {"join_status": status.as_result()} if status else {}
+        told = f"{self._unheard()}; {self._log()}" if status is None and self.node.outside else self.told(status)
+        return TimedOut(f"{exc}; {told}", **{**exc.details, **details})
+
+    def _unheard(self) -> str:
+        """What to do when the joining server cannot talk to the leader, and does not say why."""
+        cure = "check leader_api_addr, leader_ca_cert_file and leader_tls_servername"
+        if "leader_ca_cert" not in self.request:
+            cure = "give the CA of that certificate with leader_ca_cert_file, and check leader_api_addr"
+        return f"it does not reach the leader, or does not trust the leader's certificate: {cure}"
+
+    def _log(self) -> str:
+        shown = f", shown on its host by: {self.log_command}" if self.log_command else ""
+        return f"the exact reasons are in the log of that server{shown}"
+
+    def _arrive(self) -> ClusterView | None:
+        """Waits until the leader lists the server, and returns what it lists then; a server that is unsealed and not listed soon,
+        while there is a leader, was removed from the cluster or belongs to another one."""
+        seen = False
+        patience: list[Waiter] = []  # from the first answer of a leader on
+
+        def listed() -> ClusterView | None:
+            nonlocal seen
+            view = self._read_view()
+            seen = seen or view is not None
+            if view and view.get(self.node_id):
+                return view
+            if view and not patience:
+                patience.append(Waiter(HEALTH_PATIENCE))
+            if patience and not patience[0].left():
+                self.view = view
+                self.node = read_node(self.joiner)
+                self._refuse()
+            return None
+
+        try:
+            return self.waiter.until(listed, bool, f"{self.node_id} to be a member")
+        except TimedOut as exc:
+            if not seen and self.cluster:
+                raise Unreachable(f"no leader reached: {', '.join(self.cluster.urls)}: {self.unseen}") from exc
+            raise Refused(
+                f"{exc}; check in the inventory that {self.joiner.url} is the address of {self.node_id} alone. If the server there has "
+                f"data of another cluster that is no longer needed, {MOVE}"
+            ) from exc
+
+    def _read_view(self) -> ClusterView | None:
+        """None when the membership is unknown: no token, or no leader (all sealed after a restart, say)."""
+        if self.cluster is None:
+            return None
+        try:
+            view = informed_view(self.cluster, self.waiter)
+        except (Unreachable, Sealed) as exc:
+            self.unseen = str(exc)
+            return None
+        self.unseen = ""
+        return view
+
+    def _member(self) -> Server | None:
+        return self.view.get(self.node_id) if self.view else None
+
+    def _state(self, **more: bool) -> dict[str, t.Any]:
+        member = self._member()
+        role = role_of(member) if member else ("absent" if self.view else "unknown")
+        return {"initialized": self.node.initialized, "sealed": self.node.sealed, "role": role, **more}
+
+    def _refuse_both(self) -> None:
+        """OpenBao and Vault answer 500 to an address together with an expression, and say why in their log only."""
+        if self.status() is None:
+            raise Refused(
+                f"{self.joiner.url} is not a holdfast server, and OpenBao and Vault refuse leader_api_addr together with auto_join: "
+                "give one of them; nothing was changed"
+            )
+
+    def _refuse(self) -> None:
+        member, node = self._member(), self.node
+        if node.removed:
+            raise Refused(
+                f"{node.url} was removed from its cluster and still holds its old data. If a playbook has removed it, end that with the "
+                f"playbook shrink and -e holdfast_remove={self.node_id}; else {MOVE}"
+            )
+        if node.initialized and not node.sealed and self.view and member is None and not self._shares_storage():
+            raise Refused(self._stranger())
+        if member and member.voter and node.outside and not self.replace:
+            raise Refused(taken(self.node_id, node.url))
+        if member and member.healthy and node.outside and member.api_address.rstrip("/") not in ("", node.url):
+            raise Refused(f"{self.node_id} is in use by the server at {member.api_address}; give {node.url} another node_id")
+        if node.initialized and node.sealed and node.seal_type == "shamir" and self.shares:
+            needed(node, self.shares)
+
+    def _shares_storage(self) -> bool:
+        """Whether the server has the leader's storage and is in no Raft cluster yet: then it may join."""
+        return self.node.shared and self.node.outside and self.node.cluster_id == self._leader().cluster_id
+
+    def _stranger(self) -> str:
+        """What an unsealed server is that the leader does not list as C(node_id). The one that answers may be the only one that holds
+        its data, so nothing is advised that would cost them."""
+        node, view, leader = self.node, self.view, self._leader()
+        at = next((s.node_id for s in view.servers if s.api_address.rstrip("/") == node.url), "") if view else ""
+        # A cluster that was restored from a snapshot of this one has its cluster_id: then their leaders differ.
+        own = not (node.leader_address and leader.leader_address) or node.leader_address == leader.leader_address
+        if at or (own and node.cluster_id and node.cluster_id == leader.cluster_id):
+            return (
+                f"{node.url} is answered by {at or 'a server'} of this cluster, which has no member {self.node_id}: give each host its own "
+                f"address and its own, unchanged node_id. If that server was removed from the cluster, {MOVE}"
+            )
+        return (
+            f"{node.url} is a server of another cluster (cluster_id {node.cluster_id or 'unknown'}), and would lose that data by joining: "
+            f"check the address in the inventory. If that cluster is no longer needed, {MOVE}"
+        )
+
+    def _leader(self) -> Node:
+        """The leader as it shows itself; without any field when it does not answer now."""
+        try:
+            return read_node(self.cluster.leader()) if self.cluster else Node(url="")
+        except RaftError:
+            return Node(url="")

@@ -1,0 +1,58 @@
+# Copyright (c) 2026, the holdfast developers
+# Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
+# SPDX-License-Identifier: BSD-2-Clause
+
+"""What a server says of its own attempts to join. Private to holdfast.raft."""
+
+from __future__ import annotations
+
+import dataclasses
+import typing as t
+
+from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client
+from ansible_collections.holdfast.raft.plugins.module_utils._api.session import RAFT
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import ApiError, Unreachable
+
+CLASSES = {
+    "no_answer": "no usable answer (not reachable, no TLS, or a certificate that is not trusted)",
+    "sealed": "sealed or without a leader",
+    "mismatch": "another seal type or another cluster",
+    "refused": "the join was refused",
+}
+
+
+@dataclasses.dataclass(frozen=True)
+class JoinStatus:
+    """C(attempts) that failed since C(since) (RFC 3339), and the class of each address (host:port) that the last of them asked."""
+
+    pending: bool
+    since: str
+    attempts: int
+    candidates: tuple[tuple[str, str], ...]
+
+    def as_result(self) -> dict[str, t.Any]:
+        """For a module's result."""
+        candidates = [{"address": address, "class": kind} for address, kind in self.candidates]
+        return {"pending": self.pending, "since": self.since, "attempts": self.attempts, "candidates": candidates}
+
+    def __str__(self) -> str:
+        if not self.pending:
+            return "no join is under way"
+        kinds: dict[str, list[str]] = {}
+        for address, kind in self.candidates:
+            kinds.setdefault(kind, []).append(address)
+        found = [f"{', '.join(addresses)}: {CLASSES.get(kind, kind)}" for kind, addresses in kinds.items()]
+        attempts = f"{self.attempts} attempt{'' if self.attempts == 1 else 's'} failed since {self.since or 'its start'}"
+        return "; ".join([attempts, *found])
+
+
+def read_join_status(client: Client) -> JoinStatus | None:
+    """None where the server does not tell: it is no holdfast, or does not answer now."""
+    try:
+        body = client.get(f"{RAFT}/join-status").body
+    except (ApiError, Unreachable):
+        return None
+    if "pending" not in body:
+        return None
+    candidates = tuple((str(entry.get("address", "")), str(entry.get("class", ""))) for entry in body.get("candidates") or [])
+    return JoinStatus(bool(body["pending"]), str(body.get("since") or ""), int(body.get("attempts") or 0), candidates)

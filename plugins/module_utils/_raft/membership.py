@@ -1,0 +1,266 @@
+# Copyright (c) 2026, the holdfast developers
+# Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
+# SPDX-License-Identifier: BSD-2-Clause
+
+"""Carries out the planner's steps over the API, reading the membership again after each. Private to holdfast.raft."""
+
+from __future__ import annotations
+
+import dataclasses
+import time
+import typing as t
+
+from ansible_collections.holdfast.raft.plugins.module_utils._api import capabilities
+from ansible_collections.holdfast.raft.plugins.module_utils._api.models import ClusterView
+from ansible_collections.holdfast.raft.plugins.module_utils._api.session import AGAIN, RAFT, Cluster, read_nodes
+from ansible_collections.holdfast.raft.plugins.module_utils._api.waiter import Waiter
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import (
+    ApiError,
+    OutcomeUnknown,
+    RaftError,
+    Refused,
+    Sealed,
+    TimedOut,
+    Unreachable,
+)
+from ansible_collections.holdfast.raft.plugins.module_utils._raft.planner import (
+    ABSENT,
+    Step,
+    Wanted,
+    after,
+    check_transfer,
+    next_step,
+    plan,
+    stranger,
+)
+from ansible_collections.holdfast.raft.plugins.module_utils._raft.replication import proven
+
+# What OpenBao answers when a member is already what it should become.
+ALREADY = {"demote": "already a non-voter", "promote": "is not a non-voter"}
+CALLS = {"transfer": "sys/step-down", "remove": f"{RAFT}/remove-peer", "promote": f"{RAFT}/promote", "demote": f"{RAFT}/demote"}
+NOT_YET = (Unreachable, Sealed)
+HEALTH_PATIENCE = 15.0
+LATE = 10.0  # seconds in which autopilot of OpenBao and Vault hears of all voters after an election; it calls them unhealthy until then
+
+
+@dataclasses.dataclass(frozen=True)
+class Outcome:
+    """What was, what is (or would be, in check mode), the steps between, and what the server said of them."""
+
+    before: ClusterView
+    after: ClusterView
+    steps: tuple[Step, ...]
+    warnings: tuple[str, ...] = ()
+
+
+def reconcile(
+    cluster: Cluster,
+    wanted: Wanted,
+    waiter: Waiter,
+    force: bool = False,
+    wait: bool = True,
+    check_mode: bool = False,
+    seen: ClusterView | None = None,
+    removal: t.Mapping[str, str] | None = None,
+) -> Outcome:
+    """Brings the membership of C(wanted) about (see _planner.plan), one safe step at a time.
+
+    C(seen): what informed_view has just returned, when nothing was changed since. C(removal): further fields of a removal.
+    Raises Refused, with nothing done, when the way is unsafe or a server that should be there never joined. With
+    C(wait=False) it does not wait for what autopilot does in its own time (learners becoming voters).
+    """
+    before = view = seen or informed_view(cluster, waiter)
+    try:
+        steps = plan(view, wanted, force)
+    except Refused:
+        before = view = _heard(cluster, view, waiter)
+        steps = plan(view, wanted, force)
+    if check_mode:
+        capabilities.check(cluster.leader(confirm=False), needs(steps))
+        for step in steps:
+            view = after(view, step, wanted)
+        return Outcome(before, view, tuple(steps))
+    if len(needs(steps)) > 1:  # else a refusal comes before anything is done
+        capabilities.check(cluster.leader(confirm=False), needs(steps))
+    if not force and any(step.action in ("remove", "demote", "transfer") for step in steps):
+        view = _proven(cluster, view)
+        plan(view, wanted)
+    done: list[Step] = []
+    said: dict[str, None] = {}  # each warning once, in order
+    try:
+        while True:
+            view, chosen = _choose(cluster, view, wanted, waiter, force)
+            if chosen is None or (chosen.action == "wait" and not wait):
+                return Outcome(before, view, tuple(done), tuple(said))
+            step = chosen
+            said.update(dict.fromkeys(_execute(cluster, step, removal or {})))
+            done.append(step)
+            if step.action in ("promote", "demote") and not wait:
+                return Outcome(before, cluster.view(), tuple(done), tuple(said))
+            view = _take_effect(cluster, step, waiter)
+    except RaftError as exc:
+        taken = as_lines(step for step in done if step.action != "wait")
+        exc.halfway(taken, steps=taken)
+        raise
+
+
+def needs(steps: t.Iterable[Step]) -> dict[str, t.Sequence[str]]:
+    """What a token has to be allowed for C(steps)."""
+    return {
+        CALLS[step.action]: capabilities.SUDO if step.action == "transfer" else capabilities.UPDATE
+        for step in steps
+        if step.action in CALLS
+    }
+
+
+def hand_over(cluster: Cluster, node_ids: t.Collection[str], waiter: Waiter, check_mode: bool, wait: bool = True) -> tuple[str, str]:
+    """Has another server lead when one of C(node_ids) does: the node_id of the leader before, and now ("" where that is only predicted or
+    not waited for). Raises Refused when no other healthy voter could."""
+    view = informed_view(cluster, waiter)
+    strangers = sorted(node_id for node_id in node_ids if view.get(node_id) is None)
+    if strangers:
+        raise Refused(f"leadership stays where it is: {stranger(view, strangers)}")
+    first = leader = view.leader.node_id if view.leader else ""
+    try:
+        while leader in node_ids:  # it may go to another of them at first
+            others = dict.fromkeys(node_ids, ABSENT)
+            try:
+                check_transfer(view, leader, others)
+            except Refused:
+                view = _heard(cluster, view, waiter)
+            check_transfer(view if check_mode else _proven(cluster, view), leader, others)
+            if first != leader and not waiter.left():
+                raise TimedOut(f"leadership goes from one of {', '.join(sorted(node_ids))} to another; run again")
+            step = Step("transfer", leader)
+            if check_mode:
+                capabilities.check(cluster.leader(confirm=False), needs([step]))
+                return first, ""
+            _execute(cluster, step, {})
+            if not wait:
+                return first, ""
+            view = _take_effect(cluster, step, waiter)
+            leader = view.leader.node_id if view.leader else ""
+    except RaftError as exc:
+        exc.details.update({"changed": True} if first != leader else {})
+        raise
+    return first, leader
+
+
+def _heard(cluster: Cluster, view: ClusterView, waiter: Waiter) -> ClusterView:
+    """C(view), or a later one in which as many members are healthy as servers answer unsealed: a moment after an election autopilot knows
+    only the leader."""
+
+    def late(view: ClusterView) -> bool:
+        answering = [node for node in read_nodes(cluster.urls, cluster.settings) if node.reachable and not node.sealed]
+        return len(answering) > sum(bool(server.healthy) for server in view.servers)
+
+    patience = Waiter(min(LATE, waiter.left()))
+    while late(view) and patience.left():
+        time.sleep(AGAIN)
+        view = cluster.view()
+    return view
+
+
+def _proven(cluster: Cluster, view: ClusterView) -> ClusterView:
+    """C(view), in which voters that do not get the log are not healthy. Where no entry can be written, autopilot's word has to do."""
+    try:
+        return proven(cluster, view)
+    except (ApiError, Unreachable):
+        return view
+
+
+def informed_view(cluster: Cluster, waiter: Waiter) -> ClusterView:
+    """The membership; right after an election it waits a little until autopilot knows which voters are healthy."""
+    return patient_view(cluster.view, waiter.left())
+
+
+def patient_view(read: t.Callable[[], ClusterView], seconds: float) -> ClusterView:
+    """What C(read) returns, as soon as autopilot knows which voters are healthy, or may not be asked; at last the last reading."""
+    seen: list[ClusterView] = []
+
+    def look() -> ClusterView:
+        seen.append(read())
+        return seen[-1]
+
+    def told(view: ClusterView) -> bool:
+        return bool(view.unread) or all(server.healthy is not None for server in view.voters)
+
+    try:
+        return Waiter(min(HEALTH_PATIENCE, seconds)).until(look, told, "autopilot's state")
+    except TimedOut:
+        return seen[-1]
+
+
+def _choose(cluster: Cluster, view: ClusterView, wanted: Wanted, waiter: Waiter, force: bool) -> tuple[ClusterView, Step | None]:
+    """The next step from C(view), the last reading, and the view that it was chosen from. What was safe when the run began may be
+    refused for a moment after an election: that is waited out."""
+    try:
+        return view, next_step(view, wanted, force)
+    except Refused:
+        pass
+
+    def read() -> tuple[ClusterView, Step | None]:
+        view = cluster.view()
+        return view, next_step(view, wanted, force)
+
+    return waiter.until(read, lambda found: True, "a safe next step", tolerate=(*NOT_YET, Refused))
+
+
+def _execute(cluster: Cluster, step: Step, removal: t.Mapping[str, str]) -> list[str]:
+    """One call, and the warnings of its answer. An unknown outcome is left to the reading that follows."""
+    if step.action == "wait":
+        return []
+    # A follower passes every call on, except this one: it would step down itself, which changes nothing.
+    leader = cluster.leader(confirm=step.action == "transfer")
+    try:
+        if step.action == "transfer":
+            cluster.forget()
+            answer = leader.put(CALLS[step.action], {})
+        else:
+            answer = leader.put(CALLS[step.action], {"server_id": step.node_id, **(removal if step.action == "remove" else {})})
+    except OutcomeUnknown:
+        cluster.forget()
+        return []
+    except ApiError as exc:
+        if exc.says(ALREADY.get(step.action, "\n")):
+            return []  # autopilot's state, which the step was chosen by, is seconds old
+        if exc.status != 404:
+            raise
+        raise Refused(f"{leader.url} does not support {step.action}: {exc}", status=exc.status, url=exc.url) from exc
+    return [str(warning) for warning in answer.body.get("warnings") or []]
+
+
+def _take_effect(cluster: Cluster, step: Step, waiter: Waiter) -> ClusterView:
+    """The first view that shows C(step). Raises TimedOut, with the way on for a server that agrees to step down and cannot: a server of
+    OpenBao or Vault that was unsealed twice while it joined never does."""
+    leaders: list[str] = []
+
+    def read() -> ClusterView:
+        view = cluster.view()
+        leaders[:] = [view.leader.node_id] if view.leader else []
+        return view
+
+    try:
+        return waiter.until(read, lambda now: _effective(now, step), f"the effect of {step}", NOT_YET, lambda now: str(now.summary()))
+    except TimedOut as exc:
+        if step.action == "transfer" and step.node_id in leaders:
+            raise TimedOut(f"{exc}. {step.node_id} agreed to step down and leads on: restart that server", **exc.details) from exc
+        raise
+
+
+def _effective(view: ClusterView, step: Step) -> bool:
+    server = view.get(step.node_id)
+    if step.action == "remove":
+        return server is None
+    if step.action == "transfer":
+        return view.leader is not None and view.leader.node_id != step.node_id
+    if step.action == "demote":
+        return server is not None and not server.voter and not server.unseen and server.permanent_non_voter is not False
+    if step.action == "promote":
+        return server is not None and not server.permanent_non_voter
+    return server is not None and server.voter
+
+
+def as_lines(steps: t.Iterable[Step]) -> list[str]:
+    """The steps as text for a module's result."""
+    return [str(step) for step in steps]

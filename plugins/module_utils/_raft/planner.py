@@ -1,0 +1,222 @@
+# Copyright (c) 2026, the holdfast developers
+# Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
+# SPDX-License-Identifier: BSD-2-Clause
+
+"""From the membership that is to the membership that is wanted, as ordered safe steps. Pure. Private to holdfast.raft.
+
+Invariants, whatever the order of events and wherever a run is cut off:
+
+* One member changes at a time, and the next step depends on nothing but what is seen now. So the plan from any
+  intermediate state is the rest of the plan, and running again after an interruption finishes the work.
+* A step never leaves fewer healthy voters than a majority of the voters that remain (unless forced), and never none.
+* The whole plan is checked before its first step: what cannot be finished is not begun.
+
+* A restart is a step like a removal: the others must be a majority that is known to be healthy and unsealed meanwhile.
+  What is not known counts as not healthy.
+
+Order: dead servers leave first (they only cost tolerance), then learners become stable and voters,
+then live servers leave: non-voters, voters, the leader last, after leadership has moved.
+"""
+
+from __future__ import annotations
+
+import dataclasses
+import typing as t
+
+from ansible_collections.holdfast.raft.plugins.module_utils._api.models import NON_VOTER, VOTER, ClusterView, Server
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import Refused
+
+ABSENT = "absent"
+
+Wanted = t.Mapping[str, str]
+
+
+@dataclasses.dataclass(frozen=True)
+class Step:
+    """One action on one member: C(wait), C(promote), C(demote), C(transfer) (leadership away from it) or C(remove)."""
+
+    action: str
+    node_id: str
+
+    def __str__(self) -> str:
+        return f"{self.action} {self.node_id}"
+
+
+def plan(view: ClusterView, wanted: Wanted, force: bool = False) -> list[Step]:
+    """All steps from C(view) to C(wanted) (node_id -> voter | non_voter | absent; servers not named stay as they are).
+
+    Raises Refused, before anything is done, when one of them would be unsafe or a server that should be there is not a member.
+    """
+    steps: list[Step] = []
+    while True:
+        step = next_step(view, wanted, force)
+        if step is None:
+            return steps
+        steps.append(step)
+        view = after(view, step, wanted)
+
+
+def next_step(view: ClusterView, wanted: Wanted, force: bool = False) -> Step | None:
+    """The next step, or None when C(wanted) is reached. Raises Refused when it would be unsafe or a server is not a member."""
+    strangers = sorted(node_id for node_id, role in wanted.items() if role != ABSENT and view.get(node_id) is None)
+    if strangers:
+        raise Refused(f"not a member of this cluster: {', '.join(strangers)}; let them join first, with raft_join")
+    for candidate in _candidates(view, wanted):
+        _check(view, candidate, wanted, force)
+        return candidate
+    return None
+
+
+def after(view: ClusterView, step: Step, wanted: Wanted) -> ClusterView:
+    """What is seen once C(step) has taken effect."""
+    server = view.get(step.node_id)
+    if step.action == "remove":
+        return view.without(step.node_id)
+    if step.action == "transfer":
+        return view.led_by(_successors(view, wanted, step.node_id)[0].node_id)
+    if server is None:
+        return view
+    if step.action == "demote":
+        return view.having(dataclasses.replace(server, voter=False, permanent_non_voter=True, unseen=False))
+    if step.action == "promote":
+        return view.having(dataclasses.replace(server, permanent_non_voter=False))
+    return view.having(dataclasses.replace(server, voter=True, permanent_non_voter=False))
+
+
+def check_transfer(view: ClusterView, leader: str, wanted: Wanted | None = None) -> None:
+    """Raises Refused when no other healthy voter could take over from C(leader)."""
+    if not _successors(view, wanted or {}, leader):
+        if _successors(_hopeful(view), wanted or {}, leader):
+            raise _unseen(view)
+        raise Refused(f"{leader} leads, and no other healthy voter remains to take over; start or add a voter first")
+
+
+def check_restart(
+    view: ClusterView | None, serving: t.Mapping[str, bool | None], node_id: str, alone: bool = False, unknown: str = ""
+) -> None:
+    """Raises Refused when C(node_id) may not be restarted now.
+
+    C(view) is None when the membership cannot be read, C(unknown) says why. C(serving) tells of every member whether it is
+    unsealed; None (or no entry) where it does not answer. C(alone): it is the only server of the inventory.
+    """
+    if view is None or view.leader is None:
+        if alone and serving.get(node_id) is None:
+            return  # it does not answer, and no other server could need it
+        raise Refused(
+            f"{node_id} is not restarted: the membership cannot be read, so it is not known whether the others can do without it"
+            f"{f' ({unknown})' if unknown else ''}"
+        )
+    server = view.get(node_id)
+    if server is None:
+        raise Refused(f"{node_id} is not restarted: {stranger(view, [node_id])}")
+    if not server.voter:
+        return
+    others = [other for other in view.voters if other.node_id != node_id]
+    if cut_off := view.without(node_id).behind:
+        raise Refused(f"{node_id} is not restarted: {cut_off}")
+    unable = [f"{other.node_id} {reason}" for other in others for reason in [inability(other, serving)] if reason]
+    # With one or two voters a restart always interrupts the service; the others must be able to go on after it.
+    needed = view.majority if len(view.voters) > 2 else len(others)
+    if len(others) - len(unable) < needed:
+        raise Refused(
+            f"{node_id} is not restarted: {len(others) - len(unable)} of the {len(others)} other voters would be left, and {needed} are "
+            f"needed ({', '.join(unable)}){f'; {view.silence}' if view.unknown else ''}"
+        )
+    if len(view.voters) > 2 and server.healthy and (view.failure_tolerance or 0) < 1:
+        raise Refused(f"{node_id} is not restarted: autopilot does not report a failure tolerance of at least 1")
+
+
+def stranger(view: ClusterView, node_ids: t.Sequence[str]) -> str:
+    """Why nothing is done about servers that are no members: what is not known is not safe."""
+    members = ", ".join(f"{server.node_id} ({server.api_address or server.address})" for server in view.servers)
+    verb = "is no member" if len(node_ids) == 1 else "are no members"
+    return f"{', '.join(node_ids)} {verb} of this cluster, which has {members}; name servers by their node_id (holdfast_node_id)"
+
+
+def inability(server: Server, serving: t.Mapping[str, bool | None]) -> str:
+    """Why a voter does not count while another one restarts; empty when it counts."""
+    if serving.get(server.node_id) is None:
+        return "does not answer"
+    if not serving[server.node_id]:
+        return "is sealed or empty"
+    return "" if server.healthy else "is not healthy" if server.healthy is False else "is not known to be healthy"
+
+
+def _candidates(view: ClusterView, wanted: Wanted) -> t.Iterator[Step]:
+    """The steps that are open, best first."""
+    going = [s for s in view.servers if wanted.get(s.node_id) == ABSENT]
+    dead = [s for s in going if s.healthy is False]
+    for server in sorted(dead, key=lambda s: s.voter):
+        yield Step("remove", server.node_id)
+    staying = [s for s in view.servers if wanted.get(s.node_id) == VOTER and not s.voter]
+    for server in staying:
+        if server.permanent_non_voter:
+            yield Step("promote", server.node_id)
+    for server in staying:
+        yield Step("wait", server.node_id)
+    leaving_vote = [s for s in view.servers if wanted.get(s.node_id) == NON_VOTER and _would_vote(s)]
+    for server in leaving_vote:
+        if not server.leader:
+            yield Step("demote", server.node_id)
+    for server in sorted(going, key=lambda s: s.voter):
+        if not server.leader:
+            yield Step("remove", server.node_id)
+    for server in going + leaving_vote:
+        # A last voter has no successor: the check of the removal itself gives the better reason.
+        yield Step("transfer" if len(view.voters) > 1 else "remove", server.node_id)
+
+
+def _would_vote(server: Server) -> bool:
+    """Also one that autopilot does not know yet: OpenBao forgets that it joined as a non-voter, and would make it a voter."""
+    return server.voter or server.permanent_non_voter is False or server.unseen
+
+
+def _successors(view: ClusterView, wanted: Wanted, leader: str) -> list[Server]:
+    return [s for s in view.voters if s.node_id != leader and s.healthy and wanted.get(s.node_id, VOTER) == VOTER]
+
+
+def _check(view: ClusterView, step: Step, wanted: Wanted, force: bool) -> None:
+    """Raises Refused when C(step) is not safe."""
+    server = view.get(step.node_id)
+    if step.action == "transfer":
+        check_transfer(view, step.node_id, wanted)
+        return
+    if step.action == "promote" and server is not None and server.healthy is False and not force:
+        raise Refused(f"{step.node_id} is not healthy; as a voter it would only raise the required majority")
+    if step.action not in ("remove", "demote") or server is None or not server.voter:
+        return
+    rest = after(view, step, wanted)
+    reason = f" ({view.behind})" if view.behind else ""
+    if not rest.voters:
+        raise Refused(f"{step.node_id} is the last voter; a cluster without voters is lost, so it is never {step.action}d")
+    if force:
+        return
+    if not (view.has_quorum and rest.has_quorum) and _hopeful(view).has_quorum and _hopeful(rest).has_quorum:
+        raise _unseen(view)
+    if not view.has_quorum:
+        raise Refused(
+            f"only {_healthy(view)} of {len(view.voters)} voters are known to be healthy{reason}, which is not a majority: no change of "
+            "membership can be committed; bring servers back first, or recover the quorum"
+        )
+    if not rest.has_quorum:
+        raise Refused(
+            f"after {step.action} of {step.node_id} only {_healthy(rest)} of {len(rest.voters)} voters would be known to be "
+            f"healthy{reason}, which is not a majority; bring servers back or remove the dead ones first, or use force"
+        )
+
+
+def _hopeful(view: ClusterView) -> ClusterView:
+    """The view, if all servers of which it is not known are healthy."""
+    return dataclasses.replace(view, servers=tuple(dataclasses.replace(s, healthy=s.healthy is not False) for s in view.servers))
+
+
+def _unseen(view: ClusterView) -> Refused:
+    """For a step that may be safe, but nobody tells: to bring servers back, or to recover the quorum, would be bad advice."""
+    unknown = ", ".join(view.unknown)
+    return Refused(
+        f"no further change of the membership is known to be safe, since {unknown} cannot be known to be healthy: {view.silence}"
+    )
+
+
+def _healthy(view: ClusterView) -> int:
+    return sum(1 for server in view.voters if server.healthy)

@@ -1,0 +1,78 @@
+# Copyright (c) 2026, the holdfast developers
+# Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
+# SPDX-License-Identifier: BSD-2-Clause
+
+"""Which members of a cluster an inventory wants to leave. Pure. Private to holdfast.raft.
+
+Names alone do not tell: a host is often called otherwise than its server. So a member is the host at its API address, then the host of its
+node_id, and a host that may be a member under another name and address keeps everything as it is.
+"""
+
+from __future__ import annotations
+
+import dataclasses
+import typing as t
+
+from ansible_collections.holdfast.raft.plugins.module_utils._api.models import ClusterView, Node
+from ansible_collections.holdfast.raft.plugins.module_utils._products import KINDS
+
+
+class Host(t.NamedTuple):
+    """What the inventory says of a server."""
+
+    host: str
+    node_id: str
+    url: str
+    cluster_addr: str = ""
+
+
+@dataclasses.dataclass(frozen=True)
+class Leaving:
+    """The members that leave and those that stay; those that no host of the inventory is (C(unnamed)); what each host is called in the
+    cluster (C(called)), and why nobody may leave (C(problem)). C(answering): of those that leave, the addresses that go on answering from
+    old data."""
+
+    leave: tuple[str, ...]
+    stay: tuple[str, ...]
+    unnamed: tuple[str, ...]
+    called: dict[str, str]
+    problem: str = ""
+    answering: tuple[str, ...] = ()
+
+
+def leaving(view: ClusterView, nodes: t.Mapping[str, Node], wanted: t.Sequence[Host], going: t.Sequence[Host], only: bool) -> Leaving:
+    """C(wanted): the hosts that are to be members, C(going): those that are not. With C(only) no others leave than these, without it also
+    every member that is no host. C(nodes): URL -> what it says."""
+    found = {host.host: view.meant(host.node_id, host.url, host.cluster_addr) for host in [*wanted, *going]}
+    called = {host: server.node_id for host, server in found.items() if server}
+    members = [server.node_id for server in view.servers]
+    unnamed = [node_id for node_id in members if node_id not in called.values()]
+    named = [called[host.host] for host in going if host.host in called]
+    leave = [node_id for node_id in members if node_id in named or (node_id in unnamed and not only)]
+    kept = {called[host.host]: host.host for host in wanted if host.host in called}
+    both = [f"{host.host} and {kept[called[host.host]]}" for host in going if called.get(host.host) in kept]
+    problem = f"{both[0]} of the inventory are the same member" if both else ""
+    if not problem and unnamed:
+        alive = all(server.healthy for server in view.servers if server.node_id in unnamed)
+        ours = {nodes[host.url].cluster_id for host in [*wanted, *going] if host.host in called and host.url in nodes} - {""}
+        doubtful = [
+            host.host
+            for host in (going if only else [*wanted, *going])
+            if host.host not in called and not _outside(nodes.get(host.url), ours, alive)
+        ]
+        if doubtful:
+            problem = f"it is not known whether {', '.join(doubtful)} of the inventory is one of the members {', '.join(unnamed)}"
+    stay = tuple(node_id for node_id in members if node_id not in leave)
+    gone = [nodes.get(server.api_address) for server in view.servers if server.node_id in leave]
+    answering = tuple(node.url for node in gone if node and node.product and not node.sealed and not KINDS[node.product].leaves_sealed)
+    return Leaving(tuple(leave), stay, tuple(unnamed), called, problem, answering)
+
+
+def _outside(node: Node | None, clusters: t.Collection[str], alive: bool) -> bool:
+    """Whether a server is known to be no member. C(clusters): the id of the cluster; C(alive): the members in question answer, so that one
+    which refuses connections is none of them."""
+    if node is None:
+        return False
+    if not node.reachable:
+        return alive and "refused" in node.error
+    return node.outside or node.removed or bool(node.cluster_id and clusters and node.cluster_id not in clusters)

@@ -1,0 +1,239 @@
+# Copyright (c) 2026, the holdfast developers
+# Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
+# SPDX-License-Identifier: BSD-2-Clause
+
+"""Initialising the first server of a cluster. Private to holdfast.raft."""
+
+from __future__ import annotations
+
+import base64
+import contextlib
+import dataclasses
+import typing as t
+
+from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client
+from ansible_collections.holdfast.raft.plugins.module_utils._api.models import Node
+from ansible_collections.holdfast.raft.plugins.module_utils._api.session import RAFT, read_node, read_nodes, try_node
+from ansible_collections.holdfast.raft.plugins.module_utils._api.waiter import Waiter
+from ansible_collections.holdfast.raft.plugins.module_utils._api.workers import within
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import (
+    ApiError,
+    OutcomeUnknown,
+    RaftError,
+    Refused,
+    TimedOut,
+    Unreachable,
+)
+from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import shares_in, token_in
+from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_store import Custody
+from ansible_collections.holdfast.raft.plugins.module_utils._seal.unseal import unseal
+
+SHAMIR = ("secret_shares", "secret_threshold", "pgp_keys")
+HAS_STATE = "cluster already has state"
+OTHERS = "form a cluster; join it"
+ROOT_KEY = "root_token_pgp_key"
+PUBLIC_KEY = 6  # the kind of packet that a public PGP key begins with
+AUTOMATIC = ("recovery_shares", "recovery_threshold", "recovery_pgp_keys")
+
+
+def check_numbers(n: int, k: int, shares: str = SHAMIR[0], threshold: str = SHAMIR[1]) -> None:
+    """Raises RaftError when there can be no C(k) of C(n) shares."""
+    if not 1 <= k <= n <= 255 or (k == 1 and n > 1):
+        raise RaftError(f"{threshold} {k} of {shares} {n} is not possible: use 1 of 1, or 2 to n of n with n up to 255")
+
+
+def check_key(name: str, key: str) -> None:
+    """Raises RaftError when C(key) is no public PGP key as the API takes it. Some servers look at it only when they are initialised,
+    and then answer without the shares."""
+    try:
+        first = base64.b64decode("".join(key.splitlines()), validate=True)[:1]
+    except ValueError:
+        first = b""
+    tag = (first[0] & 0x3F if first[0] & 0x40 else first[0] >> 2 & 0x0F) if first and first[0] & 0x80 else 0  # RFC 4880, 4.2
+    if tag != PUBLIC_KEY:
+        raise RaftError(
+            f"{name}: not a public PGP key in base64, which gpg --export NAME | base64 prints (keybase:NAME and files are understood by "
+            "the command line of the servers only); nothing was initialised"
+        )
+
+
+def request_of(params: t.Mapping[str, t.Any]) -> dict[str, t.Any]:
+    """The fields of C(sys/init) that were given. Raises RaftError when they cannot be right."""
+    for shares, threshold, keys in (SHAMIR, AUTOMATIC):
+        n = params[shares]
+        check_numbers(n, params[threshold], shares, threshold)
+        if params[keys] and len(params[keys]) != n:
+            raise RaftError(f"{keys} has {len(params[keys])} keys for {n} shares; one is needed per share")
+    for name in (SHAMIR[2], AUTOMATIC[2], ROOT_KEY):
+        given = params[name] or []
+        for key in [given] if isinstance(given, str) else given:
+            check_key(name, key)
+    return {name: params[name] for name in (*SHAMIR, *AUTOMATIC, ROOT_KEY) if params[name] is not None}
+
+
+@dataclasses.dataclass
+class Bootstrap:
+    """One run: observe, then initialize, unseal, activate_ha_storage as wanted."""
+
+    client: Client
+    peers: t.Sequence[str]
+    custody: Custody
+    request: t.Mapping[str, t.Any]
+    waiter: Waiter
+    patient: bool = True  # whether peers that do not answer are waited for
+    kept: bytes | None = None
+    nodes: t.Sequence[Node] = ()
+    formed: bool = False  # by this run, with C(sys/init)
+
+    def observe(self) -> dict[str, t.Any]:
+        """Reads all servers and the custody. Raises Refused where going on would lose or overwrite shares."""
+        self.waiter.until(lambda: read_node(self.client), lambda node: True, f"{self.client.url} to answer", (Unreachable,))
+        peers = [url.rstrip("/") for url in self.peers if url.rstrip("/") != self.client.url]
+        self._read([self.client.url, *peers])
+        self.kept = self.custody.read()
+        if not self.nodes[0].reachable:
+            raise Unreachable(self.nodes[0].error)
+        self._refuse()
+        return self._state(self.nodes[0])
+
+    def _read(self, urls: t.Sequence[str]) -> None:
+        """Reads all servers. Until one of them is initialised, those that do not answer yet (they may just be starting) are
+        waited for, all within one deadline."""
+
+        waiter = self.waiter if self.patient else Waiter(0.0)
+
+        def read() -> t.Sequence[Node]:
+            self.nodes = read_nodes(urls, within(self.client.settings, waiter))
+            return self.nodes
+
+        with contextlib.suppress(TimedOut):
+            waiter.until(read, lambda nodes: bool(self.initialized_url) or all(node.reachable for node in nodes), "all servers to answer")
+
+    @property
+    def initialized_url(self) -> str:
+        """A server that is initialised, unsealed and leading rather than not; empty when there is none."""
+        found = sorted((n for n in self.nodes if n.initialized), key=lambda n: (n.sealed, not n.is_leader))
+        return found[0].url if found else ""
+
+    def predict(self, unseal: bool, ha_storage: bool) -> dict[str, t.Any]:
+        """The state that the run would lead to."""
+        state = self._state(self.nodes[0])
+        if not self.initialized_url:
+            state["initialized"] = True
+        if state["initialized"] and unseal:
+            state["sealed"] = False
+        if ha_storage:
+            state["members"] = True
+        return state
+
+    def initialize(self) -> bytes | None:
+        """Initialises the server unless the cluster is; the answer is in custody before anything else happens."""
+        if self.initialized_url:
+            return None
+        automatic = self.nodes[0].seal_type not in ("", "shamir")
+        fields = {k: v for k, v in self.request.items() if k not in (SHAMIR if automatic else AUTOMATIC)}
+        self.custody.prepare()
+        try:
+            answer = self.client.put_raw("sys/init", fields)
+        except RaftError as exc:
+            self._look_after(exc)
+            raise
+        self.custody.keep(answer)
+        self.kept, self.formed = answer, True
+        self.nodes = [dataclasses.replace(self.nodes[0], initialized=True), *self.nodes[1:]]
+        return answer
+
+    def _look_after(self, error: RaftError) -> None:
+        """Raises Refused when the server is initialised in spite of an error of C(sys/init): OpenBao and Vault refuse some keys only then.
+
+        The mark of the attempt goes only when nothing can have come of it. A gateway that gives up may do so before the server is ready."""
+        refused = isinstance(error, ApiError) and error.status == 400
+        unsent = isinstance(error, Unreachable) and not isinstance(error, OutcomeUnknown)
+        node = try_node(self.client)
+        if node.reachable and node.initialized:
+            raise Refused(f"{self._lost()} (the error: {error})", **error.details) from error
+        if unsent or (refused and node.reachable):
+            self.custody.abandon()
+
+    def unseal(self, wait: bool) -> None:
+        """Unseals the server if it is initialised, and waits until it leads: only then can others join."""
+        if not self.nodes[0].initialized:
+            return
+        unseal(self.client, shares_in(self.kept), self.waiter, wait)
+        if wait and self._will_lead():
+            self.waiter.until(
+                lambda: read_node(self.client),
+                lambda node: bool(node.is_leader or node.leader_address or not node.ha_enabled),
+                f"{self.client.url} to know a leader",
+                tolerate=(Unreachable, ApiError),
+            )
+
+    def _will_lead(self) -> bool:
+        """Whether the server leads by itself once it is unsealed: it is the only one, and in a Raft cluster. One whose values were in
+        another storage before this run may be in none until activate_ha_storage."""
+        node = self.nodes[0]
+        return len([node for node in self.nodes if node.initialized]) == 1 and (not node.shared or self.formed)
+
+    def activate_ha_storage(self) -> bool:
+        """Bootstraps Raft where it is used for ha_storage only and has no members yet. False: other servers form the cluster, so this
+        one has to join it."""
+        client = self._with_token()
+        if _members(client):
+            return True
+        try:
+            client.put(f"{RAFT}/bootstrap", {})
+        except ApiError as exc:
+            if exc.says(OTHERS):
+                return False
+            if not exc.says(HAS_STATE):  # of its own: it has just started, and hears from its leader in a moment
+                raise
+        self.waiter.until(lambda: _members(client), bool, f"Raft to be active on {client.url}")
+        return True
+
+    def _state(self, node: Node) -> dict[str, t.Any]:
+        state: dict[str, t.Any] = {"initialized": node.initialized, "sealed": node.sealed}
+        if node.initialized and not node.sealed and node.storage_type not in ("", "raft"):
+            state["members"] = _members(self._with_token())
+        return state
+
+    def _with_token(self) -> Client:
+        settings = self.client.settings
+        return Client(self.client.url, dataclasses.replace(settings, token=settings.token or token_in(self.kept)))
+
+    def _refuse(self) -> None:
+        node = self.nodes[0]
+        if self.initialized_url:
+            if node.initialized and self.kept is None and self.custody.interrupted():
+                raise Refused(self._lost())
+            return
+        if shares_in(self.kept):
+            raise Refused(
+                "no server is initialised, but the place of custody holds shares already, which are never overwritten; move "
+                "them away if their cluster is gone, or start its servers on their old data"
+            )
+        silent = [peer.url for peer in self.nodes if not peer.reachable]
+        if silent:
+            raise Unreachable(
+                f"{', '.join(silent)} did not answer, so there may be a cluster that is initialised already; nothing was done. Start "
+                f"these servers, or leave them out of the inventory, and run again (last error: {self._first_error()})"
+            )
+
+    def _first_error(self) -> str:
+        return next((peer.error for peer in self.nodes if not peer.reachable), "")
+
+    def _lost(self) -> str:
+        return (
+            f"{self.client.url} was initialised, and a run of this controller was cut off before its shares were written. Unless "
+            "another controller initialised it and has them, they are lost and the server holds no data yet: then stop it, move its "
+            "data directory away, start it, and run again"
+        )
+
+
+def _members(client: Client) -> bool:
+    """Whether Raft has members on this server."""
+    try:
+        return bool((client.get(f"{RAFT}/configuration").data.get("config") or {}).get("servers"))
+    except ApiError as exc:
+        if exc.status in (400, 404, 500):
+            return False
+        raise

@@ -1,0 +1,132 @@
+# Copyright (c) 2026, the holdfast developers
+# Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
+# SPDX-License-Identifier: BSD-2-Clause
+
+"""Replaces the key shares in a user's file, and keeps its format, its encoding and all its other content."""
+
+from __future__ import annotations
+
+import base64
+import codecs
+import json
+import os
+import re
+import typing as t
+
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import CustodyError
+from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import ESCAPES, OF_RECOVERY, OF_UNSEAL, share_bytes, shares_in
+
+BYTE_ORDER_MARKS = ((codecs.BOM_UTF16_LE, "utf-16-le"), (codecs.BOM_UTF16_BE, "utf-16-be"))
+# The names of the number of shares and of the threshold, in JSON and YAML.
+UNSEAL_COUNTS = (("unseal_shares", "secret_shares"), ("unseal_threshold", "secret_threshold"))
+RECOVERY_COUNTS = (("recovery_keys_shares", "recovery_shares"), ("recovery_keys_threshold", "recovery_threshold"))
+# The same numbers in the text that `operator init` prints.
+PRINTED_COUNTS = (r"(initialized\s+with\s+)\d+", r"(threshold\s+of\s+|at\s+least\s+)\d+(?=\.|\s+of\s+these|\s+keys)")
+WORD = re.compile(r"[A-Za-z0-9+/]+={0,2}")
+
+
+def replace_shares(content: bytes, shares: t.Sequence[bytes], threshold: int) -> bytes:
+    """Return the content with these shares in the place of its own. Check it with `check_replaceable` first."""
+    codec = next((name for mark, name in BYTE_ORDER_MARKS if content.startswith(mark)), "utf-8")
+    whole = content.decode(codec, "surrogateescape")
+    text = whole.lstrip("\ufeff")
+    try:
+        document = json.loads(text)
+    except ValueError:
+        document = None
+    if isinstance(document, (dict, list)):
+        new = _dumped_like(text, _in_json(document, shares, threshold))
+    else:
+        new = _in_text(text, {share_bytes(share) for share in shares_in(content)} - {None}, shares, threshold)
+    return (whole[: len(whole) - len(text)] + new).encode(codec, "surrogateescape")
+
+
+def check_replaceable(content: bytes, place: str, count: int, threshold: int) -> None:
+    """Raise CustodyError unless the content can take this number of new shares, and nothing else, without a change of format."""
+    trial = [b"\xff1" + os.urandom(31) for _share in range(count)]
+    try:
+        fits = {share_bytes(share) for share in shares_in(replace_shares(content, trial, threshold))} == set(trial)
+    except ValueError:
+        fits = False
+    if not fits:
+        raise CustodyError(
+            f"{place} cannot take {count} new shares and keep its format and notes; nothing was changed. Keep the number of shares "
+            "that the file has, or put them into a file with one share on each line"
+        )
+
+
+def _encoded(share: bytes, like: str) -> str:
+    """Encode a share in hexadecimal or base64, as an old one was."""
+    if not _is_hex(like):
+        return base64.b64encode(share).decode()
+    return share.hex().upper() if like.isupper() else share.hex()
+
+
+def _is_hex(share: str) -> bool:
+    return re.fullmatch(r"[0-9a-fA-F]+", share.strip()) is not None
+
+
+def _in_json(document: t.Any, shares: t.Sequence[bytes], threshold: int) -> t.Any:
+    if isinstance(document, list):
+        return [_encoded(share, document[0]) for share in shares]
+    # After a seal migration, the names still are those that the file began with.
+    unseal = any(document.get(name) for name in OF_UNSEAL)
+    names, counts = (OF_UNSEAL, UNSEAL_COUNTS) if unseal else (OF_RECOVERY, RECOVERY_COUNTS)
+    new: dict[str, t.Any] = {name: [_encoded(share, str(document[name][0])) for share in shares] for name in names if document.get(name)}
+    for aliases, number in zip(counts, (len(shares), threshold)):
+        new.update({name: number for name in aliases if name in document})
+    return {**document, **new}
+
+
+def _dumped_like(text: str, document: t.Any) -> str:
+    """Serialise a document with the indentation, the separators and the line ends of an earlier one."""
+    indent = re.match(r"\s*[{\[]\r?\n([ \t]*)", text)
+    separators = (", " if not indent and re.search(r'["\]], "', text) else ",", ": " if '": ' in text else ":")
+    dumped = json.dumps(document, indent=indent[1] if indent else None, separators=separators, ensure_ascii=text.isascii())
+    return (dumped.replace("\n", "\r\n") if "\r\n" in text else dumped) + text[len(text.rstrip()) :]
+
+
+def _in_text(text: str, old: t.AbstractSet[bytes | None], shares: t.Sequence[bytes], threshold: int) -> str:
+    """Replace the shares in printed output, YAML, shell variables or notes. YAML may list them twice, in base64 and in hexadecimal."""
+    for hexadecimal in (False, True):
+        plain = ESCAPES.sub(lambda found: " " * len(found[0]), text)
+        places = [found.span() for found in WORD.finditer(plain) if share_bytes(found[0]) in old and _is_hex(found[0]) == hexadecimal]
+        if places:
+            text = _in_places(text, places, shares)
+    counts = RECOVERY_COUNTS if re.search(r"recovery_keys_(b64|hex|base64):\s*\n\s*-", text) else UNSEAL_COUNTS
+    for aliases, printed, number in zip(counts, PRINTED_COUNTS, (len(shares), threshold)):
+        text = re.sub(rf"(?i)(\b(?:{'|'.join(aliases)})\s*[:=]\s*)\d+", rf"\g<1>{number}", text)
+        text = re.sub(printed, rf"\g<1>{number}", text)
+    return text
+
+
+def _in_places(text: str, places: t.Sequence[tuple[int, int]], shares: t.Sequence[bytes]) -> str:
+    """Write the shares at these positions. Their number may change only if the same text separates all of them."""
+    gaps = [text[end:start] for (_start, end), (start, _end) in zip(places, places[1:])]
+    if len(shares) != len(places):
+        gap = gaps[-1] if gaps else _gap_after_one(text, *places[0])
+        if gaps and _has_notes(text[: places[0][0]], gaps):
+            raise ValueError("there are notes between the shares")
+        gaps += [_renumbered(gap, step) for step in range(1, len(shares) - len(places) + 1)]
+    words = [_encoded(share, text[slice(*places[0])]) for share in shares]
+    return text[: places[0][0]] + words[0] + "".join(gap + word for gap, word in zip(gaps, words[1:])) + text[places[-1][1] :]
+
+
+def _has_notes(head: str, gaps: t.Sequence[str]) -> bool:
+    """Return True if the text around the shares differs in more than numbers, or may be about a single share."""
+    first, *others = (re.sub(r"\d+", "", part) for part in (head, *gaps))
+    lines_differ = "\n" in others[0] and first.rpartition("\n")[2] != others[0].rpartition("\n")[2]
+    return len(set(others)) > 1 or lines_differ or re.search(r"#|\n\s*\S.*\n", others[0]) is not None
+
+
+def _gap_after_one(text: str, start: int, end: int) -> str:
+    """Return the text that repeats the line of the only share."""
+    before = text[text.rfind("\n", 0, start) + 1 : start]
+    if not re.search(r"\d|^[\s-]*$", ESCAPES.sub("", before)):
+        raise ValueError("a second variable of the same name would hide the first")
+    return text[end:].partition("\n")[0] + "\n" + before
+
+
+def _renumbered(gap: str, step: int) -> str:
+    """Increase the numbers in a text such as `Unseal Key 5: `, but not those of terminal colours."""
+    return re.sub(rf"{ESCAPES.pattern}|(\d+)", lambda found: str(int(found[1]) + step) if found[1] else found[0], gap)

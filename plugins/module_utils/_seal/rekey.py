@@ -1,0 +1,220 @@
+# Copyright (c) 2026, the holdfast developers
+# Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
+# SPDX-License-Identifier: BSD-2-Clause
+
+"""Other shares for a cluster. The new ones are kept before the old ones stop working, and the old ones are saved for the snapshots that
+they open. Private to holdfast.raft."""
+
+from __future__ import annotations
+
+import base64
+import contextlib
+import os
+import time
+import typing as t
+
+from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import ApiError, CustodyError, Forbidden, RaftError, Refused
+from ansible_collections.holdfast.raft.plugins.module_utils._pki.certificate import write
+from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_format import check_replaceable, replace_shares
+from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import (
+    call,
+    from_command,
+    from_file,
+    is_vault_encrypted,
+    saved_key_files,
+    share_bytes,
+    shares_in,
+)
+
+BEFORE = "before-rekey-"  # the shares that a rekey has replaced
+
+
+class Kept:
+    """Where the shares are: a file, or a program that gets C(read) and C(store)."""
+
+    def __init__(self, path: str, argv: t.Sequence[str]) -> None:
+        self._path, self._argv = path, argv
+
+    @property
+    def place(self) -> str:
+        return self._path or self._argv[0]
+
+    def read(self) -> bytes:
+        return (from_command(self._argv) or b"") if self._argv else from_file(self._path)
+
+    def check_writable(self) -> None:
+        """Raise CustodyError for a file that could not be written back as its owner keeps it."""
+        if self._argv:
+            return
+        if is_vault_encrypted(self._path):
+            raise CustodyError(
+                f"{self._path} is encrypted with Ansible Vault, and the new shares cannot be written back encrypted; nothing was "
+                "changed. Run ansible-vault decrypt on it, then the rekey, then ansible-vault encrypt"
+            )
+        directory = os.path.dirname(os.path.realpath(self._path))
+        if os.path.isdir(directory) and not os.access(directory, os.W_OK):
+            raise CustodyError(f"the new shares could not be kept, since {directory} cannot be written; nothing was changed")
+
+    def store(self, content: bytes) -> None:
+        """In the place of what was there. Raises CustodyError unless it can be read again."""
+        if self._argv:
+            call(self._argv, "store", content)
+        else:
+            _rewrite(self._path, content)
+        if self.read().strip() != content.strip():
+            raise CustodyError(f"{self.place} did not return the data it was given")
+
+
+def _rewrite(path: str, content: bytes) -> None:
+    """Replace the file that a path or a symbolic link names. It keeps its owner, and its mode unless everybody could read it."""
+    target = os.path.realpath(path)
+    try:
+        before = os.stat(target)
+    except OSError as exc:
+        raise CustodyError(f"{path} cannot be written: {exc.strerror}") from exc
+    write(target, content, 0o600)
+    with contextlib.suppress(OSError):  # It stays private then.
+        os.chown(target, before.st_uid, before.st_gid)
+        if not before.st_mode & 0o007:
+            os.chmod(target, before.st_mode & 0o770)
+
+
+class Rekey:
+    """One attempt at the leader. C(base): the paths for it, which differ between servers and seals."""
+
+    def __init__(self, leader: Client, base: str, automatic: bool) -> None:
+        self.leader, self.automatic, self._base = leader, automatic, base
+
+    def under_way(self) -> str:
+        """The nonce of an attempt that somebody has begun; "" without one."""
+        state = self.leader.get(f"{self._base}/init").data
+        return str(state.get("nonce") or "") if state.get("started") else ""
+
+    def begin(self, wish: t.Mapping[str, t.Any]) -> str:
+        """Its nonce."""
+        return str(self.leader.put(f"{self._base}/init", wish).data["nonce"])
+
+    def cancel(self, nonce: str) -> None:
+        """The old shares stay valid, also while the new ones are to be verified."""
+        self.leader.delete(f"{self._base}/init", {"nonce": nonce})
+
+    def give(self, shares: t.Sequence[str], nonce: str, verify: bool = False) -> t.Mapping[str, t.Any]:
+        """The answer to the last share that is needed. Raises Refused when they are too few, or not the right ones."""
+        for share in shares:
+            try:
+                answer = self.leader.put(f"{self._base}/{'verify' if verify else 'update'}", {"key": share, "nonce": nonce}).data
+            except Forbidden:
+                raise
+            except ApiError as exc:
+                raise Refused(f"the cluster does not take these shares: {exc}") from exc
+            if answer.get("complete"):
+                return answer
+        raise Refused(f"the cluster needs more than the {len(shares)} shares that there are")
+
+    def takes(self, shares: t.Sequence[str]) -> bool:
+        """Whether they are the cluster's. What it makes for them is given up before it counts."""
+        nonce = self.begin({"secret_shares": 1, "secret_threshold": 1, "require_verification": True})
+        try:
+            self.give(shares, nonce)
+        except Refused as exc:
+            if isinstance(exc.__cause__, ApiError) and exc.__cause__.status not in (400, 500):
+                raise
+            return False
+        finally:
+            with contextlib.suppress(RaftError):
+                self.cancel(nonce)
+        return True
+
+
+def rekey(
+    job: Rekey, kept: Kept, place: str, wish: t.Mapping[str, t.Any], force: bool = False, earlier: t.Sequence[str] = ()
+) -> tuple[dict[str, t.Any], str]:
+    """The server's answer with the new shares, and the file in the directory C(place) that has the old ones.
+
+    C(wish): the body of the request. Where it has PGP keys, the new shares count at once, for only their keepers could verify them. What a
+    run that was cut off has left is taken up: C(force) also ends the attempt of somebody else. Raises RaftError; the old shares are valid
+    then unless it says otherwise. C(earlier): other directories where such a run may have left the old shares."""
+    saved = [path for path in saved_key_files([place, *earlier]) if os.path.basename(path).startswith(BEFORE)]
+    if not _plain(kept.read()):
+        what = "recovery" if job.automatic else "unseal"
+        raise CustodyError(f"{kept.place} has no {what} shares that could be given: their keepers have them; nothing was changed")
+    other = job.under_way()
+    if other and not force and not any(path.endswith(f"-{other[:8]}.keys.json") for path in saved):
+        raise Refused(
+            "somebody is replacing the shares of this cluster already; nothing was changed. Let them finish, or end their attempt with "
+            "force (in the playbook: holdfast_force=true)"
+        )
+    if other:
+        job.cancel(other)
+    content = _valid(job, kept, saved)
+    check_replaceable(content, kept.place, wish["secret_shares"], wish["secret_threshold"])
+    verified = not wish.get("pgp_keys")
+    nonce = job.begin({**wish, "require_verification": verified, "backup": not verified})
+    before = os.path.join(place, f"{BEFORE}{time.strftime('%Y%m%dT%H%M%SZ', time.gmtime())}-{nonce[:8]}.keys.json")
+    try:
+        write(before, content, 0o600)
+        answer = dict(job.give(_plain(content), nonce))
+    except RaftError:
+        _forget(job, nonce, before)
+        raise
+    new = replace_shares(content, [base64.b64decode(share) for share in answer["keys_base64"]], wish["secret_threshold"])
+    try:
+        kept.store(new)
+        if verified:
+            job.give(_plain(new), answer["verification_nonce"], verify=True)
+    except RaftError as exc:
+        if not verified:
+            raise CustodyError(
+                f"the cluster has new shares, but they cannot be kept: {exc}. The server has a copy, which only their keepers can decrypt: "
+                "read it at once with operator rotate-keys -backup-retrieve, or operator rekey on Vault"
+            ) from exc
+        _undo(job, kept, content, new, before, exc)
+    return answer, before
+
+
+def _valid(job: Rekey, kept: Kept, saved: t.Sequence[str]) -> bytes:
+    """The kept shares, or those that they took the place of when a run was cut off before the cluster knew the new ones."""
+    content = kept.read()
+    if job.takes(_plain(content)):
+        return content
+    for path in saved[-1:]:
+        before = from_file(path)
+        if job.takes(_plain(before)):
+            return before
+    raise Refused(
+        f"the cluster does not take the shares in {kept.place}: they are too few, or another cluster's; nothing was changed. If a run with "
+        "PGP keys was cut off, the server has the new shares for their keepers: operator rotate-keys -backup-retrieve"
+    )
+
+
+def _plain(content: bytes) -> list[str]:
+    """The shares that can be given: none that are encrypted."""
+    return [share for share in shares_in(content) if share_bytes(share)]
+
+
+def _forget(job: Rekey, nonce: str, before: str) -> None:
+    """Nothing has changed, so nothing is left."""
+    with contextlib.suppress(RaftError):
+        job.cancel(nonce)
+    with contextlib.suppress(OSError):
+        os.unlink(before)
+
+
+def _undo(job: Rekey, kept: Kept, old: bytes, new: bytes, before: str, cause: RaftError) -> None:
+    """Returns when the cluster has the new shares all the same. Raises RaftError when the old ones are valid, and kept again."""
+    try:
+        if nonce := job.under_way():
+            job.cancel(nonce)
+        elif job.takes(_plain(new)):
+            return
+    except RaftError as exc:
+        raise CustodyError(
+            f"{cause}. Nobody can tell now which shares are valid ({exc}): the new ones are in {kept.place}, the old ones in {before}. "
+            "Keep both, and run this again when the cluster has a leader"
+        ) from exc
+    try:
+        kept.store(old)
+    except RaftError as exc:
+        raise CustodyError(f"{cause}. The old shares are valid, and only in {before}, since {exc}") from exc
+    raise cause

@@ -1,0 +1,108 @@
+# Copyright (c) 2026, the holdfast developers
+# Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
+# SPDX-License-Identifier: BSD-2-Clause
+
+"""Submitting unseal shares. Private to holdfast.raft."""
+
+from __future__ import annotations
+
+import typing as t
+
+from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client
+from ansible_collections.holdfast.raft.plugins.module_utils._api.models import Node
+from ansible_collections.holdfast.raft.plugins.module_utils._api.session import CHANGING, read_node
+from ansible_collections.holdfast.raft.plugins.module_utils._api.waiter import Waiter
+from ansible_collections.holdfast.raft.plugins.module_utils._api.workers import within
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import (
+    ApiError,
+    CustodyError,
+    RaftError,
+    SharesRefused,
+    Unreachable,
+)
+from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import share_bytes
+
+# How Vault, OpenBao and holdfast say that a key does not fit. Any other error is not the fault of the shares.
+WRONG = ("message authentication failed", "invalid key", "combined key", "decrypting challenge")
+
+SHAMIR = "shamir"
+OPENS_BY_RESTART = "has an automatic seal. Once it was sealed over the API, it opens only when it is restarted"
+
+
+def opens_by_restart(node: Node) -> bool:
+    """Whether no share unseals C(node): it does that itself, when it starts."""
+    return node.initialized and not takes_shares(node)
+
+
+def takes_shares(node: Node) -> bool:
+    """Whether C(node) is unsealed with shares: always, or once, to have another seal from then on."""
+    return node.seal_type in ("", SHAMIR) or node.migrates
+
+
+def needed(node: Node, shares: t.Sequence[str]) -> list[str]:
+    """As many distinct shares as C(node) asks for. Raises RaftError when there are too few."""
+    distinct = list(dict.fromkeys(shares))
+    if len(distinct) < node.threshold:
+        raise CustodyError(f"{node.url} needs {node.threshold} different unseal shares, {len(distinct)} were given")
+    return distinct[: node.threshold]
+
+
+def unseal(client: Client, shares: t.Sequence[str], waiter: Waiter, wait: bool = True) -> Node:
+    """Unseals one server and returns its state afterwards; does nothing to an unsealed one.
+
+    Progress that another client left is reset first. A joining server stays sealed until it has the cluster's data, so
+    the end is polled for. Raises SharesRefused when the shares are refused, TimedOut when the server stays sealed.
+    """
+    node = read_node(client)
+    if not node.initialized:
+        raise RaftError(f"{node.url} is not initialised: use raft_bootstrap for a new cluster, raft_join for a member")
+    if node.sealed and takes_shares(node):
+        submit(client, node, shares)
+    if not wait:
+        return read_node(client)
+    return waiter.until(
+        lambda: read_node(Client(client.url, within(client.settings, waiter))),
+        lambda now: not now.sealed,
+        f"{node.url} to be unsealed",
+        tolerate=(Unreachable, ApiError),
+        describe=lambda now: f"sealed, {now.progress} of {now.threshold} shares" if takes_shares(now) else now.seal_warning or "sealed",
+    )
+
+
+def submit(client: Client, node: Node, shares: t.Sequence[str]) -> None:
+    """Gives C(node), as it was just read, the shares that it asks for; its data may be there only later. Raises as C(unseal)."""
+    add(client, node, needed(node, shares), afresh=bool(node.progress))
+
+
+def add(client: Client, node: Node, shares: t.Sequence[str], afresh: bool = False) -> None:
+    """Gives C(node) these shares beside those that it has, or, C(afresh), instead of them. Raises as C(unseal)."""
+    if not all(map(share_bytes, shares)):
+        raise CustodyError(
+            f"{node.url} got no unseal shares: those given are encrypted or damaged, for each is a word in hexadecimal or base64"
+        )
+    if afresh:
+        client.put("sys/unseal", {"reset": True})
+    for share in shares:
+        try:
+            answer = client.put("sys/unseal", {"key": share, **({"migrate": True} if node.migrates else {})})
+        except ApiError as exc:
+            if exc.says(CHANGING):
+                return
+            if exc.status not in (400, 500):
+                raise
+            if any(exc.says(text) for text in WRONG):
+                raise SharesRefused(
+                    f"{node.url} refused the unseal shares: {'; '.join(exc.errors) or exc.status}; check that they are "
+                    "the shares of this cluster",
+                    status=exc.status,
+                    url=exc.url,
+                ) from exc
+            raise ApiError(
+                f"{node.url} took the unseal shares and could not be unsealed: {'; '.join(exc.errors) or exc.status}; look at the log "
+                "of that server, remove the cause, and run again",
+                exc.status,
+                exc.url,
+                exc.errors,
+            ) from exc
+        if not answer.body.get("sealed", True):
+            return

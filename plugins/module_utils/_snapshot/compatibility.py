@@ -1,0 +1,72 @@
+# Copyright (c) 2026, the holdfast developers
+# Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
+# SPDX-License-Identifier: BSD-2-Clause
+
+"""Whether servers may be given the state of a snapshot: what each function raises is Refused, before anything is sent. Private to
+holdfast.raft."""
+
+from __future__ import annotations
+
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import Refused
+from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST, OPENBAO, VAULT, Kind
+from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.metadata import Contents
+
+SHAMIR = "shamir"
+OTHER_KEY = (
+    "{} was sealed with another key of {} than {} has, so no server could be unsealed with it, whatever is forced; nothing was changed. "
+    "Restore it into servers whose stanza seal names the key of that cluster. With a key that build made: copy it to "
+    "previous.seal.key in holdfast_secrets_dir, run the playbook build, and restore again"
+)
+
+
+def check_product(contents: Contents, url: str, target: Kind | None) -> None:
+    """Refuse a snapshot that the target cannot read. Only OpenBao reads another product's: that of Vault."""
+    source = contents.product
+    if source is None:
+        raise Refused(
+            f"{contents.path} cannot be identified as a snapshot of holdfast, OpenBao or Vault: it has no mount table. Nothing was sent; "
+            "use a snapshot that a running cluster has saved"
+        )
+    if target is None:
+        raise Refused(f"{url} does not say whether it is holdfast, OpenBao or Vault. Nothing was sent; check it with the playbook status")
+    if source == target or (source, target) == (VAULT, OPENBAO):
+        return
+    if target == HOLDFAST:
+        raise Refused(
+            f"{contents.path} is a snapshot of OpenBao or Vault, and {url} is a holdfast node, which does not read their layout "
+            "yet: every token would be refused after it, for good. Nothing was sent; restore it into a cluster of OpenBao or Vault"
+        )
+    if source == HOLDFAST:
+        raise Refused(
+            f"{contents.path} is a snapshot of holdfast, and {url} is not a holdfast node: it would seal itself for good. "
+            "Nothing was sent; restore it into a cluster of holdfast"
+        )
+    raise Refused(
+        f"{contents.path} is a snapshot of OpenBao, and {url} is Vault, which cannot read its mount tables: every secrets engine and "
+        "auth method would be lost. Nothing was sent; restore it into a cluster of OpenBao"
+    )
+
+
+def check_seal(contents: Contents, url: str, seal_type: str) -> None:
+    """A server cannot be unsealed with the state of another kind of seal. C(seal_type): that of the server, empty when it does not say."""
+    if seal_type and seal_type != contents.seal_type:
+        needed = "no stanza seal" if contents.seal_type == SHAMIR else "the stanza seal of that cluster"
+        raise Refused(
+            f"{contents.path} is of a cluster with {_named(contents.seal_type)}, and {url} has {_named(seal_type)}: every server would "
+            f"seal itself, and none could be unsealed. Nothing was sent; restore it into new servers whose configuration has {needed}"
+        )
+
+
+def check_place(contents: Contents, url: str, same_cluster: bool) -> None:
+    """Only the cluster that a snapshot of OpenBao or Vault is of may have its leases and passwords: another one revokes and changes them
+    where they are valid. A state that does not tell its cluster passes."""
+    if contents.origin and not same_cluster:
+        raise Refused(
+            f"{contents.path} is not known to be of the cluster that {url} belongs to. Another cluster would take its place: "
+            "within seconds it revokes that one's leases and changes its passwords, in the real databases and clouds. Nothing was sent. "
+            "Where that cluster is gone, or these servers reach no such system, set take_over (in the playbook: holdfast_take_over=true)"
+        )
+
+
+def _named(seal_type: str) -> str:
+    return "unseal shares" if seal_type == SHAMIR else f"the seal {seal_type}"

@@ -1,0 +1,318 @@
+# Copyright (c) 2026, the holdfast developers
+# Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
+# SPDX-License-Identifier: BSD-2-Clause
+
+"""What the state inside a snapshot says without its keys: whose layout it has, how many unseal shares open it, and whether
+given shares do. Private to holdfast.raft.
+
+C(state.bin) is a row of records: a varint length, then protobuf C({string key = 1; bytes value = 2; bool seal_wrap = 3}).
+Names are in clear, values are ciphertext but for C(core/seal-config).
+"""
+
+from __future__ import annotations
+
+import base64
+import hashlib
+import json
+import traceback
+import typing as t
+
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import ArchiveError, MissingLibrary, Refused
+from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST, OPENBAO, VAULT, Kind
+from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import share_bytes
+
+SEAL_CONFIG = b"core/seal-config"
+ROOT_KEY = b"core/hsm/barrier-unseal-keys"
+# Written once, when a cluster is initialised: the ciphertext is the same in all its snapshots, and in those of no other cluster.
+ORIGIN = b"core/cluster/local/info"
+RECOVERY_KEY = b"core/recovery-key"  # The secret that the recovery keys are shares of, encrypted by the seal.
+KEPT = (SEAL_CONFIG, ROOT_KEY, ORIGIN, RECOVERY_KEY)
+CIPHERTEXT, IV, KEY_INFO, KEY_ID = 1, 2, 5, 3  # Field numbers of a protobuf BlobInfo, and of the KeyInfo in it.
+KEK_SIZE = 32
+MAX_RECORD = 64 << 20
+# Only Vault, and the first versions of OpenBao, keep a mount table in one record.
+WHOLE_TABLES = (b"core/mounts", b"core/local-mounts", b"core/auth", b"core/local-auth")
+# OpenBao and Vault write these at their first start, and holdfast never does.
+NOT_HOLDFAST = (b"core/versions/", b"core/wrapping/jwtkey", b"core/master")
+
+
+class Contents:
+    """Collects from the pieces of a C(state.bin) what a restore must know of it."""
+
+    def __init__(self, path: str) -> None:
+        self.path = path
+        self._rest = b""
+        self._names: set[bytes] = set()
+        self._values: dict[bytes, bytes] = {}
+        self._legible = True
+
+    def feed(self, piece: bytes) -> None:
+        """The next piece, of any size. Raises ArchiveError for what is not a row of records."""
+        data = self._rest + piece
+        position = 0
+        while True:
+            head = _varint(data, position)
+            if head is None:
+                break
+            size, start = head
+            if size > MAX_RECORD:
+                raise self._damaged()
+            if start + size > len(data):
+                break
+            self._record(data, start, start + size)
+            position = start + size
+        self._rest = data[position:]
+
+    def glance(self, piece: bytes) -> None:
+        """As C(feed), of what only C(origin) is asked for: a state that cannot be read has none."""
+        if self._legible:
+            try:
+                self.feed(piece)
+            except ArchiveError:
+                self._legible = False
+                self._values.clear()
+
+    def finish(self) -> None:
+        """Raises ArchiveError when the last record is cut off, or when no server could be unsealed with this state."""
+        if self._rest:
+            raise self._damaged()
+        if SEAL_CONFIG not in self._values:
+            raise ArchiveError(f"{self.path} contains no core/seal-config: no server could be unsealed with this state")
+        self._counts()
+
+    @property
+    def product(self) -> Kind | None:
+        """Return the product whose storage layout this state has, or None if its names do not tell."""
+        if self._names.intersection(WHOLE_TABLES):
+            return VAULT
+        if not any(name.startswith(b"core/mounts/") for name in self._names):
+            return None
+        return OPENBAO if any(name.startswith(NOT_HOLDFAST) for name in self._names) else HOLDFAST
+
+    @property
+    def origin(self) -> str:
+        """What is equal for all states of one cluster, and for those of no other; empty where the state does not tell."""
+        return hashlib.sha256(self._values[ORIGIN]).hexdigest() if ORIGIN in self._values else ""
+
+    @property
+    def provable(self) -> bool:
+        """Whether shares can be tried: the sealed root key and the number of shares have been read."""
+        return SEAL_CONFIG in self._values and ROOT_KEY in self._values
+
+    @property
+    def seal_type(self) -> str:
+        """C(shamir), or the name of a key management service."""
+        return str(self._config().get("type") or "shamir")
+
+    @property
+    def threshold(self) -> int:
+        """How many shares unseal a server that holds this state; 0 with auto-unseal."""
+        return self._counts()[0]
+
+    @property
+    def shares(self) -> int:
+        """How many shares there are; 0 with auto-unseal."""
+        return self._counts()[1]
+
+    def prove(self, shares: t.Sequence[str]) -> list[str]:
+        """As many of C(shares) as are needed, in base64, after they have opened the root key of this state.
+
+        Raises Refused when they are too few, malformed, or of another cluster. Where nothing can be tried (auto-unseal, and the
+        oldest Vault, which kept no such key), the shares come back as they are.
+        """
+        if self.seal_type != "shamir" or ROOT_KEY not in self._values:
+            return list(shares)
+        parts = list(dict.fromkeys(self._decoded(number, share) for number, share in enumerate(shares, 1)))
+        if len(parts) < self.threshold:
+            raise Refused(
+                f"{self.path} needs {self.threshold} different unseal shares and {len(parts)} were given; nothing was sent. {WAY_OUT}"
+            )
+        parts = parts[: self.threshold]
+        if _decrypted(parts[0] if self.threshold == 1 else combine(parts), self._values[ROOT_KEY]) is None:
+            raise Refused(
+                f"the unseal shares given do not open {self.path}: it was taken of another cluster, or before a rekey; "
+                f"nothing was sent. {WAY_OUT}"
+            )
+        return [base64.b64encode(part).decode() for part in parts]
+
+    @property
+    def seal_key_id(self) -> str:
+        """Return the ID of the seal key that protects the root key."""
+        return _field(_field(self._values.get(ROOT_KEY, b""), KEY_INFO), KEY_ID).decode("utf-8", "replace")
+
+    def opens_with_seal_key(self, seal_key: bytes) -> bool:
+        """Return True if this static seal key decrypts the root key."""
+        return _decrypted(seal_key, self._values.get(ROOT_KEY, b"")) is not None
+
+    def accepts(self, shares: t.Sequence[str], seal_keys: t.Sequence[bytes]) -> bool | None:
+        """Return whether these are the unseal keys or the recovery keys of this state, or None if that cannot be tried.
+
+        Recovery keys can be tried only with the static seal key.
+        """
+        if self.seal_type == "shamir":
+            try:
+                return bool(self.prove(shares)) if ROOT_KEY in self._values else None
+            except Refused:
+                return False
+        secret = self._recovery_key(seal_keys)
+        if secret is None:
+            return None
+        parts = list(dict.fromkeys(share_bytes(share) or b"" for share in shares))
+        return parts == [secret] or ({len(part) for part in parts} == {len(secret) + 1} and combine(parts) == secret)
+
+    def has_recovery_keys_of(self, other: Contents, seal_keys: t.Sequence[bytes]) -> bool:
+        """Return True if both states are known to have the same recovery keys. A new seal key also changes the stored record."""
+        own, theirs = (state._recovery_key(seal_keys) or state._values.get(RECOVERY_KEY, b"") for state in (self, other))
+        return own == theirs
+
+    def _recovery_key(self, seal_keys: t.Sequence[bytes]) -> bytes | None:
+        return next(filter(None, (_decrypted(key, self._values.get(RECOVERY_KEY, b"")) for key in seal_keys)), None)
+
+    def _decoded(self, number: int, share: str) -> bytes:
+        size = KEK_SIZE if self.threshold == 1 else KEK_SIZE + 1
+        part = share_bytes(share)
+        if part and len(part) == size and (self.threshold == 1 or part[-1]):
+            return part
+        raise Refused(
+            f"number {number} of the unseal shares given is not a share for {self.path}: {size} bytes in hexadecimal or base64 are "
+            f"expected (decrypt PGP-encrypted shares first); nothing was sent. {WAY_OUT}"
+        )
+
+    def _record(self, data: bytes, start: int, stop: int) -> None:
+        if data[start : start + 1] == b"\x0a" and data[start + 1] < 0x80 and not data.startswith(b"core/", start + 2):
+            return  # nearly all of them: a short name of no interest here
+        key = value = b""
+        position = start
+        while position < stop:
+            tag, position = self._number(data, position, stop)
+            size, position = self._number(data, position, stop)
+            if tag == 0x18:  # seal_wrap, a varint
+                continue
+            if tag not in (0x0A, 0x12) or position + size > stop:
+                raise self._damaged()
+            if tag == 0x0A:
+                key = data[position : position + size]
+            elif key in KEPT:
+                value = data[position : position + size]
+            position += size
+        if key.startswith(b"core/"):
+            self.entry(key, value)
+
+    def entry(self, key: bytes, value: bytes) -> None:
+        """One key below C(core/) and its value, where the state is no C(state.bin)."""
+        self._names.add(key)
+        if value and key in KEPT:
+            self._values[key] = value
+
+    def _number(self, data: bytes, position: int, stop: int) -> tuple[int, int]:
+        found = _varint(data, position)
+        if found is None or found[1] > stop:
+            raise self._damaged()
+        return found
+
+    def _damaged(self) -> ArchiveError:
+        return ArchiveError(f"{self.path} is not a snapshot of a secret store: state.bin cannot be read")
+
+    def _config(self) -> dict[str, t.Any]:
+        try:
+            config = json.loads(self._values[SEAL_CONFIG])
+        except ValueError:
+            config = None
+        if not isinstance(config, dict):
+            raise ArchiveError(f"{self.path} contains a core/seal-config that cannot be read")
+        return config
+
+    def _counts(self) -> tuple[int, int]:
+        config = self._config()
+        threshold, shares = config.get("secret_threshold", 0), config.get("secret_shares", 0)
+        if self.seal_type != "shamir":
+            return 0, 0
+        numbers = all(isinstance(number, int) and not isinstance(number, bool) for number in (threshold, shares))
+        if not numbers or not 1 <= threshold <= shares <= 255:
+            raise ArchiveError(f"{self.path} contains a core/seal-config with impossible numbers of shares")
+        return threshold, shares
+
+
+WAY_OUT = (
+    "Give the unseal shares of the cluster that the snapshot was taken of, with shares_file (in the playbook restore: "
+    "holdfast_restore_shares_file, the file that the build of that cluster kept, or the one that a later rekey saved)."
+)
+
+
+def combine(parts: t.Sequence[bytes]) -> bytes:
+    """The secret behind Shamir shares (the last byte of each is its x): interpolation at 0 over GF(2^8) with 0x11B.
+
+    Shares that do not belong together give a wrong secret, not an error.
+    """
+    secret = bytearray(len(parts[0]) - 1)
+    for part in parts:
+        weight = 1
+        for other in parts:
+            if other is not part:
+                weight = multiply(weight, multiply(other[-1], _inverse(other[-1] ^ part[-1])))
+        for index in range(len(secret)):
+            secret[index] ^= multiply(part[index], weight)
+    return bytes(secret)
+
+
+def multiply(a: int, b: int) -> int:
+    """The product of two elements of the field."""
+    product = 0
+    while b:
+        if b & 1:
+            product ^= a
+        a = a << 1 ^ (0x11B if a & 0x80 else 0)
+        b >>= 1
+    return product
+
+
+def _inverse(a: int) -> int:
+    """C(a) to the power of 254; 0 for 0, which two shares with the same x lead to."""
+    result = 1
+    for _round in range(7):
+        a = multiply(a, a)
+        result = multiply(result, a)
+    return result
+
+
+def _decrypted(key: bytes, blob: bytes) -> bytes | None:
+    """Decrypt a BlobInfo with AES-GCM. Return None for a wrong key. The Shamir seal puts the IV before the ciphertext."""
+    try:
+        from cryptography.exceptions import InvalidTag  # pylint: disable=import-outside-toplevel
+        from cryptography.hazmat.primitives.ciphers.aead import AESGCM  # pylint: disable=import-outside-toplevel
+    except ImportError:
+        raise MissingLibrary("cryptography", traceback.format_exc()) from None
+    sealed = _field(blob, IV) + _field(blob, CIPHERTEXT)
+    try:
+        return bytes(AESGCM(key).decrypt(sealed[:12], sealed[12:], None))
+    except (InvalidTag, ValueError):
+        return None
+
+
+def _field(blob: bytes, wanted: int) -> bytes:
+    """Return the bytes of a protobuf field, or none if it is missing."""
+    position = 0
+    while position < len(blob):
+        tag = _varint(blob, position)
+        number = _varint(blob, tag[1]) if tag else None
+        if tag is None or number is None:
+            break
+        position = number[1]
+        if tag[0] & 7 == 2:
+            if tag[0] >> 3 == wanted:
+                return blob[position : position + number[0]]
+            position += number[0]
+        elif tag[0] & 7 != 0:
+            break
+    return b""
+
+
+def _varint(data: bytes, position: int) -> tuple[int, int] | None:
+    """A number and the position after it, or None when it is cut off."""
+    value = shift = 0
+    for index in range(position, min(position + 10, len(data))):
+        value |= (data[index] & 0x7F) << shift
+        if data[index] < 0x80:
+            return value, index + 1
+        shift += 7
+    return None

@@ -1,0 +1,144 @@
+# Copyright (c) 2026, the holdfast developers
+# Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
+# SPDX-License-Identifier: BSD-2-Clause
+
+"""Restoring a cluster whose values are in a database: sealed servers, the tables, unsealed servers. Private to holdfast.raft."""
+
+from __future__ import annotations
+
+import contextlib
+import dataclasses
+import typing as t
+
+from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client, Settings
+from ansible_collections.holdfast.raft.plugins.module_utils._api.models import Node
+from ansible_collections.holdfast.raft.plugins.module_utils._api.session import RAFT, Cluster, read_nodes
+from ansible_collections.holdfast.raft.plugins.module_utils._api.waiter import Waiter
+from ansible_collections.holdfast.raft.plugins.module_utils._api.workers import for_each, within
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import ApiError, RaftError, Refused, TimedOut, Unreachable
+from ansible_collections.holdfast.raft.plugins.module_utils._products import OPENBAO, VAULT
+from ansible_collections.holdfast.raft.plugins.module_utils._seal.unseal import unseal
+from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.metadata import Contents
+from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.postgres import Database, Dump, beside, publish
+from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.transfer import routes, unused
+
+PATIENCE = 5.0  # seconds
+
+
+@dataclasses.dataclass
+class Restore:
+    """One restore: C(examine), C(seal), C(keep_present), C(replace), then C(finish)."""
+
+    database: Database
+    path: str
+    urls: t.Sequence[str]
+    settings: Settings
+    shares: t.Sequence[str]
+    waiter: Waiter
+    nodes: t.Sequence[Node] = ()
+    backup_file: str = ""
+    claimed: bool = False  # the database holds a cluster's data already
+    served: t.Sequence[str] = ()
+
+    def examine(self) -> Dump:
+        """Reads the file to its end, tries the shares on it, and looks at the servers. Raises Refused for a dump of no use here."""
+        contents = Contents(self.path)
+        dump = self.database.read(self.path, contents)
+        contents.finish()
+        if contents.product in (OPENBAO, VAULT):
+            raise Refused(f"{self.path} is a dump of OpenBao or Vault, whose layout holdfast does not read; nothing was changed")
+        if contents.seal_type != "shamir":
+            raise Refused(
+                f"{self.path} is of a cluster with the seal {contents.seal_type}, whose servers cannot be sealed and unsealed from here; "
+                "nothing was changed. Stop every server, restore the tables by hand (docs/storage.md), and start them"
+            )
+        self.shares = contents.prove(self.shares)
+        self.nodes = read_nodes(self.urls, self.settings)
+        if self.unsealed:
+            self._require_leader()
+            with contextlib.suppress(Unreachable):  # no leader: a restore that was cut off may have sealed the others
+                Cluster([node.url for node in self.unsealed], self.settings).leader().get(f"{RAFT}/configuration")  # may the token?
+        return dump
+
+    def _require_leader(self) -> None:
+        """Raises Refused when a server names a leader that is none of those which answer: it would go on with the old data."""
+        named = {node.leader_address for node in self.unsealed if node.leader_address}
+        if named and not any(node.is_leader for node in self.unsealed):
+            raise Refused(
+                f"the leader {', '.join(sorted(named))} does not answer at any of the addresses given, so it could not be sealed and would "
+                "go on with the old data; nothing was changed. Make it reachable from here, or stop it; then run the same again"
+            )
+
+    @property
+    def unsealed(self) -> list[Node]:
+        """Servers to be sealed, the leader last, so that it does not hand over to one that is sealed next."""
+        open_ones = [node for node in self.nodes if node.reachable and node.initialized and not node.sealed]
+        return sorted(open_ones, key=lambda node: node.is_leader)
+
+    @property
+    def silent(self) -> list[str]:
+        """Servers that do not answer. Whatever they do, the database takes nothing from them any more."""
+        return [node.url for node in self.nodes if not node.reachable]
+
+    def keep_present(self, directory: str, keep: bool = True) -> None:
+        """Saves what the database holds now as a new file of C(directory); without C(keep) it is only looked at.
+
+        Raises Refused when that is the data of a cluster with other shares.
+        """
+        if self.database.tables() is None:
+            return
+        path, contents = unused(directory, "dump"), Contents("the database")
+        with beside(path) as partial:
+            dump = self.database.save(partial, contents)
+            self.claimed = contents.provable
+            if self.claimed:
+                self._prove_kinship(contents)
+            if keep and dump.entries:
+                publish(partial, path)
+                self.backup_file = path
+
+    def _prove_kinship(self, present: Contents) -> None:
+        """Raises Refused when the shares of the dump do not open what the database holds."""
+        try:
+            present.prove(self.shares)
+        except Refused:
+            raise Refused(
+                f"{self.path} is of another cluster than the one whose data the database holds; nothing was changed. Such a dump goes into "
+                "a database without a cluster: remove this one (playbook clean) or name another database or table, restore, then build"
+            ) from None
+
+    def seal(self) -> None:
+        """Seals every server that answers. Raises TimedOut when one does not obey."""
+        for node in self.unsealed:
+            try:
+                Client(node.url, self.settings).put("sys/seal", {})
+            except ApiError as exc:
+                # Without the tables it cannot even tell whose token it was given.
+                text = f"{node.url} could not be sealed ({exc}); the database was left as it is. Restart that server: that seals it, too"
+                raise RaftError(text, **exc.details) from exc
+        urls = [node.url for node in self.unsealed]
+        self.waiter.until(
+            lambda: read_nodes(urls, within(self.settings, self.waiter)),
+            lambda nodes: all(node.reachable and node.sealed for node in nodes),
+            "every server to be sealed",
+        )
+
+    def replace(self, dump: Dump) -> None:
+        """Puts the dump in the place of what there is."""
+        self.database.restore(self.path, dump, self.claimed)
+
+    def finish(self) -> None:
+        """Unseals the servers that answer and belong to a cluster, and waits until one of them serves."""
+        urls = [node.url for node in self.nodes if node.reachable]
+        with contextlib.suppress(TimedOut):  # one that was started on an empty database looks for its data all the time
+            Waiter(min(PATIENCE, self.waiter.left())).until(
+                lambda: read_nodes(urls, within(self.settings, self.waiter)),
+                lambda nodes: all(node.threshold for node in nodes),
+                "the data to be seen",
+            )
+        nodes = read_nodes(urls, self.settings)
+        urls = self.served = [node.url for node in nodes if node.threshold]
+        for_each(urls, lambda url: unseal(Client(url, self.settings), self.shares, self.waiter))
+        if urls:
+            cluster = Cluster(urls, self.settings)
+            self.waiter.until(lambda: routes(cluster.leader()), bool, "a leader to serve", tolerate=(Unreachable, ApiError))

@@ -1,0 +1,164 @@
+# Copyright (c) 2026, the holdfast developers
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The servers of an inventory: what the variables of a host mean, with all defaults. Pure."""
+
+from __future__ import annotations
+
+import contextlib
+import dataclasses
+import re
+import typing as t
+from urllib.parse import urlsplit
+
+from ansible.errors import AnsibleError, AnsibleFilterError
+from jinja2 import Undefined
+
+from ansible_collections.holdfast.raft.plugins.module_utils._address import Endpoint, endpoint, listener, overlap, url
+from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.values import Variables, absolute, flag, names
+from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.variables import TAKEN, faults, taken
+
+_NO_TEXT = re.compile("[\x00-\x1f\x7f-\x9f\u2028\u2029\ud800-\udfff]")  # in a node_id, as the node has it
+
+
+@dataclasses.dataclass(frozen=True)
+class Member:
+    """A server that the inventory wants. C(names): those that its certificate is for."""
+
+    host: str
+    node_id: str
+    url: str
+    cluster_addr: str
+    non_voter: bool
+    names: list[str]
+
+    @classmethod
+    def of(cls, host: str, values: Variables) -> Member:
+        """That of C(host), from its variables. Raises AnsibleFilterError for what cannot be meant."""
+        _check(host, values)
+        node_id = _plain(host, values, "holdfast_node_id") or host
+        if not node_id.strip() or _NO_TEXT.search(node_id) or len(node_id.encode()) > 255:
+            raise AnsibleFilterError(
+                f"the host {host} cannot have the node_id {node_id!r}: give it a holdfast_node_id of 1 to 255 bytes without control "
+                "characters"
+            )
+        cluster = _plain(host, values, "holdfast_node_cluster_addr")
+        address = url(_plain(host, values, "holdfast_node_api_addr") or _plain(host, values, "ansible_host") or host)
+        return cls(
+            host=host,
+            node_id=node_id,
+            url=address,
+            cluster_addr=url(cluster or address, endpoint(address)[1] + 1, keep=bool(cluster)),
+            non_voter=flag(values.get("holdfast_node_non_voter"), False),
+            names=_certified(values, address),
+        )
+
+
+def refuse_taken(host: str, values: Variables) -> None:
+    """Raises AnsibleFilterError for variables that the playbooks would ignore, or heed in part."""
+    if found := taken(name for name in TAKEN if values.get(name) not in ("", None)):
+        raise AnsibleFilterError(f"the variables of the host {host}: {'; '.join(found)}. Nothing was changed")
+
+
+def surveyed(member: Member, values: Variables, present: bool) -> dict[str, t.Any]:
+    """The server and what was seen on its host in this run, for raft_preflight. C(present): the host takes part in it."""
+    seen = (values.get("_holdfast_node_seen") or {}) if present else {}
+    if unit := (values.get("_hf_unit") or {}).get("status"):
+        seen = {"has_data": True, "running": unit.get("ActiveState") == "active"}
+    return {
+        **{name: getattr(member, name) for name in ("host", "node_id", "url", "non_voter")},
+        "present": present,
+        "state": bool(seen.get("has_data")),
+        **{name: bool(seen.get(name)) for name in ("running", "restart")},
+        **{name: str(seen.get(name) or "") for name in ("ca", "certificate")},
+        **({"seal": seen["seal"]} if seen.get("seal") else {}),
+        **{name: absolute(values.get(f"holdfast_{name}")) for name in ("tls_cert", "tls_key")},
+    }
+
+
+def conflicts(servers: t.Sequence[tuple[Member, Variables]]) -> list[str]:
+    """What two C(servers), each with the variables of its host, cannot both have: one text for each pair, with both hosts."""
+    claims: dict[tuple[str, str], list[tuple[str, Endpoint, str]]] = {}
+    for member, values in servers:
+        for kind, place, value, label in _claims(member, values):
+            claims.setdefault((kind, place), []).append((member.host, value, label))
+    found = []
+    for (kind, _place), given in claims.items():
+        for number, (host, value, label) in enumerate(given):
+            for other, other_value, other_label in given[number + 1 :]:
+                if value == other_value or (kind == "listener" and overlap(value, other_value)):
+                    found.append(f"{host} ({label}) and {other} ({other_label})" if host != other else f"{host} ({label}, {other_label})")
+    found += _shared(servers)
+    return list(dict.fromkeys(found))
+
+
+def _check(host: str, values: Variables) -> None:
+    """Raises AnsibleFilterError for variables of the inventory that are misspelt or of the wrong type. Those given with C(-e) were judged
+    before (the lookup cluster_hosts), but there are hosts only from then on."""
+    ours = {}
+    for name in values:
+        if str(name).startswith("holdfast_") and name != "holdfast_plan":  # which is ours, and large
+            with contextlib.suppress(AnsibleError):  # a template that cannot be read yet
+                if not isinstance(value := values.get(name), Undefined):
+                    ours[name] = value
+    if found := faults(ours):
+        raise AnsibleFilterError(f"the variables of the host {host}: {'; '.join(found)}")
+
+
+def _shared(servers: t.Sequence[tuple[Member, Variables]]) -> t.Iterator[str]:
+    """Hosts of one machine that share an installation and want different ones."""
+    first: dict[tuple[str, str], tuple[str, list[str]]] = {}
+    for member, values in servers:
+        prefix = str(values.get("holdfast_node_prefix") or "/opt/holdfast")
+        extras = sorted(names(values.get("holdfast_node_extras") or values.get("holdfast_extras")))
+        other, theirs = first.setdefault((_machine(member.host, values), prefix), (member.host, extras))
+        if theirs != extras:
+            yield f"{other} and {member.host} (holdfast_node_prefix {prefix}, with different holdfast_extras)"
+
+
+def _claims(member: Member, values: Variables) -> t.Iterator[tuple[str, str, Endpoint, str]]:
+    """Kind, machine (where the kind is a machine's), value and label of every setting that must be unique."""
+    machine = _machine(member.host, values)
+    api = endpoint(member.url)
+    cluster = endpoint(member.cluster_addr, api[1] + 1)
+    yield "node_id", "", (member.node_id, 0), f"holdfast_node_id {member.node_id}"
+    yield "address", "", api, f"holdfast_node_api_addr {member.url}"
+    yield "address", "", cluster, f"holdfast_node_cluster_addr {member.cluster_addr}"
+    for label, port in (("holdfast_node_listen_address", api[1]), ("holdfast_node_cluster_listen_address", cluster[1])):
+        value = str(values.get(label) or listener(member.url, port))
+        yield "listener", machine, endpoint(value, port), f"{label} {value}"
+    if service := str(values.get("holdfast_service") or ""):
+        yield "service", machine, (service, 0), f"holdfast_service {service}"
+        return
+    for label, default in (("holdfast_node_config_dir", "/etc/holdfast"), ("holdfast_node_data_dir", "/var/lib/holdfast")):
+        path = f"{str(values.get(label) or default).rstrip('/')}/{values.get('holdfast_node_instance') or 'default'}"
+        yield "directory", machine, (path, 0), f"{label}/holdfast_node_instance {path}"
+
+
+def _plain(host: str, values: Variables, name: str) -> str:
+    """A variable of the inventory, as text. Raises AnsibleFilterError for a template that only a running task could read."""
+    value = values.get(name)
+    if isinstance(value, Undefined) or "{{" in str(value):
+        raise AnsibleFilterError(
+            f"{name} of the host {host} cannot be read: the playbooks know every server from the inventory alone, without hostvars and "
+            "facts. Nothing was changed. Use a plain value, or variables of the host itself, such as {{ ansible_host }}"
+        )
+    return "" if value is None else str(value)
+
+
+def _certified(values: Variables, address: str) -> list[str]:
+    """The names that a server's certificate is for."""
+    host = urlsplit(url(values.get("holdfast_pki_api_addr") or address)).hostname or ""
+    is_address = ":" in host or host.replace(".", "").isdecimal()
+    own = [f"{'IP' if is_address else 'DNS'}:{host}", "DNS:localhost", "IP:127.0.0.1"]
+    return list(dict.fromkeys([*own, *names(values.get("holdfast_pki_subject_alt_names"))]))
+
+
+def _machine(host: str, values: Variables) -> str:
+    """What tells one machine from another: two inventory hosts of the same one share its ports and directories."""
+    connection = str(values.get("ansible_connection") or "ssh")
+    if connection == "local":
+        return "local"
+    address = endpoint(str(values.get("ansible_host") or host), 0)[0]
+    return f"{'ssh' if connection in ('smart', 'paramiko', 'paramiko_ssh') else connection} {address} {values.get('ansible_port') or 22}"

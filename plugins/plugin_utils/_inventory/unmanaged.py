@@ -1,0 +1,51 @@
+# Copyright (c) 2026, the holdfast developers
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Servers that somebody else has installed: which group of an inventory is meant, what may be done there, and what their service must be
+like. Pure."""
+
+from __future__ import annotations
+
+import typing as t
+
+from ansible_collections.holdfast.raft.plugins.module_utils._products import FOR_OTHERS
+
+OURS = "holdfast"
+OTHERS = ("openbao", "vault")
+
+
+def group_of(groups: t.Mapping[str, t.Sequence[str]], given: str = "") -> str:
+    """The group of the cluster's servers: C(given) (holdfast_group), else holdfast, else the only one of openbao and vault with hosts."""
+    others = [name for name in OTHERS if groups.get(name)]
+    return given or (others[0] if len(others) == 1 and not groups.get(OURS) else OURS)
+
+
+def refusal(group: str, given: str, service: str, installs: bool) -> str:
+    """Why a playbook that restarts, installs or removes servers must not run on those of C(group); empty when it may. C(installs): it is
+    for servers of holdfast alone."""
+    if service and installs:
+        return (
+            f"somebody else has installed the servers of the group {group} (holdfast_service={service}), and this playbook installs and "
+            f"removes servers of holdfast; nothing was changed. With servers of others these work: {FOR_OTHERS}"
+        )
+    if not service and not given and group in OTHERS:
+        return (
+            f"the playbook has to know who has installed the servers of the group {group}; nothing was changed. If they are there already, "
+            f"set holdfast_service to their systemd unit, such as {group}. For new ones set holdfast_release to their release file. For "
+            f"servers of holdfast, call the group holdfast, or give -e holdfast_group={group}"
+        )
+    return ""
+
+
+def unit_fault(seen: t.Mapping[str, t.Any], unit: str, reboot: bool) -> str:
+    """Why the service C(unit) of a host cannot be restarted; empty when it can. C(seen): what systemd_service returned."""
+    status = seen.get("status") or {}
+    if not status:
+        return f"the service {unit} cannot be looked at ({str(seen.get('msg') or 'systemd says nothing of it').rstrip('.')})"
+    state = status.get("LoadState", "not-found")
+    if state != "loaded":
+        return f"there is no service {unit} that systemd could start ({state}); set holdfast_service to its name"
+    if reboot and status.get("UnitFileState") == "disabled":
+        return f"the service {unit} would not come back after a reboot: systemctl enable {unit}"
+    return ""

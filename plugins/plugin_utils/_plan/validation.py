@@ -1,0 +1,258 @@
+# Copyright (c) 2026, the holdfast developers
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""What each playbook refuses before it asks a server: one function for each rule, which returns the reason or nothing. Changes nothing."""
+
+from __future__ import annotations
+
+import glob
+import os
+import typing as t
+
+from ansible_collections.holdfast.raft.plugins.module_utils import _ephemeral
+from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import is_vault_encrypted
+from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.hosts import conflicts
+from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.values import absolute
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
+
+Rule = t.Callable[[Plan], str]
+FOR_OTHERS = ("rolling_restart", "shrink")  # of those that ask whose the servers are
+
+
+def foreign_servers(plan: Plan) -> str:
+    """Somebody else has installed them."""
+    return plan.foreign(installs=plan.playbook not in FOR_OTHERS)
+
+
+def shared_settings(plan: Plan) -> str:
+    """Two servers cannot have the same."""
+    found = conflicts([(member, plan.hostvars[host]) for host, member in plan.members.items()])
+    if not found:
+        return ""
+    return f"Two servers of the inventory share the same setting: {'; '.join(found)}. Nothing was changed; give each its own."
+
+
+def ca_of_a_part(plan: Plan) -> str:
+    """What a run leaves out would keep its certificate of a CA that is gone."""
+    rotated = plan.playbook == "rotate_certificates" and plan.given.text("holdfast_rotate").startswith("ca_")
+    left_out = sorted(set(plan.wanted) - set(plan.called))
+    if not left_out or not (rotated or plan.given.flag("holdfast_pki_new_ca")):
+        return ""
+    return (
+        f"All servers of a cluster have one CA, and the play leaves out {', '.join(left_out)}; nothing was changed. Run it without "
+        "--limit, after taking hosts that are gone out of the inventory"
+    )
+
+
+def nothing_to_grow(plan: Plan) -> str:
+    """A cluster has a CA."""
+    certificates = plan.places.certificates
+    if certificates.known:
+        return ""
+    return (
+        f"{certificates.trusted} is not on this controller, so the cluster cannot be asked. Nothing was changed. Copy the PKI directory of "
+        "the controller that built the cluster (holdfast_pki_dir, holdfast_ca_cert), or build the cluster first, with the playbook "
+        "holdfast.raft.build."
+    )
+
+
+def certificates_of_others(plan: Plan) -> str:
+    """Whoever has made them makes the next ones."""
+    if plan.places.certificates.own_ca:
+        return ""
+    return (
+        f"The certificates of the cluster {plan.name} are not made by this collection (holdfast_pki, holdfast_ca_cert). Nothing was "
+        "changed. Bring the new ones to the controller, and use the playbook build: the servers load them without a restart."
+    )
+
+
+def nothing_to_rotate(plan: Plan) -> str:
+    """The servers are not asked: expired certificates are a reason to rotate them."""
+    if os.path.isfile(plan.places.certificates.ca):
+        return ""
+    return (
+        f"{plan.places.certificates.ca} is not on this controller, so there is nothing to rotate. Nothing was changed. Copy the PKI "
+        "directory of the controller that built the cluster (holdfast_pki_dir), or build it first, with the playbook holdfast.raft.build."
+    )
+
+
+def lacking_tasks(plan: Plan) -> str:
+    """What is to run on each host."""
+    given = [plan.given.path(f"holdfast_{name}_host") for name in ("before", "after")]
+    lacking = [path for path in given if path and not os.path.isfile(path)]
+    return f"There is no file {' and no file '.join(lacking)} on this controller. Nothing was restarted." if lacking else ""
+
+
+def unknown_leavers(plan: Plan) -> str:
+    """Hosts that are to leave must be known, and one has to stay."""
+    unknown = [host for host in plan.removed if host not in plan.groups["all"]]
+    if not unknown and plan.wanted:
+        return ""
+    return f"holdfast_remove must name hosts of the inventory (not: {', '.join(unknown)}) and leave at least one of the group {plan.group}."
+
+
+def leavers_of_others(plan: Plan) -> str:
+    """An inventory may have several clusters."""
+    foreign = [host for host in plan.removed if host not in plan.leavers]
+    if not foreign:
+        return ""
+    return (
+        f"{', '.join(foreign)}: not of the cluster {plan.name}, whose group is {plan.group}, but of another one; nothing was changed. Name "
+        "the right group with -e holdfast_group=…"
+    )
+
+
+def keepers_of_recovery_shares(plan: Plan) -> str:
+    """They get theirs later."""
+    if not (plan.pgp_keys and plan.given.value("holdfast_seal")):
+        return ""
+    return (
+        "With holdfast_seal nobody has to unseal a server, and holdfast_pgp_keys has no use in this playbook; nothing was changed. Leave "
+        "it out, and give keepers their recovery shares with the playbook rekey and -e holdfast_pgp_keys=…"
+    )
+
+
+def seal_key_that_would_be_lost(plan: Plan) -> str:
+    """Without it no server opens again."""
+    if not plan.seal_key or os.path.isfile(plan.seal_key) or plan.given.flag("holdfast_allow_ephemeral"):
+        return ""
+    fault = _ephemeral.fault(plan.seal_key)
+    return f"{fault}. Nothing was changed" if fault else ""
+
+
+def seal_key_that_cannot_be_rotated(plan: Plan) -> str:
+    """Refuse holdfast_rotate_seal_key unless build made the key, and every server can get the new one."""
+    if not plan.rotates_seal_key:
+        return ""
+    static = plan.given.value("holdfast_seal")["static"] if plan.seal_key else None
+    left_out = sorted(set(plan.groups[plan.group]) - (set(plan.called) - set(plan.removed)))
+    if not plan.seal_key or static:
+        reason = (
+            "replaces only a key that build made, while holdfast_seal is exactly {static: {}}. Otherwise see Another key in docs/server.md"
+        )
+    elif plan.in_database:
+        reason = "cannot see which key protects data in PostgreSQL. Change the key by hand: see Another key in docs/server.md"
+    elif left_out:
+        reason = f"needs every server, and this run leaves out {', '.join(left_out)}. Run it without --limit and holdfast_remove"
+    elif not os.path.isfile(plan.seal_key):
+        reason = f"needs the present key, and {plan.seal_key} is not on this controller. Copy it from the one that built the cluster"
+    elif is_vault_encrypted(plan.seal_key):
+        reason = f"cannot write {plan.seal_key} back encrypted. Run ansible-vault decrypt on it, then the rekey, then ansible-vault encrypt"
+    elif not plan.given.flag("holdfast_allow_ephemeral") and (fault := _ephemeral.fault(plan.seal_key)):
+        reason = f"would lose the new key: {fault}"
+    else:
+        return foreign_servers(plan) or shared_settings(plan)
+    return f"holdfast_rotate_seal_key {reason}. Nothing was changed"
+
+
+def nothing_to_restore(plan: Plan) -> str:
+    """In a workflow that names no file, a job before has saved one."""
+    path = snapshot_given(plan) or absolute(plan.given.text("holdfast_result_snapshot"))
+    if path and os.path.isfile(path):
+        return ""
+    found = sorted(glob.glob(f"{glob.escape(plan.places.snapshots)}/{glob.escape(plan.name)}-*"))
+    cause = f"There is no file {path} on this controller; nothing was restored. " if path else ""
+    newest = f". The newest here is {found[-1]}" if found else ""
+    return f"{cause}Name the file of a snapshot: -e holdfast_snapshot_file=FILE{newest}"
+
+
+def another_one_confirmed(plan: Plan) -> str:
+    """A restore needs no confirmation, but a wrong one ends it."""
+    confirmed = plan.given.text("holdfast_confirm")
+    return f"This is the cluster {plan.name}, not {confirmed}; nothing was restored." if confirmed not in ("", plan.name) else ""
+
+
+def keys_that_would_be_lost(plan: Plan) -> str:
+    """After the restore of another cluster's snapshot only its keys are valid."""
+    path = plan.places.keys.shares_file
+    if not path or not plan.given.text("holdfast_restore_shares_file") or plan.given.flag("holdfast_allow_ephemeral"):
+        return ""
+    fault = _ephemeral.fault(path)
+    return f"{fault}. Nothing was restored" if fault else ""
+
+
+def encrypted_keys_replaced(plan: Plan) -> str:
+    """Refuse to replace a key file that is encrypted with Ansible Vault by a plain one."""
+    present, other = plan.places.keys.shares_file, plan.given.path("holdfast_restore_shares_file")
+    if not other or not is_vault_encrypted(present) or is_vault_encrypted(other):
+        return ""
+    return (
+        f"{present} is encrypted with Ansible Vault, and {other}, which would replace it, is not. Nothing was restored. Encrypt it "
+        "first, with ansible-vault encrypt"
+    )
+
+
+def old_keys_that_would_be_lost(plan: Plan) -> str:
+    """Refuse a directory for old keys that the removal of the cluster would delete."""
+    places = plan.places
+    if not places.state or not f"{places.old_keys}/".startswith(f"{places.state}/"):
+        return ""
+    return f"{places.old_keys} would go with holdfast_state_dir; nothing was changed. Move it, and name it in holdfast_old_keys_dir"
+
+
+def unconfirmed_removal(plan: Plan) -> str:
+    """Data are lost: an inventory of clusters to throw away may confirm it for all."""
+    if plan.given.text("holdfast_clean") == plan.name:
+        return ""
+    return f"All data of the cluster {plan.name} would be lost; to confirm, set holdfast_clean={plan.name}"
+
+
+def removal_of_a_part(plan: Plan) -> str:
+    """Keys and tables are those of all servers: the ones that are left out would lose them while they serve."""
+    left_out = sorted(set(plan.groups[plan.group]) - set(plan.called))
+    if not left_out:
+        return ""
+    return (
+        f"This would remove the keys and the data of the whole cluster {plan.name}, and the play leaves out {', '.join(left_out)}; nothing "
+        "was removed. Run it without --limit, after taking hosts that are gone out of the inventory. To remove single servers, use the "
+        "playbook shrink with holdfast_remove"
+    )
+
+
+def unconfirmed_end(plan: Plan) -> str:
+    """No inventory can confirm this one, but whoever types it."""
+    if plan.given.text("holdfast_confirm") == plan.name:
+        return ""
+    return f"The cluster {plan.name} would be gone for good; nothing was changed. To confirm, set holdfast_confirm={plan.name}"
+
+
+def snapshots_that_would_be_lost(plan: Plan) -> str:
+    """holdfast_state_dir is removed as a whole."""
+    places, given = plan.places, snapshot_given(plan)
+    found = {places.snapshots} if os.path.exists(places.snapshots) else set()
+    if plan.given.flag("holdfast_backup", True):
+        found.add(os.path.dirname(given) if given else places.snapshots)
+    lost = sorted(path for path in found if places.state and f"{path}/".startswith(f"{places.state}/"))
+    if not lost:
+        return ""
+    return (
+        f"The snapshots in {' and '.join(f'{path}/' for path in lost)} would go with holdfast_state_dir, which is removed as a whole; "
+        "nothing was changed. Move them, and name another place with holdfast_snapshot_dir"
+    )
+
+
+def snapshot_given(plan: Plan) -> str:
+    """The file that somebody has named; a relative path is one of the directory where ansible-playbook was called."""
+    return plan.given.path("holdfast_snapshot_file")
+
+
+BUILD = (foreign_servers, shared_settings, ca_of_a_part, keepers_of_recovery_shares, seal_key_that_would_be_lost)
+RULES: dict[str, tuple[Rule, ...]] = {
+    "build": BUILD,
+    "grow": (*BUILD, nothing_to_grow),
+    "upgrade": BUILD,
+    "rotate_certificates": (foreign_servers, certificates_of_others, nothing_to_rotate, shared_settings, ca_of_a_part),
+    "rolling_restart": (*BUILD, lacking_tasks),
+    "rekey": (seal_key_that_cannot_be_rotated,),
+    "shrink": (foreign_servers, unknown_leavers, leavers_of_others),
+    "restore": (nothing_to_restore, another_one_confirmed, keys_that_would_be_lost, encrypted_keys_replaced),
+    "clean": (foreign_servers, unconfirmed_removal, removal_of_a_part, old_keys_that_would_be_lost),
+    "decommission": (foreign_servers, unconfirmed_end, snapshots_that_would_be_lost, old_keys_that_would_be_lost),
+    **dict.fromkeys(("status", "snapshot", "policies", "unseal", "seal"), ()),
+}
+
+
+def refused(plan: Plan) -> str:
+    """The first reason why the playbook must not go on; empty when it may."""
+    return next(filter(None, (rule(plan) for rule in RULES[plan.playbook])), "")

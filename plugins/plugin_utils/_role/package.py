@@ -1,0 +1,106 @@
+# Copyright (c) 2026, the holdfast developers
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""What brings a server to hosts: a release file, or holdfast's own archive, which the role's build_archive.py builds on the controller."""
+
+from __future__ import annotations
+
+import contextlib
+import fcntl
+import functools
+import hashlib
+import importlib.util
+import json
+import os
+import pathlib
+import types
+import typing as t
+
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._host.release import Release, is_release, read
+from ansible_collections.holdfast.raft.plugins.module_utils._lists import HOMELESS
+
+COLLECTION = pathlib.Path(__file__).resolve().parents[3]
+SUPERVISOR = str(COLLECTION / "roles" / "holdfast_node" / "files" / "supervise.py")  # holdfast's archive has it in it
+
+
+class Package(t.NamedTuple):
+    """C(path) is the archive on the controller; C(version) and C(extras) are what it holds, C(release) too, unless it is holdfast."""
+
+    path: str
+    version: str
+    extras: list[str]
+    release: Release | None = None
+
+
+class Packages:
+    """C(archive): a file, or C(auto) to build one with C(extras), which C(cache) keeps."""
+
+    def __init__(self, archive: str, extras: t.Sequence[str], cache: str) -> None:
+        self._archive = archive
+        self._extras = sorted(set(extras))
+        self._cache = pathlib.Path(cache)
+
+    def described(self) -> Package:
+        """What will be installed. Nothing is built. Raises RaftError."""
+        if self._archive != "auto" and is_release(self._archive):
+            try:
+                release = self._read()
+            except RaftError as exc:
+                raise RaftError(f"holdfast_release: {exc}. Nothing was changed") from exc
+            return Package(self._archive, release.version, [], release)
+        if self._archive != "auto":
+            return _package(lambda: _builder().describe(pathlib.Path(self._archive)))
+        return self._build([], check=True)
+
+    def built(self, target: str) -> Package:
+        """The archive for a host of the kind C(target) (see build_archive.py). Raises RaftError."""
+        return self.described() if self._archive != "auto" else self._build([target], check=False)
+
+    def _read(self) -> Release:
+        """Of a release file. That takes seconds, and each host asks several times: what was found is kept until the file changes."""
+        self._check_cache()
+        try:
+            status = os.stat(self._archive)
+            key = hashlib.sha256(f"{self._archive} {status.st_size} {status.st_mtime_ns}".encode()).hexdigest()[:16]
+            self._cache.mkdir(mode=0o700, parents=True, exist_ok=True)
+            with open(self._cache / f"release-{key}.json", "a+", encoding="utf-8") as kept:
+                fcntl.flock(kept, fcntl.LOCK_EX)
+                kept.seek(0)
+                with contextlib.suppress(ValueError, TypeError):  # new, or cut off
+                    return Release(*json.load(kept))
+                found = read(self._archive)
+                kept.truncate(0)
+                json.dump(found, kept)
+                return found
+        except OSError as exc:
+            raise RaftError(f"{exc.filename} cannot be used: {exc.strerror}") from None
+
+    def _check_cache(self) -> None:
+        if str(self._cache).startswith("~"):
+            raise RaftError(f"archive_cache: {HOMELESS.format(self._cache)}; set holdfast_node_archive_cache to an absolute path")
+
+    def _build(self, targets: list[str], check: bool) -> Package:
+        self._check_cache()
+        return _package(lambda: _builder().build(targets, self._cache, _builder().SOURCE, check, self._extras))
+
+
+def _package(made: t.Callable[[], dict[str, t.Any]]) -> Package:
+    try:
+        about = made()
+    except (_builder().Failed, OSError) as exc:
+        raise RaftError(f"the node's archive cannot be had: {exc}") from exc
+    return Package(about["path"], about["version"], about["extras"])
+
+
+@functools.lru_cache(maxsize=None)
+def _builder() -> types.ModuleType:
+    """It is a program of its own too (make dist), so it lies with what it packs."""
+    path = COLLECTION / "roles" / "holdfast_node" / "files" / "build_archive.py"
+    spec = importlib.util.spec_from_file_location("holdfast_build_archive", path)
+    if spec is None or spec.loader is None:
+        raise RaftError(f"{path} is missing")
+    module = importlib.util.module_from_spec(spec)
+    spec.loader.exec_module(module)
+    return module

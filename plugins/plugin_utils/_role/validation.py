@@ -1,0 +1,177 @@
+# Copyright (c) 2026, the holdfast developers
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""What the options of holdfast_node ask for, judged on the controller before anything changes."""
+
+from __future__ import annotations
+
+import re
+import typing as t
+
+from ansible_collections.holdfast.raft.plugins.module_utils._api.client import check_address
+from ansible_collections.holdfast.raft.plugins.module_utils._audit import Device, devices_in
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._host.release import Release
+from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST, KINDS, OPENBAO, VAULT, version_numbers
+from ansible_collections.holdfast.raft.plugins.module_utils._raft.auto_join import is_secret, settings_of
+from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.libpq import environment_of
+
+# What needs more than the node itself; every other provider, backend or seal needs nothing, or is not of this collection.
+PROVIDERS = {"aws": "aws", "k8s": "k8s", "mdns": "mdns", "srv": "srv"}
+BACKENDS = {"postgresql": "postgresql"}
+SEALS = {"awskms": "aws"}
+WITHOUT_AUDIT = ("0.0.", "0.1.")  # how those versions of holdfast begin
+PLUGIN_SEALS = ("alicloudkms", "awskms", "azurekeyvault", "gcpckms", "ocikms", "pkcs11")  # OpenBao has them built in until 2.6.
+
+PEM = ("leader_ca_cert", "leader_client_cert", "leader_client_key")
+TEXTS = ("leader_api_addr", "auto_join", "auto_join_scheme", "leader_tls_servername", *PEM, *(f"{name}_file" for name in PEM))
+WHERE = "put it into holdfast_environment, which is kept in a file that only the node's account may read"
+VARIABLES = {
+    "access_key_id": "AWS_ACCESS_KEY_ID",
+    "secret_access_key": "AWS_SECRET_ACCESS_KEY",
+    "session_token": "AWS_SESSION_TOKEN",
+}
+OWN = ("HOLDFAST_CONFIG_HASH", "NOTIFY_SOCKET")
+# Any of them in the environment tells the node where its database is.
+PLACES = ("BAO_PG_CONNECTION_URL", "VAULT_PG_CONNECTION_URL", "PGHOST", "PGHOSTADDR", "PGSERVICE")
+
+
+def release_fault(release: Release, storage: str, non_voter: bool) -> str:
+    """What a server of another kind than holdfast cannot do for these options; "" when it can do all."""
+    if storage != "raft":
+        return f"holdfast_storage: {release.server} keeps its data in raft here; leave it out"
+    if non_voter and not KINDS[release.server].has_non_voters and "+ent" not in release.version:
+        return f"holdfast_node_non_voter: every server of {release.server} votes, but in its Enterprise edition; leave it out"
+    return ""
+
+
+def seal_plugin_fault(release: Release, seal: t.Iterable[str], settings: t.Iterable[str]) -> str:
+    """Return why this release of OpenBao would not start with the seal, or nothing."""
+    lacking = [seal_type for seal_type in seal if seal_type in PLUGIN_SEALS]
+    if not lacking or "plugin" in settings or release.server != OPENBAO.name or version_numbers(release.version) < (2, 7):
+        return ""
+    return (
+        f"holdfast_seal: OpenBao {release.version} has the seal {lacking[0]} only as a plugin, so no server would start. Put the plugin on "
+        "every host and declare it in holdfast_node_settings (plugin, plugin_directory), or stay with OpenBao 2.6"
+    )
+
+
+def protection_fault(seal: t.Any, audit: t.Any, server: str, version: str = "") -> str:
+    """What is wrong with the seal and the audit devices that the inventory names; no value is in it. C(server), C(version): whose they
+    are."""
+    if not isinstance(seal, dict) or not all(isinstance(block, (dict, type(None))) for block in seal.values()):
+        return "holdfast_seal must be a dictionary of the kind of seal and its settings, such as {static: {}}"
+    if "static" in seal and server == VAULT.name:
+        return "holdfast_seal: Vault has no seal static; use transit or a key service"
+    try:
+        devices = devices_in(audit)
+    except RaftError as exc:
+        return f"holdfast_audit: {exc}"
+    return _audit_fault(devices, version) if devices and server == HOLDFAST.name else ""
+
+
+def _audit_fault(devices: t.Sequence[Device], version: str) -> str:
+    """What can be said before any host is asked; the server itself checks the other options before it is restarted."""
+    if version.startswith(WITHOUT_AUDIT):
+        return f"holdfast_audit: holdfast {version} has no audit devices; leave it out, or install a later version"
+    for device in devices:
+        if device.type != "file":
+            return f"holdfast_audit: servers of holdfast have no audit device {device.type}; use the type file"
+        if not (device.options.get("file_path") or device.options.get("path")):
+            return f"holdfast_audit: the audit device {device.path} needs the option file_path"
+    return ""
+
+
+def needed_extras(
+    expressions: t.Sequence[str], storage: str = "raft", packed: t.Sequence[str] = (), seals: t.Iterable[str] = ()
+) -> list[str]:
+    """What a configuration needs beside C(packed), a text for each: who needs it, and the extra's name. Raises RaftError."""
+    needed = {f"seal {seal}": SEALS[seal] for seal in seals if seal in SEALS}
+    if storage in BACKENDS:
+        needed[f"storage {storage}"] = BACKENDS[storage]
+    for expression in expressions:
+        provider = settings_of(expression)["provider"] if expression else ""
+        if provider in PROVIDERS:
+            needed[f"provider {provider}"] = PROVIDERS[provider]
+    return [f"{user} needs the extra {extra}" for user, extra in needed.items() if extra not in packed]
+
+
+def retry_join_faults(stanzas: t.Any) -> list[str]:
+    """What the node could not use, or must not be in its configuration: one text each, without any value of a secret."""
+    if not isinstance(stanzas, list) or not all(isinstance(stanza, dict) for stanza in stanzas):
+        return ["it must be a list of dictionaries"]
+    return [f"stanza {number}: {fault}" for number, stanza in enumerate(stanzas, 1) for fault in _stanza_faults(stanza)]
+
+
+def _stanza_faults(stanza: dict[str, t.Any]) -> t.Iterator[str]:
+    unknown = sorted(str(key) for key in stanza if key not in (*TEXTS, "auto_join_port"))
+    if unknown:
+        yield f"there is no key {', '.join(unknown)}"
+    wrong = [key for key in TEXTS if isinstance(stanza.get(key), (dict, list, bool, int, float))]
+    if wrong:
+        yield f"{', '.join(wrong)} must be text"
+        return
+    stanza = {**stanza, **{key: str(stanza[key]) for key in TEXTS if stanza.get(key)}}  # what Ansible Vault keeps is no text yet
+    if not stanza.get("leader_api_addr") and not stanza.get("auto_join"):
+        yield "leader_api_addr or auto_join is missing"
+    try:
+        if stanza.get("leader_api_addr"):
+            check_address(stanza["leader_api_addr"], "leader_api_addr")
+        settings = settings_of(stanza["auto_join"]) if stanza.get("auto_join") else {}
+    except RaftError as exc:
+        yield str(exc)
+        settings = {}
+    for key in settings:
+        if is_secret(key):
+            name = f", as {VARIABLES[key]}" if key in VARIABLES else ""
+            yield f"the value of {key} in auto_join is a secret and would stand in the configuration: {WHERE}{name}"
+    if stanza.get("auto_join_scheme") not in (None, "", "http", "https"):
+        yield "auto_join_scheme must be http or https"
+    port = stanza.get("auto_join_port")
+    if port is not None and not (re.fullmatch(r"\d{1,5}", str(port)) and 0 < int(port) < 65536):
+        yield "auto_join_port must be a number between 1 and 65535"
+    for name in PEM:
+        if stanza.get(name) and stanza.get(f"{name}_file"):
+            yield f"{name} and {name}_file exclude each other"
+        if stanza.get(name) and "-----BEGIN" not in stanza[name]:
+            yield f"{name} is not PEM"
+    given = [bool(stanza.get(name) or stanza.get(f"{name}_file")) for name in PEM[1:]]
+    if given[0] != given[1]:
+        yield "leader_client_cert and leader_client_key must be given together"
+
+
+def environment_faults(variables: t.Any) -> list[str]:
+    """What cannot be handed to a process: one text each, with names and without values."""
+    if not isinstance(variables, dict):
+        return ["it must be a dictionary of names and values"]
+    found = []
+    for name, value in variables.items():
+        if not re.fullmatch(r"[A-Za-z_][A-Za-z0-9_]*", str(name)):
+            found.append(f"{name} is no name of a variable")
+        elif name in OWN:
+            found.append(f"{name} is set by the role itself")
+        elif isinstance(value, (dict, list)) or value is None or re.search(r"[\n\r\0]", str(value)):
+            found.append(f"the value of {name} must be one line of text")
+    return found
+
+
+def storage_faults(storage: str, url: t.Any, variables: t.Mapping[str, t.Any], searches: t.Sequence[t.Any] = ()) -> list[str]:
+    """Why a server cannot have its data there: one text each, without a word of C(url). C(searches): what else than the database would tell
+    it where its cluster is."""
+    if storage == "raft":
+        return []
+    found = []
+    if url:
+        try:
+            environment_of(str(url))
+        except RaftError as exc:
+            found.append(f"holdfast_postgresql_url: {exc}")
+    elif not any(variables.get(name) for name in PLACES):
+        found.append("holdfast_postgresql_url is missing: it says where the database is, such as postgres://user:password@host:5432/name")
+    if any(searches):
+        found.append(
+            "holdfast_retry_join and holdfast_auto_join are for the storage raft: here a server finds its cluster through the database; "
+            "leave them out"
+        )
+    return found
