@@ -238,13 +238,13 @@ mutants: venv ## Whether the simulator finds faults that are put in on purpose
 
 .PHONY: faults
 faults: venv ## Real servers under kills, sleeps, cuts, bad disks and bad clocks; a million acknowledged writes under kill -9
-	cd node && HOLDFAST_FAULTS=long ../$(BIN)/python -m pytest -q tests/faults
+	cd node && HOLDFAST_FAULTS=long ../$(BIN)/python -m pytest -q tests/chaos
 	cd node && ../$(BIN)/python -m tests.raft.kills 1000000
 
 .PHONY: attack
 attack: venv ## Inputs that break a parser are searched for, SECONDS (900) for each parser; then floods on a real cluster
-	cd node && ../$(BIN)/python -m tests.attack $(SECONDS)
-	cd node && HOLDFAST_ATTACK=long ../$(BIN)/python -m pytest -q tests/attack/test_floods.py
+	cd node && ../$(BIN)/python -m tests.fuzz $(SECONDS)
+	cd node && HOLDFAST_ATTACK=long ../$(BIN)/python -m pytest -q tests/fuzz/test_floods.py
 
 .PHONY: test-plays
 test-plays: venv ## Whole plays on local nodes: a cluster from build to clean, what operators get wrong, an AWX job

@@ -16,8 +16,8 @@ from typing import Any
 from bench.bench import VALUE, WARM_UP, certificate, lua, memory, processor_time, wrk  # isort: skip  # knows where the tests are
 
 import psycopg
+from tests.integration.harness import Server, wait_for
 from tests.postgres import Postgres
-from tests.process.harness import Server, wait_for
 
 
 def ready(folder: Path, name: str, storage: dict[str, Any], url: str) -> Server:

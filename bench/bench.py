@@ -29,7 +29,7 @@ sys.path.insert(0, str(ROOT / "node"))
 from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
-from tests.process.harness import LocalCluster, Server, wait_for
+from tests.integration.harness import LocalCluster, Server, wait_for
 
 from bench.programs import ProgramCluster, installed
 

@@ -31,7 +31,7 @@ sys.path.insert(0, str(ROOT / "node" / "src"))
 import urllib3
 from holdfast.snapshot.archive import ArchiveReader, ArchiveWriter, Meta
 from holdfast.state.records import EntryDecoder, encode_entry, encoded_size
-from tests.process.harness import LocalCluster, Server, wait_for
+from tests.integration.harness import LocalCluster, Server, wait_for
 
 MIB = 1024 * 1024
 AWAY = 120 * MIB  # this or a fifth of the state is written while a server is away: a leader keeps less of its log

@@ -9,7 +9,7 @@ import subprocess
 import sys
 from pathlib import Path
 
-from tests.process.harness import LocalCluster, Server
+from tests.integration.harness import LocalCluster, Server
 
 ROOT = Path(__file__).parents[1]
 _PLACE = ROOT / ".state" / "bench" / "installed"

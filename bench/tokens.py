@@ -20,7 +20,7 @@ ROOT = Path(__file__).parents[1]
 sys.path.insert(0, str(ROOT / "node"))
 sys.path.insert(0, str(ROOT / "node" / "src"))
 
-from tests.process.harness import LocalCluster, Server, held, wait_for
+from tests.integration.harness import LocalCluster, Server, held, wait_for
 
 CONNECTIONS = 64
 PATIENCE = 1800.0  # seconds

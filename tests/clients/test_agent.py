@@ -12,7 +12,7 @@ import typing as t
 
 import pytest
 from tests.client.ways import SECRET, Way, client, fresh, role, secret_of
-from tests.process.harness import wait_for
+from tests.integration.harness import wait_for
 
 PROGRAM = os.environ.get("VAULT_BIN", "")
 pytestmark = pytest.mark.skipif(not PROGRAM, reason="no VAULT_BIN names the program of a Vault")

@@ -13,7 +13,7 @@ import sys
 
 import pytest
 from tests.client.ways import SECRET, Cluster, Way, fresh, role, user
-from tests.process.harness import Server
+from tests.integration.harness import Server
 
 PROGRAM = os.environ.get("BAO_BIN") or os.environ.get("VAULT_BIN", "")
 pytestmark = pytest.mark.skipif(not PROGRAM, reason="neither BAO_BIN nor VAULT_BIN names the program of an OpenBao or a Vault")

@@ -11,7 +11,7 @@ import sys
 
 import pytest
 from tests.client.ways import Way, fresh
-from tests.process.harness import Server
+from tests.integration.harness import Server
 
 COLLECTIONS = os.environ.get("HOLDFAST_CLIENT_COLLECTIONS", "")
 pytestmark = pytest.mark.skipif(not COLLECTIONS, reason="no HOLDFAST_CLIENT_COLLECTIONS names a folder with community.hashi_vault")

@@ -10,7 +10,7 @@ import pytest
 from hvac.exceptions import Forbidden, InvalidRequest
 
 from tests.client.ways import SECRET, VAGUE, Cluster, Way, client, fresh, role, secret_of, together, user
-from tests.process.harness import Server
+from tests.integration.harness import Server
 
 pytestmark = pytest.mark.slow
 

@@ -20,8 +20,8 @@ from typing import Any
 import hvac
 import pytest
 
+from tests.integration.harness import wait_for as until
 from tests.ports import free_ports
-from tests.process.harness import wait_for as until
 
 from .conftest import Cli, Server, environment
 

@@ -11,7 +11,7 @@ import pytest
 from hvac.exceptions import InvalidRequest
 
 from tests.client.ways import SECRET, VAGUE, Cluster, Way, client, role, secret_of, together
-from tests.process.harness import Answer, Server
+from tests.integration.harness import Answer, Server
 
 pytestmark = pytest.mark.slow
 

@@ -21,7 +21,7 @@ import hvac
 import requests
 from requests.adapters import HTTPAdapter
 
-from tests.process.harness import LocalCluster, Server, wait_for
+from tests.integration.harness import LocalCluster, Server, wait_for
 
 T = TypeVar("T")
 

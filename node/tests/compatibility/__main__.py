@@ -10,7 +10,7 @@ from pathlib import Path
 
 from tests.compatibility import page
 from tests.compatibility.answers import ask
-from tests.process.harness import Server
+from tests.integration.harness import Server
 
 # OpenBao does not make its data directory, which is beside the configuration.
 _OPENBAO = 'config="${2#-config=}"; mkdir -p "${config%config.json}data"; exec "$BAO_BIN" "$@"'

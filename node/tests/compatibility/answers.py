@@ -16,9 +16,9 @@ from pathlib import Path
 from typing import Any
 
 from holdfast.cluster.ca import new_request
+from tests.integration.harness import Answer, LocalCluster, Server, wait_for
+from tests.integration.sharing import Group
 from tests.postgres import Postgres
-from tests.process.harness import Answer, LocalCluster, Server, wait_for
-from tests.process.sharing import Group
 
 RAFT = "sys/storage/raft/"
 Answers = dict[str, dict[str, tuple[int, str]]]  # request, kind of server: status and error

@@ -19,8 +19,8 @@ from holdfast.cluster.ca import ClusterCa, new_request
 from holdfast.consensus.replica import bootstrap
 from holdfast.consensus.transport import credentials
 from holdfast.consensus.types import Configuration, Member, Role
+from tests.integration.harness import SOURCE
 from tests.ports import free_ports
-from tests.process.harness import SOURCE
 
 CLUSTER = "5a1f3b0c-raft-layer"
 

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """The policies that the playbook of the same name writes: what the modules of each kind of work ask for, and nothing more.
-(tests/playbooks/test_limited_rights.py runs the playbooks with them.)"""
+(tests/playbooks/test_limited_permissions.py runs the playbooks with them.)"""
 
 from __future__ import annotations
 

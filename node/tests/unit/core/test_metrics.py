@@ -19,8 +19,7 @@ from holdfast.core.request import Request, Token
 from holdfast.logical.response import ApiError, Operation
 from holdfast.logical.ttl import Limits
 from holdfast.telemetry.metrics import Tally, flat
-
-from .conftest import Node, make_node
+from tests.unit.conftest import Node, make_node
 
 _MOUNTS = router().mounts
 

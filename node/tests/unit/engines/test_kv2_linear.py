@@ -15,7 +15,7 @@ from holdfast.logical.response import ApiError
 from holdfast.logical.response import Operation as Verb
 from holdfast.storage.database import Database
 from holdfast.storage.types import Storage, StorageError
-from tests.linear import Operation, Versioned, check
+from tests.linearizability import Operation, Versioned, check
 from tests.mounts import request_for
 from tests.stores import Slow, SlowTable, view_of
 

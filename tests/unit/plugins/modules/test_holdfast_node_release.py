@@ -15,7 +15,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._host.ownership impo
 from ansible_collections.holdfast.raft.plugins.module_utils._host.release import PROCESSORS, read
 from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST, KINDS, OPENBAO, VAULT, Kind
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed
-from ansible_collections.holdfast.raft.tests.unit.plugins.module_utils.test_node_files import options
+from ansible_collections.holdfast.raft.tests.unit.plugins.module_utils.host.test_host_config import options
 from ansible_collections.holdfast.raft.tests.unit.plugins.modules.test_holdfast_node import GIVEN, SUPERVISE, Host
 from ansible_collections.holdfast.raft.tests.unit.plugins.releases import packed, program
 

@@ -1,0 +1,105 @@
+# SPDX-License-Identifier: Apache-2.0
+"""`python -m tests.fuzz.fuzz TARGET SECONDS`: new inputs for one target, guided by coverage (atheris).
+
+The input that breaks a promise stays in the target's corpus. What only reaches new code stays in .state/attack/, for the next run.
+"""
+
+from __future__ import annotations
+
+import hashlib
+import importlib
+import random
+import sys
+import time
+from collections.abc import Callable
+from pathlib import Path
+
+from holdfast.telemetry import setup_logging
+from tests.fuzz.limits import limit_memory, timed
+
+HERE = Path(__file__).parent
+CORPUS = HERE / "corpus"
+FOUND = HERE.parents[2] / ".state" / "attack"
+TARGETS = sorted(path.stem for path in (HERE / "targets").glob("[a-z]*.py"))
+LONGEST = 8192  # bytes of an input
+SHORT = 60  # seconds; a run that is shorter has no time to read what others have found
+PARSERS = [  # what guides: the rest would cost seconds at every start
+    *(
+        f"holdfast.{room}"
+        for room in ("cluster.ca", "config", "consensus", "hcl", "http", "logical", "snapshot", "state")
+    ),
+    *(f"holdfast.core.{module}" for module in ("acl", "paths", "policy_hcl")),
+]
+WITHOUT_GUIDE = "atheris is not there for this Python or machine: inputs are changed at random, with a fixed seed"
+
+
+def seeds(target: str) -> list[Path]:
+    """The files of a corpus."""
+    return sorted((CORPUS / target).iterdir())
+
+
+def guided(target: str, seconds: float) -> None:
+    """Never returns: libFuzzer ends the process, with 0 when nothing was found. Raises ImportError without atheris."""
+    import atheris
+
+    with atheris.instrument_imports(include=PARSERS):
+        module = importlib.import_module(f"tests.fuzz.targets.{target}")
+    options = [
+        f"-max_total_time={max(1, round(seconds))}",
+        f"-max_len={LONGEST}",
+        f"-artifact_prefix={CORPUS / target}/",
+    ]
+    if seconds < SHORT:
+        options.append("-seed=1")  # the same inputs for the same code: what fails is due to a change
+        options.append(f"-seed_inputs={','.join(map(str, seeds(target)))}")
+    else:
+        found = FOUND / target
+        found.mkdir(parents=True, exist_ok=True)
+        options += [str(found), str(CORPUS / target)]
+    limit_memory()
+    atheris.Setup([sys.argv[0], *options], timed(module.one))
+    atheris.Fuzz()
+
+
+def _changed(rng: random.Random, data: bytes, other: bytes) -> bytes:
+    """A few changes of the usual kinds."""
+    for _ in range(rng.randint(1, 4)):
+        start = rng.randint(0, len(data))
+        end = min(len(data), start + rng.choice((0, 1, 1, 2, 4, 16, 100)))
+        cut = rng.randint(0, len(other))
+        piece = rng.choice(
+            (b"", rng.randbytes(rng.randint(1, 4)), data[start:end] * 2, other[cut : cut + rng.randint(1, 32)])
+        )
+        data = data[:start] + piece + data[end:]
+    return data[:LONGEST]
+
+
+def unguided(target: str, seconds: float) -> None:
+    """The same without atheris."""
+    one: Callable[[bytes], None] = timed(importlib.import_module(f"tests.fuzz.targets.{target}").one)
+    limit_memory()
+    rng, known = random.Random(1), [path.read_bytes() for path in seeds(target)]
+    end = time.monotonic() + seconds
+    while time.monotonic() < end:
+        data = _changed(rng, rng.choice(known), rng.choice(known))
+        try:
+            one(data)
+        except BaseException:
+            (CORPUS / target / f"crash-{hashlib.sha1(data).hexdigest()}").write_bytes(data)
+            raise
+
+
+def main(target: str, seconds: str) -> None:
+    """The command."""
+    setup_logging("error", "json")  # refusals are expected
+    try:
+        guided(target, float(seconds))
+    except ImportError as error:
+        if error.name != "atheris":
+            raise
+        print(WITHOUT_GUIDE, flush=True)
+        unguided(target, float(seconds))
+
+
+if __name__ == "__main__":
+    main(*sys.argv[1:])

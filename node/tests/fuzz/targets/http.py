@@ -1,0 +1,53 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Heads and bodies on a client's connection: the same requests reach the core in whatever pieces they come."""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+from collections.abc import Iterable
+from typing import Any
+
+from uvicorn.config import Config
+from uvicorn.server import ServerState
+
+from holdfast.http.app import Application
+from holdfast.http.context import Context
+from holdfast.http.listener import Listener
+from holdfast.http.protocol import protocol_class
+from tests.fuzz.play import Wire, pieces, play
+from tests.unit.http.conftest import FakeCore, FakePipeline
+
+CLIENT = {"peername": ("127.0.0.1", 1), "sockname": ("127.0.0.1", 2)}
+
+
+class _Log(logging.Logger):
+    """Keeps what it is told."""
+
+    def __init__(self) -> None:
+        super().__init__("fuzz", logging.ERROR)
+        self.lines: list[Any] = []
+
+    def handle(self, record: logging.LogRecord) -> None:
+        self.lines.append(record.__dict__)
+
+
+async def _asked(parts: Iterable[bytes]) -> list[Any]:
+    """What has reached the core."""
+    core, log = FakeCore(), _Log()
+    app = Application(Context(FakePipeline(core), logger=log))
+    made = protocol_class(Listener(), app)
+    config = Config(app, http=made, ws="none", lifespan="off", interface="asgi3", log_config=None)
+    wire = Wire(CLIENT)
+    wire.set_protocol(made(config, ServerState(), {}, asyncio.get_running_loop()))
+    await wire.carry(parts)
+    assert not log.lines, log.lines
+    assert not wire.sent or wire.sent.startswith(b"HTTP/1.1 ")
+    return [(r.operation, r.path, r.namespace, r.token, repr(r.data)) for r in core.requests]
+
+
+def one(data: bytes) -> None:
+    size, stream = data[:1], data[1:]
+    whole, cut = play(_asked([stream])), play(_asked(pieces(stream, size)))
+    both = min(len(whole), len(cut))  # what came before a fault may have been answered before it was seen
+    assert whole[:both] == cut[:both]

@@ -1,0 +1,122 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Floods on a real cluster with clients: what was acknowledged is there, every server tells its health, and writes go on.
+
+HOLDFAST_ATTACK=long (`make attack`): each for a minute, and health within a second, beyond what an idle server beside them needs, and
+without the time in which other programs of a busy machine had the processor. The table has both.
+"""
+
+from __future__ import annotations
+
+import os
+import subprocess
+import sys
+import time
+from collections.abc import Iterator
+from dataclasses import dataclass
+from pathlib import Path
+
+import pytest
+
+from tests.chaos.cluster import certificate
+from tests.fuzz.conftest import TABLE
+from tests.fuzz.flood import KINDS
+from tests.fuzz.load import Seen, Writer, clients
+from tests.integration.harness import SOURCE, LocalCluster, Server, wait_for
+
+pytestmark = pytest.mark.slow
+
+LONG = os.environ.get("HOLDFAST_ATTACK") == "long"
+SECONDS = 60.0 if LONG else 4.0
+DESCRIPTORS = 1024  # of each server, so that they can be used up
+PROMPT = 1.0  # seconds for an answer to sys/health
+
+
+class Cluster(LocalCluster):
+    """Servers that may open few files."""
+
+    def add(self, node_id: str, data: Path | None = None) -> Server:
+        server = self.servers[node_id] = Server(self.folder / node_id, node_id, data, self.tls)
+        server.wrapper = ["sh", "-c", f'ulimit -n {DESCRIPTORS} && exec "$@"', "sh"]
+        server.token = self.token
+        server.start()
+        return server
+
+
+@dataclass
+class Field:
+    """A cluster, its clients, an idle server beside it, and the most memory (MiB) that a server takes without an attack."""
+
+    cluster: Cluster
+    writers: list[Writer]
+    control: Server
+    memory: float = 0.0
+
+    def watch(self, name: str, seconds: float) -> dict[str, Seen]:
+        """Have the clients work for so long; one line of the table."""
+        servers = list(self.cluster.servers.values())
+        before = sum(writer.count for writer in self.writers)
+        with clients(self.writers, [*servers, self.control]) as seen:
+            time.sleep(seconds)
+            if not LONG:  # the machine may have been busy with something else
+                wait_for(lambda: sum(writer.count for writer in self.writers) > before, "a write is acknowledged")
+        writes = (sum(writer.count for writer in self.writers) - before) / seconds
+        health = "  ".join(
+            f"{node} {found.slowest:.2f} ({max(found.own, default=0):.2f}) s, {found.failures} failed"
+            for node, found in seen.items()
+        )
+        memory = max(seen[server.node_id].memory for server in servers)
+        TABLE.append(
+            f"{name:10} {writes:6.0f} writes/s  memory {memory:5.0f} MiB (+{memory - self.memory:.0f})  {health}"
+        )
+        return seen
+
+
+@pytest.fixture(scope="module")
+def field(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Field]:
+    folder = tmp_path_factory.mktemp("floods")
+    cluster = Cluster(folder, certificate(folder, ["127.0.0.1"]))
+    control = Server(folder / "idle", "idle", None, cluster.tls)
+    try:
+        control.start()
+        cluster.build(3)
+        servers = list(cluster.servers.values())
+        for server in servers:
+            server.token = cluster.token
+        assert cluster.leader().post("sys/mounts/load", {"type": "kv"}).status == 204
+        made = Field(cluster, [Writer(f"k{number}", servers) for number in range(4)], control)
+        seen = made.watch("none", SECONDS)
+        made.memory = max(seen[server.node_id].memory for server in servers)
+        yield made
+    finally:
+        cluster.close()
+        if control.process is not None:
+            control.kill()
+
+
+@pytest.mark.parametrize("kind", KINDS)
+def test_a_flood_stops_nobody(field: Field, kind: str) -> None:
+    servers = list(field.cluster.servers.values())
+    before = sum(writer.count for writer in field.writers)
+    ports = [f"{server.api_port}:{server.cluster_port}" for server in servers]
+    command = [sys.executable, "-m", "tests.fuzz.flood", kind, field.cluster.token, *ports]
+    environment = {**os.environ, "PYTHONPATH": f"{SOURCE}:{SOURCE.parent}"}
+    attacker = subprocess.Popen(command, env=environment, stdout=subprocess.PIPE)
+    assert attacker.stdout is not None
+    try:
+        assert attacker.stdout.readline() == b"begun\n"
+        seen = field.watch(kind, SECONDS)
+        attacker.terminate()
+        assert int(attacker.communicate(timeout=60)[0]) >= len(servers)
+    finally:
+        attacker.kill()
+        attacker.wait()
+    assert sum(writer.count for writer in field.writers) > before
+    for writer in field.writers:
+        for server in servers:
+            wait_for(lambda: writer.check(server), f"{server.node_id} answers again")  # noqa: B023
+        assert not writer.wrong
+    for server in servers:
+        assert not server.ended()
+        assert seen[server.node_id].answers
+        if LONG:
+            assert max(seen[server.node_id].own) < PROMPT + max(seen["idle"].own)

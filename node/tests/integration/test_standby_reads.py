@@ -1,0 +1,68 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Reads at servers that do not lead, in clusters of one and of two versions."""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Callable
+
+import pytest
+
+from tests.integration.harness import LocalCluster, Server
+
+pytestmark = pytest.mark.slow
+
+EARLIER = "tests.integration.earlier_version"
+
+
+def here(server: Server, path: str, token: str | None = None) -> int:
+    """The status of a read that the server may not forward: 307 when it would have to."""
+    return server.get(path, token=token, headers={"X-Vault-No-Request-Forwarding": "true"}).status
+
+
+def standbys(cluster: LocalCluster) -> list[Server]:
+    leader = cluster.leader()
+    return [server for server in cluster.servers.values() if server is not leader]
+
+
+def test_standbys_answer_what_was_acknowledged_a_moment_before(make_cluster: Callable[[int], LocalCluster]) -> None:
+    cluster = make_cluster(3)
+    leader, others = cluster.leader(), standbys(cluster)
+    for number in range(100):
+        mount = f"kv{number // 10}"
+        if number % 10 == 0:
+            assert leader.post(f"sys/mounts/{mount}", {"type": "kv"}).status == 204
+        assert leader.post(f"{mount}/a", {"v": number}).status == 204
+        assert [server.get(f"{mount}/a").data for server in others] == [{"v": number}] * 2
+    assert [here(server, "kv0/a") for server in others] == [200, 200]
+    assert [here(server, "cubbyhole/a") for server in others] == [307, 307]
+
+    body = {"policies": ["root"], "ttl": "1h"}
+    for number in range(20):
+        token = leader.post("auth/token/create", body).json["auth"]["client_token"]
+        assert [here(server, "kv0/a", token) for server in others] == [200, 200]
+        assert others[number % 2].post("auth/token/revoke-self", {}, token=token).status == 204
+        assert [here(server, "kv0/a", token) for server in others] == [403, 403]
+
+
+def test_an_earlier_version_in_the_same_cluster(make_cluster: Callable[[int], LocalCluster]) -> None:
+    """Whoever leads: a standby of this version asks only a leader that answers."""
+    cluster = make_cluster(3)
+    cluster.mount()
+    old = standbys(cluster)[0]
+    assert old.stop() == 0
+    old.program = [sys.executable, "-m", EARLIER]
+    old.start()
+    cluster.unseal(old)
+    for leads in (False, True):
+        if leads:
+            while cluster.leader() is not old:
+                assert cluster.leader().post("sys/step-down").status == 204
+        leader = cluster.leader()
+        for number in range(30):
+            assert leader.post("secret/data/a", {"data": {"v": number}}).status == 200
+            for server in cluster.servers.values():
+                assert server.get("secret/data/a").data["data"] == {"v": number}, server.node_id
+        for server in standbys(cluster):
+            assert here(server, "secret/data/a") == (307 if leads or server is old else 200)
+    assert not any("Traceback" in server.log.read_text() for server in cluster.servers.values())

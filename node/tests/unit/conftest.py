@@ -1,0 +1,281 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Cores on in-memory storage, with a fake cluster behind them, and a thin adapter that speaks in HTTP's shapes."""
+
+from __future__ import annotations
+
+import json
+import logging
+import time
+import zlib
+from collections.abc import AsyncIterator, Awaitable, Callable
+from typing import Any
+
+import pytest
+
+from holdfast.api.status import seal_status
+from holdfast.api.table import router
+from holdfast.cli.dev import start_dev
+from holdfast.core.core import HoldfastCore
+from holdfast.core.pipeline.pipeline import Pipeline, status_of
+from holdfast.core.request import Request
+from holdfast.core.seal.configured import OwnSeals
+from holdfast.eventloop import clock
+from holdfast.http.complexity import JsonLimits
+from holdfast.http.request import decode
+from holdfast.logical.response import Answer, ApiError, Operation, StandbyError
+from holdfast.storage.inmem import InmemStorage
+from holdfast.storage.types import (
+    Event,
+    Storage,
+)
+from tests.fake_raft import FakeCluster, RaftStorage
+from tests.pocket import PocketSettings
+
+LOGGER = logging.getLogger("holdfast.test")
+
+
+_VERBS = {
+    "GET": Operation.READ,
+    "PUT": Operation.UPDATE,
+    "POST": Operation.UPDATE,
+    "PATCH": Operation.PATCH,
+    "DELETE": Operation.DELETE,
+    "LIST": Operation.LIST,
+    "SCAN": Operation.SCAN,
+}
+
+
+async def _decode(request: Request) -> dict[str, Any]:
+    if request.operation in (Operation.UPDATE, Operation.PATCH):
+        return await decode(request, JsonLimits())
+    return request.data
+
+
+class Node:
+    """A core and a client of it; `call` returns what HTTP would answer: status and body."""
+
+    def __init__(self, core: HoldfastCore, storage: Any, cluster: FakeCluster | None) -> None:
+        self.core = core
+        self.pipeline = Pipeline(core, router())
+        self.storage = storage
+        self.cluster = cluster
+        self.keys: list[str] = []
+        self.token = ""
+
+    async def call(
+        self,
+        method: str,
+        path: str,
+        body: Any = None,
+        token: str | None = None,
+        *,
+        wrap: float = 0,
+        address: str = "",
+    ) -> tuple[int, Any]:
+        body, token = body or {}, self.token if token is None else token
+        request = Request(
+            _VERBS[method], path, body, token, body=json.dumps(body).encode(), remote_addr=address, wrap_ttl=wrap
+        )
+        try:
+            return await self._call(request)
+        except ApiError as error:
+            if error.data is not None:
+                return error.status, Answer(error.data).envelope("")
+            return error.status, {"errors": error.errors}
+        except StandbyError:
+            return 307, {}
+
+    async def _call(self, request: Request) -> tuple[int, Any]:
+        response = await self.pipeline.run(request, _decode)
+        status = status_of(response, request)
+        if response is None:
+            return (404, {"errors": []}) if status == 404 else (204, "")
+        if response.bare:
+            return status, "" if response.data is None else response.data
+        envelope = response.envelope("")
+        if response.top_level:
+            envelope = {**(response.data or {}), **envelope}
+        return status, json.loads(json.dumps(envelope))
+
+    async def done(self, method: str, path: str, body: Any = None, token: str | None = None, **more: Any) -> Any:
+        """The body of an answer that has to be a success."""
+        status, answer = await self.call(method, path, body, token, **more)
+        assert status < 300, (path, answer)
+        return answer
+
+    async def token_with(self, policy: str) -> str:
+        """A token whose only policy has this text."""
+        name = f"p{zlib.crc32(policy.encode())}"
+        await self.done("PUT", f"sys/policies/acl/{name}", {"policy": policy})
+        made = await self.done("POST", "auth/token/create", {"policies": [name], "no_default_policy": True})
+        return str(made["auth"]["client_token"])
+
+    async def stored(self, prefix: str = "") -> dict[str, bytes]:
+        """What lies below `prefix` in the storage, as it lies there."""
+        items = {key: await self.storage.get(key) async for page in self.storage.scan(prefix) for key in page}
+        return {key: item.value for key, item in items.items() if item is not None}
+
+    async def followed(self) -> None:
+        """Wait until the core has loaded what is stored, or is sealed."""
+        if self.core.known._task is not None:
+            await self.core.known._task
+        if self.core._loader is not None:
+            await self.core._loader.wait(10)
+
+    async def replaced(self) -> None:
+        """A restore or an installed snapshot has replaced the state; returns when the core has followed."""
+        assert self.cluster is not None
+        self.cluster.emit(Event.STATE_REPLACED)
+        await self.followed()
+
+    async def init(self, shares: int = 5, threshold: int = 3) -> None:
+        _, body = await self.call("PUT", "sys/init", {"secret_shares": shares, "secret_threshold": threshold})
+        self.keys, self.token = body["keys"], body["root_token"]
+
+    async def unseal(self, keys: list[str] | None = None) -> dict[str, Any]:
+        keys = self.keys if keys is None else keys
+        body: dict[str, Any] = {}
+        for key in keys[: max(1, seal_status(self.core)["t"])]:
+            status, body = await self.call("PUT", "sys/unseal", {"key": key})
+            assert status == 200, body
+        return body
+
+
+def make_node(
+    node_id: str = "raft1", *, raft: bool = True, backend: Callable[[], Storage] = InmemStorage, **options: Any
+) -> Node:
+    storage: Any = RaftStorage() if raft else backend()
+    cluster = FakeCluster(node_id, storage) if raft else None
+    if cluster is not None:
+        cluster.new_storage = backend
+    fields = {
+        "version": "0.1.0",
+        "cluster_name": "",
+        "api_addr": f"http://{node_id}.test:8200",
+        "logger": LOGGER,
+        "paths": router().paths,
+    }
+    core = HoldfastCore(storage, **{**fields, **options})
+    if cluster is not None:
+        cluster.seals = core.seals.keys
+    return Node(core, storage, cluster)
+
+
+async def restarted(node: Node, **options: Any) -> Node:
+    """The same storage and membership in a new process."""
+    if node.cluster is not None:
+        node.cluster.listeners.clear()
+    core = HoldfastCore(
+        node.storage,
+        version="0.1.0",
+        cluster_name="",
+        api_addr="http://x.test:8200",
+        logger=LOGGER,
+        paths=router().paths,
+        **options,
+    )
+    if node.cluster is not None:
+        node.cluster.seals = core.seals.keys
+    await core.start()
+    again = Node(core, node.storage, node.cluster)
+    again.keys, again.token = node.keys, node.token
+    return again
+
+
+@pytest.fixture
+def new_node() -> Callable[..., Node]:
+    """Makes nodes."""
+    return make_node
+
+
+@pytest.fixture
+def restart() -> Callable[[Node], Awaitable[Node]]:
+    """Restarts nodes."""
+    return restarted
+
+
+@pytest.fixture
+def backend() -> Callable[[], Storage]:
+    """What `dev` and `leader` store in; a module may have its tests run on several."""
+    return InmemStorage
+
+
+@pytest.fixture
+async def dev(backend: Callable[[], Storage]) -> Any:
+    """An unsealed development node."""
+    node = make_node(raft=False, backend=backend)
+    answer = await start_dev(node.core)
+    node.keys, node.token = answer["keys"], answer["root_token"]
+    yield node
+    await node.core.shutdown()
+
+
+@pytest.fixture
+async def leader(backend: Callable[[], Storage]) -> Any:
+    """A cluster of one, unsealed and active."""
+    node = make_node("raft1", backend=backend)
+    await node.init()
+    await node.unseal()
+    yield node
+    await node.core.shutdown()
+
+
+@pytest.fixture
+async def cluster(new_node: Callable[..., Any]) -> Any:
+    """A leader with five shares, three needed."""
+    node = new_node("raft1")
+    await node.init()
+    await node.unseal()
+    yield node
+    await node.core.shutdown()
+
+
+@pytest.fixture
+async def three(leader: Any) -> Any:
+    """A leader with two more voters (fake ones)."""
+    for name in ("raft2", "raft3"):
+        await leader.cluster.add_server(name, f"{name}.test:8201", False)
+        await leader.cluster.promote(name)
+    return leader
+
+
+@pytest.fixture
+def pocket(new_node: Callable[..., Node]) -> Callable[..., Awaitable[Any]]:
+    """Makes nodes with a seal of `key` that needs no shares."""
+
+    async def make(node_id: str, key: bytes = b"\7" * 32) -> Any:
+        node = new_node(node_id, seals=OwnSeals(PocketSettings((key,))))
+        await node.core.start()
+        return node
+
+    return make
+
+
+@pytest.fixture
+async def standby(leader: Any, new_node: Callable[..., Any]) -> AsyncIterator[Any]:
+    """An unsealed server that follows `leader`."""
+    node = new_node("raft2")
+    await leader.cluster.add_server("raft2", "raft2.test:8201", False)
+    await leader.cluster.promote("raft2")
+    node.cluster._enter(leader.cluster.world, leader.cluster.identity)
+    await node.core.start()
+    node.keys, node.token = leader.keys, leader.token
+    await node.unseal()
+    yield node
+    await node.core.shutdown()
+
+
+class Clocks:
+    """The wall clock and the one that it is checked by."""
+
+    def __init__(self) -> None:
+        self.passed = self.leapt = 0.0
+
+
+@pytest.fixture
+def clocks(monkeypatch: pytest.MonkeyPatch) -> Clocks:
+    """Add to `passed` for time that goes by, and to `leapt` for a wall clock that is wrong."""
+    made, wall, other = Clocks(), time.time, clock.now
+    monkeypatch.setattr(time, "time", lambda: wall() + made.passed + made.leapt)
+    monkeypatch.setattr(clock, "now", lambda: other() + made.passed)
+    return made

@@ -1,0 +1,57 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Which methods of pysyncobj still run is what docs/decisions/0005 says: a stock path that comes alive, or dies, is noticed."""
+
+from __future__ import annotations
+
+import functools
+import inspect
+import re
+from collections.abc import Callable
+from pathlib import Path
+from typing import Any
+
+import pytest
+from pysyncobj.syncobj import SyncObj
+
+from holdfast.consensus.raft import pysyncobj_adapter
+from tests.sim import scenario
+
+DECISION = Path(__file__).parents[5] / "docs" / "decisions" / "0005-stock-methods.md"
+
+
+def running(wanted: set[str]) -> set[str]:
+    """Names of SyncObj's methods that run in simulated clusters once servers are constructed; ends early when all of `wanted` did."""
+    seen: set[str] = set()
+    constructing = 0
+
+    def watched(name: str, method: Callable[..., Any]) -> Callable[..., Any]:
+        @functools.wraps(method)
+        def run(*arguments: Any, **named: Any) -> Any:
+            nonlocal constructing
+            if not constructing:
+                seen.add(name)
+            constructing += name == "__init__"
+            try:
+                return method(*arguments, **named)
+            finally:
+                constructing -= name == "__init__"
+
+        return run
+
+    with pytest.MonkeyPatch.context() as patch:
+        for name, method in list(vars(SyncObj).items()):
+            if inspect.isfunction(method):
+                patch.setattr(SyncObj, name, watched(name.removeprefix("_SyncObj"), method))
+        for name, private in pysyncobj_adapter.CALLS.items():  # the seam has taken hold of these already
+            patch.setattr(pysyncobj_adapter.Seam, name, watched(f"__{private}", getattr(pysyncobj_adapter.Seam, name)))
+        for seed in range(1, 41):
+            scenario.run(seed)
+            if seed >= 5 and seen >= wanted | {"__init__"}:
+                break
+    return seen - {"__init__"}
+
+
+def test_the_stock_methods_that_run_are_the_documented_ones() -> None:
+    rows = set(re.findall(r"^\| `(\w+)` \|", DECISION.read_text(encoding="utf-8"), re.MULTILINE))
+    assert len(rows) > 5
+    assert running(rows) == rows

@@ -1,0 +1,70 @@
+# SPDX-License-Identifier: Apache-2.0
+"""An unsealed server finds out that its seal is dead, and says so."""
+
+from __future__ import annotations
+
+import logging
+from collections.abc import AsyncIterator
+from typing import Any
+
+import pytest
+
+from holdfast.api.status import health_status, seal_status
+from holdfast.core.seal import health as seal_health_module
+from holdfast.seals.types import SEAL_CONFIG_KEY, SealAway, SealConfig
+from tests.http_stub import eventually
+from tests.pocket import Pocket, PocketSettings
+
+METRIC = "vault.seal.unreachable.time"
+
+
+@pytest.fixture
+async def node(pocket: Any, monkeypatch: pytest.MonkeyPatch) -> AsyncIterator[Any]:
+    monkeypatch.setattr(seal_health_module, "_HEALTHY", 0.01)
+    monkeypatch.setattr(seal_health_module, "_FAILING", 0.01)
+    found = await pocket("raft1")
+    found.token = (await found.done("PUT", "sys/init", {}))["root_token"]
+    yield found
+    await found.core.shutdown()
+
+
+async def milliseconds(node: Any) -> list[Any]:
+    scrape = await node.core.metrics.scrape()
+    return [value for family in scrape.families if family.name == METRIC for _, value in family.series]
+
+
+@pytest.mark.parametrize("broken", ["open", "wrap", "unwrap"])
+async def test_a_dead_seal_is_reported_until_it_works_again(
+    node: Any, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture, broken: str
+) -> None:
+    async def fail(*_: Any) -> None:
+        raise SealAway("/secret/place is away")
+
+    caplog.set_level(logging.INFO)
+    assert await milliseconds(node) == [0]
+    with monkeypatch.context() as patch:
+        patch.setattr(PocketSettings if broken == "open" else Pocket, broken, fail)
+        await eventually(lambda: "warnings" in health_status(node.core))
+        status, health = await node.call("GET", "sys/health")
+        assert (status, health["sealed"]) == (200, False)
+        assert health["warnings"] == [
+            "the seal does not work: do not restart this server until it does; its log says why"
+        ]
+        assert (await milliseconds(node))[0] > 0
+    await eventually(lambda: "warnings" not in health_status(node.core))
+    assert caplog.text.count("would stay sealed after a restart: /secret/place is away") == 1
+    assert "the seal works again" in caplog.text
+    assert await milliseconds(node) == [0]
+
+
+async def test_an_unsealed_server_never_says_that_it_stays_sealed(node: Any) -> None:
+    node.core.opener.trouble = "left over from the last attempt"
+    assert not node.core.sealed()
+    assert "warnings" not in seal_status(node.core)
+
+
+async def test_a_server_without_the_block_of_a_new_seal_says_so(leader: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(seal_health_module, "_HEALTHY", 0.01)
+    leader.core.seal_health.start()
+    await leader.storage.transaction({}, {SEAL_CONFIG_KEY: SealConfig(1, 1, "pocket").to_bytes()})
+    await eventually(lambda: "warnings" in health_status(leader.core))
