@@ -20,7 +20,7 @@ ROOT = pathlib.Path(__file__).resolve().parents[1]
 sys.path.insert(0, str(ROOT / "node" / "src"))
 
 from holdfast.audit.registry import DEVICES
-from holdfast.auth.lockout import Rule
+from holdfast.auth.lockout import LockoutRule
 from holdfast.config import build, listener, lockout, telemetry, tree, unsupported
 from holdfast.hcl import environment
 from holdfast.hcl import values as v
@@ -131,7 +131,7 @@ TELEMETRY = Block(
 LOCKOUT = Block(
     "`user_lockout`",
     lockout.KEYS,
-    (Rule,),
+    (LockoutRule,),
     {
         "lockout_threshold": "so many failed logins [lock out](logins.md#lockout). The block's label is `userpass`, `approle` or `all`",
         "lockout_duration": "for so long",
@@ -299,7 +299,7 @@ def table(block: Block) -> str:
 
 def without_effect() -> str:
     """What OpenBao and Vault know besides."""
-    places: tuple[tuple[str, t.Mapping[str, unsupported.Missing], t.Container[str]], ...] = (
+    places: tuple[tuple[str, t.Mapping[str, unsupported.UnsupportedSetting], t.Container[str]], ...] = (
         ("", unsupported.TOP, build.TOP),
         (" of a listener", unsupported.LISTENER, {}),
         (" of `telemetry` in a listener", unsupported.LISTENER_TELEMETRY, {}),

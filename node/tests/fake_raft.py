@@ -11,9 +11,9 @@ from holdfast.storage.types import (
     AutopilotConfig,
     AutopilotState,
     Body,
+    CertificateFingerprints,
     Event,
     ForwardHandler,
-    Holding,
     Identity,
     Item,
     Leader,
@@ -186,7 +186,7 @@ class FakeCluster:
     def trusted(self) -> tuple[str, ...]:
         return (self.world.ca,) if self.world else ()
 
-    def holdings(self) -> Mapping[str, Holding]:
+    def holdings(self) -> Mapping[str, CertificateFingerprints]:
         return {}
 
     def sign_with(self, sign: Callable[[str, str], str] | None) -> None:

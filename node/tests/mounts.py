@@ -5,13 +5,13 @@ from __future__ import annotations
 
 from typing import Any
 
-from holdfast.framework.backend import MountKind
+from holdfast.framework.backend import BackendType
 from holdfast.framework.routes import MountRequest
 from holdfast.logical.response import Operation
 
 
 def request_for(
-    kind: type[MountKind], operation: Operation, path: str, data: dict[str, Any] | None = None, owner: str = ""
+    kind: type[BackendType], operation: Operation, path: str, data: dict[str, Any] | None = None, owner: str = ""
 ) -> MountRequest:
     """With its row among the routes of `kind`."""
     return MountRequest(operation, path, data or {}, owner, *kind.routes.find(path))

@@ -11,7 +11,7 @@ from holdfast.barrier.memory import Buffer, Key
 from holdfast.hcl.block import Block
 from holdfast.hcl.errors import ConfigError
 from holdfast.seals.shamir import decrypt, encrypt
-from holdfast.seals.types import Seal, SealAway, SealError
+from holdfast.seals.types import Seal, SealError, SealUnavailable
 
 KIND = "pocket"
 
@@ -56,7 +56,7 @@ class PocketSettings:
 
     async def open(self) -> Seal:
         if self.away:
-            raise SealAway(self.away[0])
+            raise SealUnavailable(self.away[0])
         return Pocket(self.pocket)
 
 

@@ -14,9 +14,9 @@ from ansible.plugins.action import ActionBase
 
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 from ansible_collections.holdfast.raft.plugins.modules.cluster_plan import SPEC
-from ansible_collections.holdfast.raft.plugins.plugin_utils._controller import Templated, Values, ask, completed, move
+from ansible_collections.holdfast.raft.plugins.plugin_utils._controller import Templated, Values, completed, move, run_module
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.templates import check_templates
-from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.values import Given
+from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.values import RunVariables
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.variables import used_by
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.validation import refused
@@ -38,7 +38,7 @@ class ActionModule(ActionBase):  # type: ignore[misc]
             return {**result, "failed": True, "msg": "there is no plan of this cluster: run the playbook from its beginning"}
         plan = Plan(
             playbook=options["playbook"] or earlier["playbook"],
-            given=Given(given),
+            given=RunVariables(given),
             groups=values["groups"],
             hostvars=values["hostvars"],
             here=values["ansible_play_hosts"],
@@ -70,7 +70,9 @@ class ActionModule(ActionBase):  # type: ignore[misc]
 
         def asked(module: str, tolerate: bool = False, **options: t.Any) -> Values:
             api = plan.api() if name in PLANS else earlier["api"]
-            return ask(self, values, module, tolerate, **completed(module, options, {**api, "token": plan.given.text("holdfast_token")}))
+            return run_module(
+                self, values, module, tolerate, **completed(module, options, {**api, "token": plan.given.text("holdfast_token")})
+            )
 
         taken = step(plan.playbook, name)
         found = taken(plan, asked, earlier) if taken else {}

@@ -27,8 +27,7 @@ from ansible_collections.holdfast.raft.plugins.modules.holdfast_node import SPEC
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory import vault_files
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.templates import check_templates
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.variables import used_by
-from ansible_collections.holdfast.raft.plugins.plugin_utils._names import renamed
-from ansible_collections.holdfast.raft.plugins.plugin_utils._role import validation as faults
+from ansible_collections.holdfast.raft.plugins.plugin_utils._role import validation
 from ansible_collections.holdfast.raft.plugins.plugin_utils._role.checksum import verify
 from ansible_collections.holdfast.raft.plugins.plugin_utils._role.package import SUPERVISOR, Package, Packages
 
@@ -53,9 +52,6 @@ class ActionModule(ActionBase):  # type: ignore[misc]
             return {**result, "failed": True, "msg": str(exc)}
 
     def _run(self, task_vars: Values) -> Values:
-        found = renamed(task_vars)
-        if found:
-            raise RaftError(f"{'; '.join(found)}. Nothing was changed")
         _result, options = self.validate_argument_spec(argument_spec=SPEC)
         if self._task._role is not None and options["state"] == "present" and "holdfast_plan" not in task_vars:  # the role alone
             check_templates(self._templar, task_vars["inventory_hostname"], task_vars, used_by("build"))
@@ -103,24 +99,24 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         of a new cluster are encrypted."""
         variables = json.loads(options["service_environment"])
         stanzas = [{key: value for key, value in stanza.items() if value is not None} for stanza in options["retry_join"]]
-        found = [f"holdfast_retry_join: {fault}" for fault in faults.retry_join_faults(stanzas)]
-        found += [f"holdfast_environment: {fault}" for fault in faults.environment_faults(variables)]
+        found = [f"holdfast_retry_join: {fault}" for fault in validation.retry_join_faults(stanzas)]
+        found += [f"holdfast_environment: {fault}" for fault in validation.environment_faults(variables)]
         if not found:
-            found = faults.storage_faults(options["storage"], options["postgresql_url"], variables, [stanzas, auto_join])
+            found = validation.storage_faults(options["storage"], options["postgresql_url"], variables, [stanzas, auto_join])
         if found:
             raise RaftError(f"the configuration cannot be used: {'; '.join(found)}. Nothing was changed")
         server = package.release.server if package.release else HOLDFAST.name
-        fault = faults.protection_fault(json.loads(options["seal"]), json.loads(options["audit"]), server, package.version)
+        fault = validation.protection_fault(json.loads(options["seal"]), json.loads(options["audit"]), server, package.version)
         if fault:
             raise RaftError(f"{fault}. Nothing was changed")
         if package.release:
-            fault = faults.release_fault(package.release, options["storage"], options["non_voter"])
-            fault = fault or faults.seal_plugin_fault(package.release, json.loads(options["seal"]), options["settings"])
+            fault = validation.release_fault(package.release, options["storage"], options["non_voter"])
+            fault = fault or validation.seal_plugin_fault(package.release, json.loads(options["seal"]), options["settings"])
             if fault:
                 raise RaftError(f"{fault}. Nothing was changed")
             return  # a release needs no extras
         expressions = [str(stanza.get("auto_join") or "") for stanza in stanzas] + [str(auto_join or "")]
-        missing = faults.needed_extras(expressions, options["storage"], package.extras, json.loads(options["seal"]))
+        missing = validation.needed_extras(expressions, options["storage"], package.extras, json.loads(options["seal"]))
         if pgp and "pgp" not in package.extras:
             missing.append("holdfast_pgp_keys needs the extra pgp")
         if missing:

@@ -13,7 +13,7 @@ import os
 import re
 import tempfile
 
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import CustodyError
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import KeyStoreError
 
 EPHEMERAL_SIGNS = ("AWX_PRIVATE_DATA_DIR", "AWX_ISOLATED_DATA_DIR")
 ENTRYPOINT = "/opt/builder/bin/entrypoint"
@@ -71,7 +71,7 @@ def check(path: str, allow_ephemeral: bool, way_out: str = "") -> None:
     """Raises CustodyError with C(fault), unless that is allowed."""
     found = "" if allow_ephemeral else fault(path, way_out)
     if found:
-        raise CustodyError(found)
+        raise KeyStoreError(found)
 
 
 def _below(path: str, directory: str) -> bool:

@@ -86,7 +86,7 @@ class SharesRefused(RaftError):
     """A server did not take the unseal shares."""
 
 
-class CustodyError(RaftError):
+class KeyStoreError(RaftError):
     """Unseal shares could not be kept or read."""
 
 

@@ -20,7 +20,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._api.client import P
 from ansible_collections.holdfast.raft.plugins.module_utils._api.session import ELECTION, Cluster
 from ansible_collections.holdfast.raft.plugins.module_utils._api.waiter import Waiter
 from ansible_collections.holdfast.raft.plugins.module_utils._duration import seconds
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import CustodyError, Forbidden, MissingLibrary, RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import Forbidden, KeyStoreError, MissingLibrary, RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._lists import HOMELESS, tidy
 from ansible_collections.holdfast.raft.plugins.module_utils._seal import pgp
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import (
@@ -123,15 +123,15 @@ def settings_of(module: AnsibleModule, needs_token: bool = True, given: t.Iterab
         source = params["token_file"]
         try:
             found = from_file(source)
-        except CustodyError as exc:
-            raise CustodyError(
+        except KeyStoreError as exc:
+            raise KeyStoreError(
                 f"there is no token: {exc}. Name another file with token_file (in the playbooks: holdfast_token_file)",
                 missing="token",
             ) from exc
     if source:
         token = token_in(found)
         if not token and needs_token:
-            raise CustodyError(f"{source} {fault_of(found, 'token')}: expected a single word, or JSON with root_token", missing="token")
+            raise KeyStoreError(f"{source} {fault_of(found, 'token')}: expected a single word, or JSON with root_token", missing="token")
     if token:
         token = word(token, "token")
         module.no_log_values.add(token)
@@ -175,15 +175,15 @@ def shares_of(module: AnsibleModule) -> list[str]:
     params = module.params
     given = [name for name in ("shares", "shares_file", "shares_command") if params[name]]
     if len(given) > 1:
-        raise CustodyError(f"{' and '.join(given)} are mutually exclusive")
+        raise KeyStoreError(f"{' and '.join(given)} are mutually exclusive")
     found = [share.strip() for share in params["shares"] or [] if share.strip()]  # a survey makes one of an empty field
     source, content = "", None
     if params["shares_file"]:
         source = params["shares_file"]
         try:
             content = from_file(source)
-        except CustodyError as exc:
-            raise CustodyError(
+        except KeyStoreError as exc:
+            raise KeyStoreError(
                 f"there are no unseal shares: {exc}. Name another file with shares_file, or a program with shares_command "
                 "(in the playbooks: holdfast_shares_file, holdfast_shares_command)"
             ) from exc
@@ -197,10 +197,10 @@ def shares_of(module: AnsibleModule) -> list[str]:
         if has_recovery_keys(content) and not all(map(share_bytes, found)):
             found = []  # recovery shares that only their keepers can read, and no server asks for
     if source and not found and not has_recovery_keys(content):
-        raise CustodyError(f"{source} {fault_of(content, 'unseal shares')}")
+        raise KeyStoreError(f"{source} {fault_of(content, 'unseal shares')}")
     if source and not all(map(share_bytes, found)):  # to mask any word would make every message unreadable
         place = f", in line {line}" if (line := damaged_line(content)) else ""
-        raise CustodyError(
+        raise KeyStoreError(
             f"{source} gives unseal shares that are encrypted or damaged{place}: each is a word in hexadecimal or base64, one a line or "
             "as operator init prints them"
         )

@@ -12,7 +12,7 @@ import typing as t
 
 
 @dataclasses.dataclass(frozen=True)
-class Kind:
+class Product:
     """One kind of server. C(program) is its command line, which a release file holds.
 
     C(check): the words with which that judges a configuration; none where it cannot. C(settings): what a configuration of it needs.
@@ -41,7 +41,7 @@ class Kind:
         return self.name.lower()
 
 
-HOLDFAST = Kind(
+HOLDFAST = Product(
     "holdfast",
     "holdfast",
     check=("server", "-check"),
@@ -53,8 +53,8 @@ HOLDFAST = Kind(
         "disable_unauthed_rekey_endpoints",
     ),
 )
-OPENBAO = Kind("OpenBao", "bao", check=("operator", "validate-config"), leaves_sealed=False, oldest=(2, 4))
-VAULT = Kind(
+OPENBAO = Product("OpenBao", "bao", check=("operator", "validate-config"), leaves_sealed=False, oldest=(2, 4))
+VAULT = Product(
     "Vault",
     "vault",
     settings=(("disable_mlock", True),),
@@ -74,7 +74,7 @@ def version_numbers(version: str) -> tuple[int, ...]:
     return tuple(int(number) for number in re.findall(r"\d+", version)[:3])
 
 
-def kind_of(seal: t.Mapping[str, t.Any]) -> Kind | None:
+def kind_of(seal: t.Mapping[str, t.Any]) -> Product | None:
     """Identify a server by its seal status. Return None if the response is not that of a secret store."""
     if "sealed" not in seal:
         return None

@@ -504,7 +504,7 @@ SPEC = {
     "audit": {"type": "json", "default": "[]", "no_log": True},
     "service_manager": text("auto", "auto", "systemd", "process"),
     # From the action plugin: {version, extras, path, release, supervisor, tls, ca, looks}. No path while the archive is not on this host;
-    # release: what _servers.release.read found, null for holdfast; tls and ca tell whether there will be such files, where a prediction
+    # release: what _host.release.read found, null for holdfast; tls and ca tell whether there will be such files, where a prediction
     # cannot read them yet; looks: no server will be installed, in somebody's way.
     "_given": {"type": "dict"},
 }

@@ -186,17 +186,17 @@ from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftE
 from ansible_collections.holdfast.raft.plugins.module_utils._seal import init as seal_init
 from ansible_collections.holdfast.raft.plugins.module_utils._seal import pgp
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_store import (
-    CommandCustody,
+    CommandKeyStore,
     Custody,
-    FileCustody,
-    NoCustody,
+    FileKeyStore,
+    NoKeyStore,
 )
 
 
 def custody_of(params: dict[str, t.Any]) -> Custody:
     if params["shares_file"]:
-        return FileCustody(params["shares_file"], params["allow_ephemeral"])
-    return CommandCustody(params["shares_command"]) if params["shares_command"] else NoCustody()
+        return FileKeyStore(params["shares_file"], params["allow_ephemeral"])
+    return CommandKeyStore(params["shares_command"]) if params["shares_command"] else NoKeyStore()
 
 
 def run(module: AnsibleModule) -> dict[str, object]:
@@ -263,7 +263,7 @@ def _go_on(
 def _claim(custody: Custody, params: dict[str, t.Any], proven: bool) -> None:
     """Has a file of shares note the servers that these are of: when that is C(proven), or some of them stand there already."""
     urls = [url.rstrip("/") for url in dict.fromkeys([params["url"], *params["peers"]])]
-    if isinstance(custody, FileCustody) and (proven or set(urls) & set(custody.servers())):
+    if isinstance(custody, FileKeyStore) and (proven or set(urls) & set(custody.servers())):
         custody.claim(urls)
 
 

@@ -119,8 +119,8 @@ from ansible_collections.holdfast.raft.plugins.module_utils._pki import certific
 def run(module: AnsibleModule) -> dict[str, object]:
     x509.require_library()
     params = module.params
-    place = certificate.Place(params["path"], params["privatekey_path"], params["ca_cert"] or "", params["ca_key"] or "")
-    wanted = certificate.Wanted(
+    place = certificate.CertificatePaths(params["path"], params["privatekey_path"], params["ca_cert"] or "", params["ca_key"] or "")
+    wanted = certificate.CertificateSpec(
         usage=params["usage"],
         common_name=params["common_name"],
         names=certificate.normal_names(params["subject_alt_names"]),

@@ -150,9 +150,9 @@ from ansible.module_utils.basic import AnsibleModule
 from ansible_collections.holdfast.raft.plugins.module_utils import _ephemeral, _module
 from ansible_collections.holdfast.raft.plugins.module_utils._api import token as api_token
 from ansible_collections.holdfast.raft.plugins.module_utils._api.session import Cluster
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import ArchiveError, CustodyError, RaftError, Refused, Unreachable
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import ArchiveError, KeyStoreError, RaftError, Refused, Unreachable
 from ansible_collections.holdfast.raft.plugins.module_utils._snapshot import transfer
-from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.metadata import Contents
+from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.metadata import SnapshotContents
 from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.pg_restore import Restore
 from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.postgres import Database, Dump, beside, publish
 
@@ -165,7 +165,7 @@ def saved(module: AnsibleModule, database: Database) -> dict[str, object]:
     path = module.params["path"]
     transfer.check_target(path)
     _ephemeral.check(path, module.params["allow_ephemeral"])
-    before, after = Contents(path), Contents(path)
+    before, after = SnapshotContents(path), SnapshotContents(path)
     try:
         old = database.read(path, before) if os.path.exists(path) else None
     except ArchiveError:
@@ -239,7 +239,7 @@ def prove_ownership(module: AnsibleModule, database: Database) -> None:
         return
     try:
         present.prove(_module.shares_of(module))
-    except (CustodyError, Refused):
+    except (KeyStoreError, Refused):
         raise Refused(
             f"the unseal shares given do not open the data in the table {database.table}: it may be that of another cluster; nothing was "
             "removed. Check connection_url and table, and give the shares of the cluster that is to go (shares_file). Where they are lost, "

@@ -230,7 +230,7 @@ from ansible.module_utils.basic import AnsibleModule
 from ansible_collections.holdfast.raft.plugins.module_utils import _module
 from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client
 from ansible_collections.holdfast.raft.plugins.module_utils._api.session import Cluster, read_nodes
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import CustodyError, RaftError, TimedOut
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import KeyStoreError, RaftError, TimedOut
 from ansible_collections.holdfast.raft.plugins.module_utils._raft import join
 from ansible_collections.holdfast.raft.plugins.module_utils._raft.auto_join import secrets_in
 
@@ -266,7 +266,7 @@ def run(module: AnsibleModule) -> dict[str, object]:
     before = job.observe()
     if module.check_mode:
         if awaited and (job.node.initialized or any(node.initialized for node in read_nodes(members, settings))):
-            raise CustodyError(f"{awaited} cannot be read: No such file or directory")
+            raise KeyStoreError(f"{awaited} cannot be read: No such file or directory")
         after = job.predict()
         return {**_module.changes(before, after), "state": after}
     try:

@@ -83,7 +83,7 @@ from ansible.module_utils.basic import AnsibleModule
 
 from ansible_collections.holdfast.raft.plugins.module_utils import _module
 from ansible_collections.holdfast.raft.plugins.module_utils._checks.shares import Proof, prove_keys
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import CustodyError
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import KeyStoreError
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import seal_key_from_file
 
 
@@ -92,12 +92,12 @@ def run(module: AnsibleModule) -> dict[str, object]:
     current, previous = module.params["seal_key_file"], module.params["previous_seal_key_file"]
     try:
         shares = _module.shares_of(module)
-    except CustodyError as exc:
+    except KeyStoreError as exc:
         unread["shares"] = Proof("unproven", str(exc))
     try:
         paths = [current, previous] if previous and os.path.exists(previous) else [current]
         seal_keys = [seal_key_from_file(path) for path in paths] if current else []
-    except CustodyError as exc:
+    except KeyStoreError as exc:
         unread["seal_key"] = Proof("unproven", str(exc))
     proofs = prove_keys(_module.cluster_of(module).leader(), shares, seal_keys, may_begin_rekey=not module.check_mode)
     return {

@@ -308,11 +308,11 @@ from ansible_collections.holdfast.raft.plugins.module_utils._api.client import C
 from ansible_collections.holdfast.raft.plugins.module_utils._api.models import Node
 from ansible_collections.holdfast.raft.plugins.module_utils._api.session import Cluster, cut_off, read_nodes, strangers
 from ansible_collections.holdfast.raft.plugins.module_utils._api.waiter import Waiter
-from ansible_collections.holdfast.raft.plugins.module_utils._checks import preflight as checks_preflight
-from ansible_collections.holdfast.raft.plugins.module_utils._checks import shares as checks_shares
+from ansible_collections.holdfast.raft.plugins.module_utils._checks import preflight as preflight_checks
+from ansible_collections.holdfast.raft.plugins.module_utils._checks import shares as share_checks
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import (
-    CustodyError,
     Forbidden,
+    KeyStoreError,
     MissingLibrary,
     RaftError,
     Refused,
@@ -321,11 +321,11 @@ from ansible_collections.holdfast.raft.plugins.module_utils._errors import (
 from ansible_collections.holdfast.raft.plugins.module_utils._pki import ca_checks, store
 from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST, KINDS
 from ansible_collections.holdfast.raft.plugins.module_utils._raft import info
-from ansible_collections.holdfast.raft.plugins.module_utils._raft.restart_check import Sight, look
+from ansible_collections.holdfast.raft.plugins.module_utils._raft.restart_check import ClusterObservation, observe
 from ansible_collections.holdfast.raft.plugins.module_utils._seal import blocks, pgp
 from ansible_collections.holdfast.raft.plugins.module_utils._seal import init as seal_init
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import shares_in, token_in
-from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_store import CommandCustody, FileCustody
+from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_store import CommandKeyStore, FileKeyStore
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.unseal import opens_by_restart
 
 SEEN = ("host", "node_id", "url", "non_voter", "present", "running", "state", "restart")
@@ -342,74 +342,74 @@ class Keys(t.NamedTuple):
 
 
 def preflight(module: AnsibleModule) -> dict[str, object]:
-    checks_preflight.check_libraries()
+    preflight_checks.check_libraries()
     params = module.params
-    hosts = [checks_preflight.Host(**{name: entry[name] for name in SEEN}) for entry in params["hosts"]]
+    hosts = [preflight_checks.Host(**{name: entry[name] for name in SEEN}) for entry in params["hosts"]]
     leave_sealed = params["leave_sealed"]
     settings, problem = _settings(module)
     # With a new CA nothing can be asked yet: what the servers show is not of it.
     blind = bool(params["ca_cert"]) and (params["new_ca"] or not os.path.exists(params["ca_cert"]))
     nodes = {} if blind else {node.url: node for node in read_nodes([host.url for host in hosts], settings)}
     if params["installs"]:
-        kind = checks_preflight.kind_to_install(params["servers"], nodes.values())
-        checks_preflight.check_servers(hosts, strangers([host.url for host in hosts], settings, nodes, kind), kind)
-        checks_preflight.check_ways(hosts, cut_off([host.url for host in hosts if host.present and not host.running], settings))
+        kind = preflight_checks.kind_to_install(params["servers"], nodes.values())
+        preflight_checks.check_servers(hosts, strangers([host.url for host in hosts], settings, nodes, kind), kind)
+        preflight_checks.check_ways(hosts, cut_off([host.url for host in hosts if host.present and not host.running], settings))
     if params["ca_cert"] and not params["new_ca"]:
-        own = ca_checks.Own(params["ca_cert"], params["ca_key"] or "", params["ca_common_name"])
+        own = ca_checks.ControllerCa(params["ca_cert"], params["ca_key"] or "", params["ca_common_name"])
         ca_checks.check(own, [_evidence(entry, params) for entry in params["hosts"]])
     certificates_due = _check_certificates(params)
-    work = checks_preflight.work_of(hosts, nodes, no_ca=blind and not os.path.exists(params["ca_cert"]))
-    waiting: tuple[checks_preflight.Host, ...] = ()
+    work = preflight_checks.work_of(hosts, nodes, no_ca=blind and not os.path.exists(params["ca_cert"]))
+    waiting: tuple[preflight_checks.Host, ...] = ()
     if not params["restart"]:
         work, waiting = dataclasses.replace(work, restarting=()), work.restarting
     keys = _keys(module)
-    reason = keys.problem or checks_preflight.shares_problem(work, keys.shares, _place(module))
+    reason = keys.problem or preflight_checks.shares_problem(work, keys.shares, _place(module))
     settings = settings if settings.token else dataclasses.replace(settings, token=keys.token)
-    sight = Sight(None, {})
+    sight = ClusterObservation(None, {})
     if params["installs"]:
         _check_seal(module, list(nodes.values()), settings)
     if not work.initialized:
-        checks_preflight.check_oldest(params["servers"])
+        preflight_checks.check_oldest(params["servers"])
         _check_init(params, hosts)
     elif work.restarting or not keys.interrupted:  # what an interrupted init needs is told by raft_bootstrap
-        checks_preflight.check_shares(work, leave_sealed, reason)
+        preflight_checks.check_shares(work, leave_sealed, reason)
         if settings.token and not blind:
             try:
                 sight = _look(hosts, settings, patient=bool(work.restarting and not work.sealed))
             except Forbidden as exc:
                 problem = f"{exc}{_module.from_environment(module)}"
         if work.restarting or work.joining:
-            checks_preflight.check_token(
+            preflight_checks.check_token(
                 work, leave_sealed, problem or ("" if settings.token else f"there is no token in {_place(module)}")
             )
         if not reason and sight.view is not None and work.threshold and work.needing_shares(leave_sealed):
             foreign = (
-                checks_shares.prove_keys(Cluster([host.url for host in hosts], settings).leader(), keys.shares).shares.status == "wrong"
+                share_checks.prove_keys(Cluster([host.url for host in hosts], settings).leader(), keys.shares).shares.status == "wrong"
             )
-            checks_preflight.check_shares(
+            preflight_checks.check_shares(
                 work, leave_sealed, f"those in {_place(module)} do not open the cluster's root key" if foreign else ""
             )
-        audited = params["audit"] and checks_preflight.kind_to_install(params["servers"], ()) == HOLDFAST.name
+        audited = params["audit"] and preflight_checks.kind_to_install(params["servers"], ()) == HOLDFAST.name
         if audited and sight.view is not None and (work.restarting or work.joining or work.sealed or waiting):
-            checks_preflight.check_audit(Cluster([host.url for host in hosts], settings).leader())
+            preflight_checks.check_audit(Cluster([host.url for host in hosts], settings).leader())
         if params["audit_devices"] and not audited and sight.view is not None and (work.restarting or work.joining or waiting):
             _check_audit_devices(module, Cluster([host.url for host in hosts], settings).leader())
         if not blind:
             if params["installs"]:
-                checks_preflight.check_identities(hosts, nodes, sight)
+                preflight_checks.check_identities(hosts, nodes, sight)
             else:
-                hosts, work = checks_preflight.as_called(hosts, work, sight)
-            checks_preflight.check_joins(work, sight, leave_sealed)
-            checks_preflight.check_restarts(work, hosts, sight, leave_sealed)
-    settled = checks_preflight.is_settled(work, hosts, sight)
+                hosts, work = preflight_checks.as_called(hosts, work, sight)
+            preflight_checks.check_joins(work, sight, leave_sealed)
+            preflight_checks.check_restarts(work, hosts, sight, leave_sealed)
+    settled = preflight_checks.is_settled(work, hosts, sight)
     return {
         "changed": False,
         "initialized": work.initialized,
         "settled": settled,
         "certificates_due": certificates_due,
         **({"info": info.read(Cluster(list(nodes), settings), list(nodes.values()))} if settled else {}),
-        "restarting": [host.host for host in checks_preflight.leader_last(work.restarting, sight)],
-        "waiting": [host.host for host in checks_preflight.leader_last(waiting, sight)],
+        "restarting": [host.host for host in preflight_checks.leader_last(work.restarting, sight)],
+        "waiting": [host.host for host in preflight_checks.leader_last(waiting, sight)],
         "stuck": [
             host.host for host in work.restarting if host.url in nodes and nodes[host.url].sealed and opens_by_restart(nodes[host.url])
         ],
@@ -418,11 +418,11 @@ def preflight(module: AnsibleModule) -> dict[str, object]:
         "joining": [host.host for host in work.joining],
         "called": {} if params["installs"] else {host.host: host.node_id for host in hosts},
         "shares": not reason or keys.interrupted or not work.threshold,
-        "automatic": work.initialized and checks_preflight.seal_type(nodes.values()) != checks_preflight.SHAMIR,
-        "seal_type": checks_preflight.seal_type(nodes.values()),
+        "automatic": work.initialized and preflight_checks.seal_type(nodes.values()) != preflight_checks.SHAMIR,
+        "seal_type": preflight_checks.seal_type(nodes.values()),
         "token": bool(settings.token and not problem),
         "fresh": [host.host for host in work.fresh],
-        "asked": [host.url for host in hosts if host.present and not checks_preflight.is_silent(host, nodes, (*work.restarting, *waiting))],
+        "asked": [host.url for host in hosts if host.present and not preflight_checks.is_silent(host, nodes, (*work.restarting, *waiting))],
     }
 
 
@@ -432,7 +432,7 @@ def _check_seal(module: AnsibleModule, nodes: list[Node], settings: Settings) ->
     for entry in hosts:
         if entry["seal"]["missing"]:
             raise Refused(
-                f"holdfast_seal lacks {' and '.join(entry['seal']['missing'])}, which {entry['host']} needs; {checks_preflight.UNCHANGED}"
+                f"holdfast_seal lacks {' and '.join(entry['seal']['missing'])}, which {entry['host']} needs; {preflight_checks.UNCHANGED}"
             )
     changed = [entry["seal"]["wanted"] for entry in hosts if entry["seal"]["wanted"] not in (None, entry["seal"]["configured"])]
     configured = [entry["seal"]["configured"] for entry in hosts if entry["state"]]
@@ -440,14 +440,14 @@ def _check_seal(module: AnsibleModule, nodes: list[Node], settings: Settings) ->
         return
     leading = next((node for node in nodes if node.reachable and node.is_leader), None)
     leader = Client(leading.url, settings) if leading and settings.token else None
-    state = checks_shares.present_state(leader) if leader else None
-    seal_type = checks_preflight.seal_type(node for node in nodes if not node.migrates)
+    state = share_checks.present_state(leader) if leader else None
+    seal_type = preflight_checks.seal_type(node for node in nodes if not node.migrates)
     protection = blocks.Protection(state.seal_type, state.seal_key_id) if state else blocks.Protection(seal_type)
     for wanted in changed:
         if fault := blocks.fault(wanted, configured, protection, module.params["force_seal"]):
             raise Refused(f"{fault}. Nothing was changed")
     if leader and leading and leading.product == HOLDFAST.name and any(blocks.enabled(wanted) != "shamir" for wanted in changed):
-        checks_preflight.check_auto_unseal(leader)
+        preflight_checks.check_auto_unseal(leader)
 
 
 def _check_audit_devices(module: AnsibleModule, leader: Client) -> None:
@@ -460,7 +460,7 @@ def _check_audit_devices(module: AnsibleModule, leader: Client) -> None:
             "OpenBao from electing a leader. Run the playbook policies to update holdfast-members"
         )
         return
-    declared = KINDS[checks_preflight.kind_to_install(module.params["servers"], ())].declares_audit
+    declared = KINDS[preflight_checks.kind_to_install(module.params["servers"], ())].declares_audit
     _audit.check_unchanged(_audit.devices_in(json.loads(module.params["audit_devices"])), enabled, exactly=declared)
 
 
@@ -472,7 +472,7 @@ def _check_certificates(params: dict[str, t.Any]) -> bool:
     except MissingLibrary:
         raise
     except RaftError as exc:
-        raise Refused(f"{exc}; {checks_preflight.UNCHANGED}") from None
+        raise Refused(f"{exc}; {preflight_checks.UNCHANGED}") from None
     if params["certificate_dir"]:
         # A host that has no certificate of ours gets none when nothing is installed.
         present = [entry for entry in params["hosts"] if entry["present"] and (params["installs"] or entry["certificate"])]
@@ -484,39 +484,39 @@ def _check_certificates(params: dict[str, t.Any]) -> bool:
     return bool(due)
 
 
-def _check_init(params: dict[str, t.Any], hosts: list[checks_preflight.Host]) -> None:
+def _check_init(params: dict[str, t.Any], hosts: list[preflight_checks.Host]) -> None:
     """Raises Refused when raft_bootstrap could not initialise a new cluster, or not keep its shares."""
     try:
         keys = [pgp.public_key(path) for path in params["pgp_key_files"] or ()]
         seal_init.check_numbers(len(keys) or params["secret_shares"], params["secret_threshold"])
         if keys and params["share_dir"]:
             pgp.check_place(params["share_dir"], params["pgp_key_files"], params["allow_ephemeral"])
-        held = shares_in(CommandCustody(params["shares_command"]).read()) if params["shares_command"] else []
+        held = shares_in(CommandKeyStore(params["shares_command"]).read()) if params["shares_command"] else []
     except RaftError as exc:
-        raise Refused(f"no server is initialised, and a new cluster cannot be: {exc}; {checks_preflight.UNCHANGED}") from None
+        raise Refused(f"no server is initialised, and a new cluster cannot be: {exc}; {preflight_checks.UNCHANGED}") from None
     if held and not params["ha_storage"]:
         raise Refused(
             f"no server is initialised, and {params['shares_command'][0]} holds unseal shares already, which are never overwritten. They "
-            f"may be another cluster's; {checks_preflight.UNCHANGED}"
+            f"may be another cluster's; {preflight_checks.UNCHANGED}"
         )
     if params["shares_file"] and all(host.present for host in hosts):
-        custody = FileCustody(params["shares_file"], params["allow_ephemeral"])
+        custody = FileKeyStore(params["shares_file"], params["allow_ephemeral"])
         if params["ha_storage"] and shares_in(custody.read()):
             return  # they may be those of the database, which no server can be asked for yet
         obstacle = custody.obstacle()
         if obstacle:
-            raise Refused(f"no server is initialised, and {obstacle}; {checks_preflight.UNCHANGED}")
+            raise Refused(f"no server is initialised, and {obstacle}; {preflight_checks.UNCHANGED}")
 
 
-def _look(hosts: list[checks_preflight.Host], settings: Settings, patient: bool) -> Sight:
+def _look(hosts: list[preflight_checks.Host], settings: Settings, patient: bool) -> ClusterObservation:
     """What can be seen of the cluster. C(patient): an election is waited out, and autopilot's ignorance after one."""
     cluster, seen = Cluster([host.url for host in hosts], settings), []
 
-    def read() -> Sight:
-        seen.append(look(cluster, {host.node_id: host.url for host in hosts}))
+    def read() -> ClusterObservation:
+        seen.append(observe(cluster, {host.node_id: host.url for host in hosts}))
         return seen[-1]
 
-    def known(sight: Sight) -> bool:
+    def known(sight: ClusterObservation) -> bool:
         return sight.view is not None and all(server.healthy is not None for server in sight.view.voters)
 
     try:
@@ -525,11 +525,11 @@ def _look(hosts: list[checks_preflight.Host], settings: Settings, patient: bool)
         return seen[-1]
 
 
-def _evidence(entry: dict[str, t.Any], params: dict[str, t.Any]) -> ca_checks.Evidence:
+def _evidence(entry: dict[str, t.Any], params: dict[str, t.Any]) -> ca_checks.HostCertificates:
     directory = params["certificate_dir"]
     here = {ending: os.path.join(directory, f"{entry['host']}.{ending}") if directory else "" for ending in ("pem", "key")}
     own, key = entry["tls_cert"] or here["pem"], entry["tls_key"] or here["key"]
-    return ca_checks.Evidence(**{name: entry[name] for name in ("host", "url", "ca", "certificate", "state")}, own=own, key=key)
+    return ca_checks.HostCertificates(**{name: entry[name] for name in ("host", "url", "ca", "certificate", "state")}, own=own, key=key)
 
 
 def _settings(module: AnsibleModule) -> tuple[Settings, str]:
@@ -537,7 +537,7 @@ def _settings(module: AnsibleModule) -> tuple[Settings, str]:
     given = [entry["url"] for entry in module.params["hosts"]]
     try:
         return _module.settings_of(module, needs_token=False, given=given), ""
-    except CustodyError as exc:
+    except KeyStoreError as exc:
         problem = str(exc)
     module.params.update(token=None, token_file=None, token_command=None)
     return _module.settings_of(module, needs_token=False, given=given), problem
@@ -548,13 +548,13 @@ def _keys(module: AnsibleModule) -> Keys:
     path = module.params["shares_file"]
     try:
         if path and not os.path.lexists(path):
-            custody = FileCustody(path)
+            custody = FileKeyStore(path)
             content = custody.read()
             shares, token = shares_in(content), token_in(content) if content else None
             module.no_log_values.update([*shares, *([token] if token else [])])
             return Keys(shares, "" if shares else f"{path} is not there", token, custody.interrupted() and not shares)
         shares = _module.shares_of(module)
-    except CustodyError as exc:
+    except KeyStoreError as exc:
         return Keys([], str(exc))
     return Keys(shares, "" if shares else "no place of them was given")
 

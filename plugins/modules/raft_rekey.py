@@ -108,7 +108,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._api import capabili
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError, Refused
 from ansible_collections.holdfast.raft.plugins.module_utils._products import VAULT, has_auto_unseal, kind_of, rekey_path
 from ansible_collections.holdfast.raft.plugins.module_utils._seal import pgp
-from ansible_collections.holdfast.raft.plugins.module_utils._seal.rekey import Kept, Rekey, rekey
+from ansible_collections.holdfast.raft.plugins.module_utils._seal.rekey import KeyLocation, Rekey, rekey
 
 ROTATE = "sys/rotate"  # of the data key
 ROTATE_ROOT = "sys/rotate/root"
@@ -121,7 +121,7 @@ def run(module: AnsibleModule) -> dict[str, object]:
     _ephemeral.check(params["backup_dir"], params["allow_ephemeral"])
     if params["share_dir"] and keys:
         pgp.check_place(params["share_dir"], params["pgp_key_files"], params["allow_ephemeral"])
-    kept = Kept(params["shares_file"] or "", params["shares_command"] or [])
+    kept = KeyLocation(params["shares_file"] or "", params["shares_command"] or [])
     kept.check_writable()
     leader = _module.cluster_of(module).leader()
     status = leader.get("sys/seal-status").body

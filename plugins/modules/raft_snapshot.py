@@ -237,7 +237,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._errors import Archi
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import seal_key_from_file
 from ansible_collections.holdfast.raft.plugins.module_utils._snapshot import archive as snapshot_archive
 from ansible_collections.holdfast.raft.plugins.module_utils._snapshot import transfer
-from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.metadata import Contents
+from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.metadata import SnapshotContents
 
 
 def as_dict(archive: snapshot_archive.Archive | None) -> dict[str, object]:
@@ -257,10 +257,10 @@ def saved(module: AnsibleModule, cluster: Cluster) -> dict[str, object]:
     return {"changed": changed, "diff": {"before": before, "after": as_dict(archive)}, **as_dict(archive)}
 
 
-def read(path: str, file: str) -> tuple[snapshot_archive.Archive, Contents]:
+def read(path: str, file: str) -> tuple[snapshot_archive.Archive, SnapshotContents]:
     """What is in the snapshot C(path), which C(file) has in the form that servers write. Raises ArchiveError for one that no server could
     use."""
-    contents = Contents(path)
+    contents = SnapshotContents(path)
     try:
         archive = snapshot_archive.check(file, contents.feed)
     except ArchiveError as exc:

@@ -105,7 +105,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._api.models import N
 from ansible_collections.holdfast.raft.plugins.module_utils._api.session import ELECTION, Cluster, read_nodes, try_node
 from ansible_collections.holdfast.raft.plugins.module_utils._api.waiter import Waiter
 from ansible_collections.holdfast.raft.plugins.module_utils._api.workers import for_each, within
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import CustodyError, RaftError, TimedOut, Unreachable
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import KeyStoreError, RaftError, TimedOut, Unreachable
 from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.unseal import (
     add,
@@ -139,10 +139,10 @@ class Unsealing:
         # What check mode has only predicted has no shares yet, and shows itself as not initialised.
         self.predicted = bool(_module.awaited(module))
         self.shares: list[str] = []
-        self._no_shares: CustodyError | None = None  # automatic seals need none
+        self._no_shares: KeyStoreError | None = None  # automatic seals need none
         try:
             self.shares = [] if self.predicted else _module.shares_of(module)
-        except CustodyError as exc:
+        except KeyStoreError as exc:
             if sum(bool(module.params[name]) for name in ("shares", "shares_file", "shares_command")) > 1:
                 raise
             self._no_shares = exc

@@ -66,7 +66,7 @@ def move(action: ActionBase, values: Values) -> Values:
     return {**values, "ansible_python_interpreter": sys.executable}
 
 
-def ask(action: ActionBase, values: Values, module: str, tolerate: bool = False, **options: t.Any) -> Values:
+def run_module(action: ActionBase, values: Values, module: str, tolerate: bool = False, **options: t.Any) -> Values:
     """The result of a module of this collection, after C(move). Raises RaftError with its reason when it fails, unless that is
     tolerated."""
     given = with_decrypted_files(action._loader, {name: value for name, value in options.items() if value is not None})

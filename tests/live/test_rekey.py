@@ -60,7 +60,7 @@ def test_a_run_that_was_cut_off_is_taken_up(bao: Bao, monkeypatch: pytest.Monkey
 
     old = bao.shares
     with monkeypatch.context() as patch:
-        give, store = rekey.Rekey.give, rekey.Kept.store
+        give, store = rekey.Rekey.give, rekey.KeyLocation.store
 
         def killed(*_arguments: t.Any, **_more: t.Any) -> t.Any:
             raise Killed
@@ -74,7 +74,7 @@ def test_a_run_that_was_cut_off_is_taken_up(bao: Bao, monkeypatch: pytest.Monkey
             raise Killed
 
         if after == "store":
-            patch.setattr(rekey.Kept, "store", stored)
+            patch.setattr(rekey.KeyLocation, "store", stored)
         else:
             patch.setattr(rekey.Rekey, "give", killed if after == "init" else killed_then)
         with pytest.raises(Killed):

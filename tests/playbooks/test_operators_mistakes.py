@@ -92,9 +92,9 @@ def test_build_with_a_certificate_that_is_not_valid_yet(cluster: LocalCluster) -
     """It is never copied over a good one, whoever made it."""
     pki, there = cluster.ca_cert.parent, cluster.state / "cluster" / "etc" / "n2" / "tls.pem"
     good = (pki / "n2.pem").read_bytes()
-    place = certificate.Place(str(pki / "n2.pem"), str(pki / "n2.key"), str(cluster.ca_cert), str(pki / "ca.key"))
+    place = certificate.CertificatePaths(str(pki / "n2.pem"), str(pki / "n2.key"), str(cluster.ca_cert), str(pki / "ca.key"))
     ahead = datetime.datetime.now(datetime.timezone.utc) + datetime.timedelta(days=2)
-    certificate.issue(place, certificate.Wanted("server", "n2", ("IP:127.0.0.1",), 365, 30), ahead)
+    certificate.issue(place, certificate.CertificateSpec("server", "n2", ("IP:127.0.0.1",), 365, 30), ahead)
     text = said(cluster, "build", "-e", "holdfast_pki=false")
     assert f"the certificate {pki}/n2.pem was not copied: the certificate is not valid before" in text
     assert there.read_bytes() == good
@@ -112,8 +112,8 @@ def test_nobody_has_renewed_the_certificates(cluster: LocalCluster) -> None:
     pki, etc, before = cluster.ca_cert.parent, cluster.state / "cluster" / "etc", [cluster.pid(name) for name in ("n1", "n2", "n3")]
     long_ago = datetime.datetime.now(datetime.timezone.utc) - datetime.timedelta(days=40)
     for name in ("n1", "n2", "n3"):
-        place = certificate.Place(str(pki / f"{name}.pem"), str(pki / f"{name}.key"), str(cluster.ca_cert), str(pki / "ca.key"))
-        certificate.issue(place, certificate.Wanted("server", name, ("IP:127.0.0.1", "DNS:localhost"), 30, 10), long_ago)
+        place = certificate.CertificatePaths(str(pki / f"{name}.pem"), str(pki / f"{name}.key"), str(cluster.ca_cert), str(pki / "ca.key"))
+        certificate.issue(place, certificate.CertificateSpec("server", name, ("IP:127.0.0.1", "DNS:localhost"), 30, 10), long_ago)
         (etc / name / "tls.pem").write_bytes((pki / f"{name}.pem").read_bytes())
         os.kill(cluster.pid(name), signal.SIGHUP)
     time.sleep(1)

@@ -23,7 +23,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._api.client import C
 from ansible_collections.holdfast.raft.plugins.module_utils._checks.shares import present_state
 from ansible_collections.holdfast.raft.plugins.module_utils._products import kind_of
 from ansible_collections.holdfast.raft.plugins.module_utils._snapshot import metadata
-from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.metadata import Contents
+from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.metadata import SnapshotContents
 from ansible_collections.holdfast.raft.plugins.modules import raft_keys_info, raft_rekey, raft_snapshot
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import FIXTURES, ModuleFailed, run_module
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_state import NAMES
@@ -138,7 +138,7 @@ def test_products_are_told_apart(program: str, tmp_path: pathlib.Path) -> None:
         assert kind is not None
         assert subprocess.check_output([program, "version"], text=True).startswith(kind.name)
         run_module(raft_snapshot.main, server.options(path=tmp_path / "a.snap"))
-        contents = Contents("a.snap")
+        contents = SnapshotContents("a.snap")
         with tarfile.open(tmp_path / "a.snap") as archive:
             contents.feed(archive.extractfile("state.bin").read())
         assert contents.product == kind

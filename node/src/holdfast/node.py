@@ -22,13 +22,13 @@ from holdfast.cluster.params import parse
 from holdfast.config import Config
 from holdfast.config.tree import needs_restart
 from holdfast.core import storage_keys
-from holdfast.core.audit_reload import Reloading, check_start
+from holdfast.core.audit_reload import AuditReloader, check_start
 from holdfast.core.core import HoldfastCore
 from holdfast.core.paths import Paths
 from holdfast.core.pipeline.pipeline import Pipeline
-from holdfast.core.seal.configured import OwnSeals
+from holdfast.core.seal.configured import ConfiguredSeals
 from holdfast.core.snapshot_sealer import CurrentSeal
-from holdfast.http.accept import Places
+from holdfast.http.accept import ConnectionSlots
 from holdfast.http.app import Application
 from holdfast.http.budget import BODIES_LIMIT, STRANGERS_LIMIT, Budget
 from holdfast.http.complexity import JsonLimits
@@ -36,9 +36,9 @@ from holdfast.http.context import Context
 from holdfast.http.message import Headers
 from holdfast.http.server import HttpServer, figures
 from holdfast.http.tls import TlsError, server_context
-from holdfast.logical.ttl import Limits
+from holdfast.logical.ttl import TtlLimits
 from holdfast.snapshot.restore import Restorer
-from holdfast.storage.member import Surroundings
+from holdfast.storage.member import BackendContext
 from holdfast.storage.types import Backend
 from holdfast.telemetry import set_level
 
@@ -57,12 +57,12 @@ class Node:
         self.config = config
         self.router = router()
         self.core: HoldfastCore
-        self.seals = OwnSeals(config.seal, config.old_seal)
+        self.seals = ConfiguredSeals(config.seal, config.old_seal)
         self.storage: Backend
         self.servers: list[HttpServer] = []
         self._logger = logger
         self._stopping = asyncio.Event()
-        self._audit = Reloading()
+        self._audit = AuditReloader()
 
     async def start(self) -> None:
         """Bring everything up; on an error everything is taken down again. Raises NodeError, TlsError, ListenError…"""
@@ -84,7 +84,7 @@ class Node:
             self.core.metrics.settings = self.config.telemetry
             self.core.metrics.sources += [partial(figures, self.servers), pipeline.traffic.figures]
             bodies = Budget(max(BODIES_LIMIT, *(2 * listener.max_request_size for listener in self.config.listeners)))
-            strangers, places = Budget(STRANGERS_LIMIT), Places()
+            strangers, places = Budget(STRANGERS_LIMIT), ConnectionSlots()
             for listener in self.config.listeners:
                 app = Application(
                     Context(
@@ -190,8 +190,8 @@ class Node:
         except Exception as error:
             self._logger.warning(trouble, extra={"fields": {"error": str(error) or type(error).__name__}})
 
-    def _surroundings(self) -> Surroundings:
-        return Surroundings(
+    def _surroundings(self) -> BackendContext:
+        return BackendContext(
             cluster_listen=tuple(listener.cluster_address for listener in self.config.listeners),
             cluster_addr=self.config.cluster_addr.partition("://")[2],
             api_addr=self.config.api_addr,
@@ -219,7 +219,7 @@ class Node:
         return tuple(headers)
 
 
-def make_core(storage: Backend, config: Config, paths: Paths, seals: OwnSeals) -> HoldfastCore:
+def make_core(storage: Backend, config: Config, paths: Paths, seals: ConfiguredSeals) -> HoldfastCore:
     """The core over a storage."""
     return HoldfastCore(
         storage,
@@ -229,7 +229,7 @@ def make_core(storage: Backend, config: Config, paths: Paths, seals: OwnSeals) -
         logger=logging.getLogger("holdfast.core"),
         paths=paths,
         seals=seals,
-        limits=Limits(config.default_lease_ttl, config.max_lease_ttl),
+        limits=TtlLimits(config.default_lease_ttl, config.max_lease_ttl),
         lockouts=config.user_lockout,
         audit=config.audit,
     )

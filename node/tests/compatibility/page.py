@@ -9,12 +9,12 @@ from pathlib import Path
 
 from holdfast.api.table import router
 from holdfast.auth.registry import AUTH
-from holdfast.core.request import Form, Token, Where
+from holdfast.core.request import AuthRequirement, BodyFormat, ServedBy
 from holdfast.core.router import Route
 from holdfast.engines.cubbyhole import Cubbyhole
 from holdfast.engines.kv1 import Kv1
 from holdfast.engines.kv2 import Kv2
-from holdfast.framework.backend import MountKind
+from holdfast.framework.backend import BackendType
 from tests.compatibility.answers import Answers
 
 PAGE = Path(__file__).parents[3] / "docs" / "compatibility.md"
@@ -30,7 +30,7 @@ def _table(head: Iterable[str], rows: Iterable[Iterable[str]]) -> str:
 
 def routes() -> str:
     """The route table, and behind it the routes of each kind of mount, below its usual path."""
-    kinds: dict[str, type[MountKind]] = {f"auth/{name}/": kind for name, kind in AUTH.items()}
+    kinds: dict[str, type[BackendType]] = {f"auth/{name}/": kind for name, kind in AUTH.items()}
     kinds |= {"cubbyhole/": Cubbyhole, "kv-v1/": Kv1, "kv-v2/": Kv2}
     rows = [_cells(route) for route in router().routes]
     rows += [
@@ -39,7 +39,7 @@ def routes() -> str:
                 path + row.path,
                 row.handlers,
                 "",
-                token=Token.NONE if row.login else Token.REQUIRED,
+                token=AuthRequirement.NONE if row.login else AuthRequirement.REQUIRED,
                 sudo=row.sudo,
                 parameters=row.parameters,
             )
@@ -52,15 +52,15 @@ def routes() -> str:
 
 def _cells(route: Route) -> list[str]:
     operations = [item.value + (" (sudo)" if item in route.sudo else "") for item in route.handlers]
-    where = "the leader" if route.where is Where.LEADER else "the server that is asked"
-    token = "none" if route.token is Token.NONE else route.token.value
-    if route.token_unless:
-        token += f"; none where a listener has {route.token_unless} = true"
-    if route.decides is not None:
+    where = "the leader" if route.served_by is ServedBy.LEADER else "the server that is asked"
+    token = "none" if route.token is AuthRequirement.NONE else route.token.value
+    if route.unauthenticated_by:
+        token += f"; none where a listener has {route.unauthenticated_by} = true"
+    if route.resolve_auth is not None:
         token = "a wrapping token"
-    if route.unless:
-        token += f"; only where a listener has {route.unless} = false"
-    form = {Form.ENVELOPE: "JSON", Form.BARE: "JSON, bare", Form.STREAM: "streamed"}[route.form]
+    if route.disabled_by:
+        token += f"; only where a listener has {route.disabled_by} = false"
+    form = {BodyFormat.ENVELOPE: "JSON", BodyFormat.BARE: "JSON, bare", BodyFormat.STREAM: "streamed"}[route.form]
     return [
         f"`{route.path}`",
         ", ".join(operations) or "–",

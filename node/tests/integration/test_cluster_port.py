@@ -28,7 +28,7 @@ from cryptography.x509.oid import NameOID
 from holdfast.cluster.ca import ClusterCa, new_request
 from holdfast.consensus import types as t
 from holdfast.consensus.transport import codec
-from holdfast.consensus.transport.frames import FORWARD, HELLO, RAFT, REQUEST, Cutter
+from holdfast.consensus.transport.frames import FORWARD, HELLO, RAFT, REQUEST, FrameSplitter
 from holdfast.consensus.transport.hello import Hello
 from holdfast.storage.raft.backend import RaftStorage
 from holdfast.storage.types import Identity
@@ -243,7 +243,7 @@ def test_older_tls_is_refused(host: Host) -> None:
 def read_frames(connection: ssl.SSLSocket) -> list[tuple[int, bytes]]:
     """Everything that the server says until it closes the connection."""
     connection.settimeout(10)
-    cutter = Cutter(1 << 20)
+    cutter = FrameSplitter(1 << 20)
     found: list[tuple[int, bytes]] = []
     with contextlib.suppress(ConnectionError, ssl.SSLError):
         while data := connection.recv(65536):

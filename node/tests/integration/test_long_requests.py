@@ -11,7 +11,7 @@ from collections.abc import Callable
 import pytest
 
 from holdfast.api.table import router
-from holdfast.core.request import Form, Token
+from holdfast.core.request import AuthRequirement, BodyFormat
 from holdfast.core.router import Route
 from holdfast.logical.path_spec import Parameter
 from holdfast.logical.response import Operation
@@ -91,7 +91,7 @@ def rows() -> list[Route]:
     return [
         row
         for row in router().routes
-        if row.parameters and Operation.UPDATE in row.handlers and row.form is not Form.STREAM
+        if row.parameters and Operation.UPDATE in row.handlers and row.form is not BodyFormat.STREAM
     ]
 
 
@@ -102,7 +102,7 @@ def test_every_field_of_a_body(make_cluster: Callable[[int], LocalCluster], stra
     server = cluster.leader()
     headers = {"Host": "x"} if stranger else {"Host": "x", "X-Vault-Token": server.token}
     for row in rows():
-        if stranger and row.token is Token.REQUIRED and row.open is None:
+        if stranger and row.token is AuthRequirement.REQUIRED and row.open is None:
             continue
         target = "/".join("a" if part[:1] in ":*" else part for part in row.path.split("/"))
         others = {item.name: "a" for item in row.parameters if item.kind == "string"}
@@ -133,7 +133,7 @@ def test_megabytes_in_every_field(make_cluster: Callable[[int], LocalCluster]) -
     token = server.post("auth/token/create", {"policies": ["all"]}).json["auth"]["client_token"]
     for row in rows():
         target = "/".join("a" if part[:1] in ":*" else part for part in row.path.split("/"))
-        stranger = row.token is Token.NONE
+        stranger = row.token is AuthRequirement.NONE
         for item in row.parameters:
             body = json.dumps({item.name: MEGABYTES[:BY_STRANGERS] if stranger else MEGABYTES}).encode()
             for _ in range(2):

@@ -21,13 +21,13 @@ from holdfast.consensus.types import (
     REGULAR,
     Configuration,
     Entry,
-    JournalError,
     Message,
     RestoreFile,
     Snapshot,
+    WalError,
 )
 from holdfast.consensus.wal import replay, writer
-from holdfast.consensus.wal.resource_errors import ShortageError
+from holdfast.consensus.wal.resource_errors import ResourceExhaustedError
 from tests.sim.checks import Violation
 from tests.sim.disk import PowerLoss, SimDisk
 from tests.sim.promises import Promises
@@ -104,14 +104,14 @@ class SimMachine:
         data = self.node.disk.read(name)
         if hashlib.sha256(data).hexdigest() != sha:
             if name in self.node.rotten:
-                raise JournalError(f"{name} is damaged; wipe this server and join it again")
+                raise WalError(f"{name} is damaged; wipe this server and join it again")
             raise Violation(f"{self.node.id} loads a state file that is not what was sent: {name}")
         return dict(msgpack.unpackb(data))
 
     def _replace(self, name: str, sha: str, done: Callable[[], None]) -> None:
         try:
             self.state = self.load(name, sha)
-        except JournalError as error:
+        except WalError as error:
             self.node.raft.fail(str(error))
             return
         done()
@@ -174,7 +174,7 @@ class Node:
         """Recover and run. A journal that refuses (JournalError) is allowed only when this test has damaged the disk."""
         try:
             self._start()
-        except JournalError as error:
+        except WalError as error:
             if not self.rotten:
                 raise
             named = [name for name in self.rotten if name in str(error)]
@@ -323,7 +323,7 @@ class Node:
                 self.later(0.1, lambda: self._flushed(batch))
                 return
             if batch.lsn % 7 == 0:  # in the driver, when nothing else is written
-                with contextlib.suppress(ShortageError):
+                with contextlib.suppress(ResourceExhaustedError):
                     self.raft.log.wal.note_end()
         except OSError as error:
             self._batch = None

@@ -13,7 +13,7 @@ from typing import Any
 from unittest import mock
 
 from holdfast.consensus.raft import membership
-from holdfast.consensus.replica.peer_health import Watch
+from holdfast.consensus.replica.peer_health import PeerHealth
 from holdfast.consensus.types import Configuration, Role
 from holdfast.eventloop import clock
 from holdfast.storage.raft.autopilot import Autopilot
@@ -94,7 +94,7 @@ class Pilot:
             self.removed += 1
             self._change(node, lambda old: membership.remove(old, peer))
 
-        return SimpleNamespace(watch=Watch(node.raft, transport), give_role=give_role, remove=remove)  # type: ignore[arg-type]
+        return SimpleNamespace(watch=PeerHealth(node.raft, transport), give_role=give_role, remove=remove)  # type: ignore[arg-type]
 
     def _change(self, node: Node, change: Callable[[Configuration], Configuration]) -> None:
         self.world.at(self.world.now, lambda: self.world.change(node, change))

@@ -264,7 +264,7 @@ class Promises:
             left.power_loss()
             if not self._found(left, replay.recover(left, _SEGMENT, _ANY_FORMAT)[1]).same(found):
                 raise Violation(f"{self.node.id}: what it would do after a start now would not last")
-        except (t.JournalError, FileNotFoundError) as error:
+        except (t.WalError, FileNotFoundError) as error:
             raise Violation(f"{self.node.id} would not start after a power cut now: {error}") from error
 
     def _found(self, disk: SimDisk, recovered: t.Recovered) -> Journal:

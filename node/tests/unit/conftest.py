@@ -18,11 +18,11 @@ from holdfast.cli.dev import start_dev
 from holdfast.core.core import HoldfastCore
 from holdfast.core.pipeline.pipeline import Pipeline, status_of
 from holdfast.core.request import Request
-from holdfast.core.seal.configured import OwnSeals
+from holdfast.core.seal.configured import ConfiguredSeals
 from holdfast.eventloop import clock
 from holdfast.http.complexity import JsonLimits
 from holdfast.http.request import decode
-from holdfast.logical.response import Answer, ApiError, Operation, StandbyError
+from holdfast.logical.response import ApiError, Operation, Response, StandbyError
 from holdfast.storage.inmem import InmemStorage
 from holdfast.storage.types import (
     Event,
@@ -80,7 +80,7 @@ class Node:
             return await self._call(request)
         except ApiError as error:
             if error.data is not None:
-                return error.status, Answer(error.data).envelope("")
+                return error.status, Response(error.data).envelope("")
             return error.status, {"errors": error.errors}
         except StandbyError:
             return 307, {}
@@ -244,7 +244,7 @@ def pocket(new_node: Callable[..., Node]) -> Callable[..., Awaitable[Any]]:
     """Makes nodes with a seal of `key` that needs no shares."""
 
     async def make(node_id: str, key: bytes = b"\7" * 32) -> Any:
-        node = new_node(node_id, seals=OwnSeals(PocketSettings((key,))))
+        node = new_node(node_id, seals=ConfiguredSeals(PocketSettings((key,))))
         await node.core.start()
         return node
 

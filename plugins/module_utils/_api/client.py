@@ -72,7 +72,7 @@ class Settings:
 
 
 @dataclasses.dataclass(frozen=True)
-class Answer:
+class Response:
     """Status and JSON body ({} when there is none)."""
 
     status: int
@@ -114,13 +114,13 @@ class Client:
         self.settings = settings
         self._session = _session(settings)
 
-    def get(self, path: str, ok: t.Sequence[int] = (200,)) -> Answer:
+    def get(self, path: str, ok: t.Sequence[int] = (200,)) -> Response:
         return self._json("GET", path, None, ok)
 
-    def put(self, path: str, body: t.Mapping[str, t.Any], timeout: float | None = None) -> Answer:
+    def put(self, path: str, body: t.Mapping[str, t.Any], timeout: float | None = None) -> Response:
         return self._json("PUT", path, body, (200, 204), timeout)
 
-    def delete(self, path: str, body: t.Mapping[str, t.Any] | None = None) -> Answer:
+    def delete(self, path: str, body: t.Mapping[str, t.Any] | None = None) -> Response:
         return self._json("DELETE", path, body, (200, 204))
 
     def put_raw(self, path: str, body: t.Mapping[str, t.Any]) -> bytes:
@@ -146,7 +146,7 @@ class Client:
                     write(chunk)
         return length
 
-    def upload(self, path: str, stream: t.BinaryIO, timeout: float | None = None) -> Answer:
+    def upload(self, path: str, stream: t.BinaryIO, timeout: float | None = None) -> Response:
         """Streams C(stream) as the body of POST C(path)."""
         headers = {"Content-Type": "application/octet-stream"}
         with self._send("POST", path, stream, headers, timeout) as response:
@@ -154,7 +154,7 @@ class Client:
 
     def _json(
         self, method: str, path: str, body: t.Mapping[str, t.Any] | None, ok: t.Sequence[int], timeout: float | None = None
-    ) -> Answer:
+    ) -> Response:
         data = None if body is None else json.dumps(body).encode()
         headers = {} if body is None else {"Content-Type": "application/json"}
         with self._send(method, path, data, headers, timeout) as response:
@@ -344,7 +344,7 @@ def _read(response: t.Any) -> bytes:
         return t.cast(bytes, response.content)
 
 
-def _answer(response: t.Any, where: str, ok: t.Sequence[int]) -> Answer:
+def _answer(response: t.Any, where: str, ok: t.Sequence[int]) -> Response:
     content = _read(response)
     if response.status_code not in ok:
         raise _error(response.status_code, where, content)
@@ -355,7 +355,7 @@ def _answer(response: t.Any, where: str, ok: t.Sequence[int]) -> Answer:
             response.status_code,
             where,
         )
-    return Answer(response.status_code, body)
+    return Response(response.status_code, body)
 
 
 def _decode(content: bytes) -> dict[str, t.Any] | None:

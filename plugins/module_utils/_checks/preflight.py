@@ -19,7 +19,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._errors import Forbi
 from ansible_collections.holdfast.raft.plugins.module_utils._products import FOR_OTHERS, HOLDFAST, KINDS, version_numbers
 from ansible_collections.holdfast.raft.plugins.module_utils._raft.join import taken
 from ansible_collections.holdfast.raft.plugins.module_utils._raft.planner import check_restart, plan
-from ansible_collections.holdfast.raft.plugins.module_utils._raft.restart_check import Sight, name_of
+from ansible_collections.holdfast.raft.plugins.module_utils._raft.restart_check import ClusterObservation, name_of
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import share_bytes
 
 SHAMIR = "shamir"
@@ -234,7 +234,7 @@ def _check_finished(leader: Client, variable: str, because: str) -> None:
         )
 
 
-def check_joins(work: Work, sight: Sight, leave_sealed: bool) -> None:
+def check_joins(work: Work, sight: ClusterObservation, leave_sealed: bool) -> None:
     """Raises Refused when servers are to join a cluster that has no leader, and the run unseals nothing that could become one, or
     under the identity of a voter."""
     if work.joining and not work.unformed and sight.view is None and (leave_sealed or not work.sealed):
@@ -248,7 +248,7 @@ def check_joins(work: Work, sight: Sight, leave_sealed: bool) -> None:
             raise Refused(f"{taken(host.node_id, host.url)}; {UNCHANGED}")
 
 
-def check_identities(hosts: t.Sequence[Host], nodes: t.Mapping[str, Node], sight: Sight) -> None:
+def check_identities(hosts: t.Sequence[Host], nodes: t.Mapping[str, Node], sight: ClusterObservation) -> None:
     """Raises Refused when the inventory gives a member another node_id than it has: a server of holdfast would not start again, and what is
     done to one by its name would reach none, or another one. C(nodes): URL -> what it says."""
     for host in hosts:
@@ -263,7 +263,7 @@ def check_identities(hosts: t.Sequence[Host], nodes: t.Mapping[str, Node], sight
                 )
 
 
-def as_called(hosts: t.Sequence[Host], work: Work, sight: Sight) -> tuple[list[Host], Work]:
+def as_called(hosts: t.Sequence[Host], work: Work, sight: ClusterObservation) -> tuple[list[Host], Work]:
     """The same with the identities that the members at the addresses of C(hosts) have."""
     named = {host: dataclasses.replace(host, node_id=name_of(sight.view, host.node_id, host.url)) for host in hosts}
     restarting, sealed, joining, fresh = (
@@ -272,7 +272,7 @@ def as_called(hosts: t.Sequence[Host], work: Work, sight: Sight) -> tuple[list[H
     return list(named.values()), dataclasses.replace(work, restarting=restarting, sealed=sealed, joining=joining, fresh=fresh)
 
 
-def check_restarts(work: Work, hosts: t.Sequence[Host], sight: Sight, leave_sealed: bool) -> None:
+def check_restarts(work: Work, hosts: t.Sequence[Host], sight: ClusterObservation, leave_sealed: bool) -> None:
     """Raises Refused when a restart would not be safe even when all that comes before it has been done."""
     if sight.view is None and work.sealed and not leave_sealed:
         return  # unsealing comes first; whether a restart is safe is asked again before each
@@ -290,13 +290,13 @@ def check_restarts(work: Work, hosts: t.Sequence[Host], sight: Sight, leave_seal
             raise Refused(f"{host.host} has a pending change: {exc}; {UNCHANGED}. {way_out}") from None
 
 
-def leader_last(hosts: t.Sequence[Host], sight: Sight) -> list[Host]:
+def leader_last(hosts: t.Sequence[Host], sight: ClusterObservation) -> list[Host]:
     """C(hosts) in the order to restart them in: leadership moves once."""
     leader = sight.view.leader.node_id if sight.view and sight.view.leader else ""
     return sorted(hosts, key=lambda host: host.node_id == leader)
 
 
-def is_settled(work: Work, hosts: t.Sequence[Host], sight: Sight) -> bool:
+def is_settled(work: Work, hosts: t.Sequence[Host], sight: ClusterObservation) -> bool:
     """Whether every server of the run is an unsealed member in its role: then there is nothing to do at the API."""
     if not work.initialized or work.sealed or work.joining or work.restarting or sight.view is None or sight.view.leader is None:
         return False
@@ -309,7 +309,7 @@ def is_settled(work: Work, hosts: t.Sequence[Host], sight: Sight) -> bool:
         return False
 
 
-def _foreseen(work: Work, sight: Sight, leave_sealed: bool) -> Sight:
+def _foreseen(work: Work, sight: ClusterObservation, leave_sealed: bool) -> ClusterObservation:
     """What will be seen before the first restart: every other server of the run started, unsealed and a member."""
     if sight.view is None:
         return sight
@@ -320,7 +320,7 @@ def _foreseen(work: Work, sight: Sight, leave_sealed: bool) -> Sight:
         server = view.get(host.node_id) or Server(host.node_id, "", voter=not host.non_voter)
         view = view.having(dataclasses.replace(server, healthy=True))
         serving[host.node_id] = True
-    return Sight(view if view is sight.view else _counted(view), serving, sight.unknown)
+    return ClusterObservation(view if view is sight.view else _counted(view), serving, sight.unknown)
 
 
 def _counted(view: ClusterView) -> ClusterView:

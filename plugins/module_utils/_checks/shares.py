@@ -15,8 +15,8 @@ from ansible_collections.holdfast.raft.plugins.module_utils._errors import Forbi
 from ansible_collections.holdfast.raft.plugins.module_utils._products import has_auto_unseal, rekey_path
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import share_bytes
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.rekey import Rekey
-from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.archive import Enough, Glimpse
-from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.metadata import Contents
+from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.archive import StateScanner, StopReading
+from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.metadata import SnapshotContents
 
 
 class Proof(t.NamedTuple):
@@ -62,17 +62,17 @@ def prove_keys(leader: Client, shares: t.Sequence[str], seal_keys: t.Sequence[by
     return Proofs(of_shares, of_seal, state.seal_type if state else str(seal.get("type") or ""), state.seal_key_id if state else "", index)
 
 
-def present_state(leader: Client) -> Contents | None:
+def present_state(leader: Client) -> SnapshotContents | None:
     """Return the seal's records from the beginning of a snapshot, or None if they cannot be read."""
-    contents = Contents(leader.url)
+    contents = SnapshotContents(leader.url)
 
     def look(piece: bytes) -> None:
         contents.glance(piece)
         if contents.provable:  # Records are sorted by name, so the others of the seal have come by now.
-            raise Enough
+            raise StopReading
 
-    with contextlib.suppress(Enough, RaftError):
-        leader.download(f"{RAFT}/snapshot", Glimpse(look).feed, only_start=True)
+    with contextlib.suppress(StopReading, RaftError):
+        leader.download(f"{RAFT}/snapshot", StateScanner(look).feed, only_start=True)
     return contents if contents.provable else None
 
 

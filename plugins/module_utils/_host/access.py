@@ -14,7 +14,7 @@ import pwd
 import re
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._host.config import Options, Places, audit_directories, variables
+from ansible_collections.holdfast.raft.plugins.module_utils._host.config import InstancePaths, Options, audit_directories, variables
 from ansible_collections.holdfast.raft.plugins.module_utils._host.removal import left_over
 from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.libpq import environment_of
 
@@ -42,7 +42,7 @@ class Account(t.NamedTuple):
             return cls(options["user"], None)
 
 
-def out_of_reach(options: Options, places: Places, home: str, interpreter: t.Sequence[str], unit: bool) -> str:
+def out_of_reach(options: Options, places: InstancePaths, home: str, interpreter: t.Sequence[str], unit: bool) -> str:
     """Why the server could not start with these paths; "" when nothing speaks against it. C(home): the installation; C(interpreter): what
     it needs of Python; C(unit): whether it runs under the unit that C(_node_files.unit) writes."""
     account = Account.of(options)
@@ -87,7 +87,7 @@ def _unseen(name: str, path: str, account: Account, unit: bool) -> t.Iterator[st
             )
 
 
-def _written(options: Options, places: Places, account: Account, unit: bool) -> t.Iterator[str]:
+def _written(options: Options, places: InstancePaths, account: Account, unit: bool) -> t.Iterator[str]:
     """What further keys of the configuration have the server write elsewhere than in its data directory."""
     storage = "storage_settings" if options["storage"] == "raft" else "ha_storage_settings"
     for name, key, way_out in (

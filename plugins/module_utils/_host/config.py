@@ -15,7 +15,7 @@ import typing as t
 
 from ansible_collections.holdfast.raft.plugins.module_utils._address import endpoint, listener, url
 from ansible_collections.holdfast.raft.plugins.module_utils._audit import devices_in
-from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST, Kind
+from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST, Product
 
 Options = t.Mapping[str, t.Any]
 
@@ -40,14 +40,14 @@ NAMED = {
 }
 
 
-def named(options: Options, kind: Kind) -> dict[str, t.Any]:
+def named(options: Options, kind: Product) -> dict[str, t.Any]:
     """The options for a server of C(kind): what is as it would be for holdfast was not asked for."""
     own = {name: value.replace("holdfast", kind.word) for name, value in NAMED.items() if options[name] == value}
     return {**options, **own}
 
 
 @dataclasses.dataclass(frozen=True)
-class Places:
+class InstancePaths:
     """Where one instance has its things."""
 
     config: str
@@ -55,10 +55,10 @@ class Places:
     run: str
     log: str
     unit: str
-    kind: Kind = HOLDFAST
+    kind: Product = HOLDFAST
 
     @classmethod
-    def of(cls, options: Options, kind: Kind = HOLDFAST) -> Places:
+    def of(cls, options: Options, kind: Product = HOLDFAST) -> InstancePaths:
         name = options["instance"]
         config, data, run, log = (
             f"{options[directory].rstrip('/')}/{name}" for directory in ("config_dir", "data_dir", "run_dir", "log_dir")
@@ -121,7 +121,7 @@ class Addresses(t.NamedTuple):
         return cls(api, cluster, options["listen_address"] or listener(api), options["cluster_listen_address"] or listener(cluster))
 
 
-def joins(options: Options, places: Places) -> list[dict[str, t.Any]]:
+def joins(options: Options, places: InstancePaths) -> list[dict[str, t.Any]]:
     """The stanzas retry_join as the configuration has them: no empty keys; without a CA of their own they trust that of the listeners."""
     result = []
     for stanza in options["retry_join"] or []:
@@ -132,7 +132,7 @@ def joins(options: Options, places: Places) -> list[dict[str, t.Any]]:
     return result
 
 
-def lasting(options: Options, kind: Kind = HOLDFAST) -> dict[str, t.Any]:
+def lasting(options: Options, kind: Product = HOLDFAST) -> dict[str, t.Any]:
     """The options without those that a running node takes up when it is told to reload."""
     kept = {
         table: {name: value for name, value in options[table].items() if name not in kind.reloaded}
@@ -141,7 +141,7 @@ def lasting(options: Options, kind: Kind = HOLDFAST) -> dict[str, t.Any]:
     return {**options, "log_level": None, "seal": "", "audit": "", **kept}
 
 
-def configuration(options: Options, places: Places, stanzas: t.Sequence[t.Mapping[str, t.Any]]) -> str:
+def configuration(options: Options, places: InstancePaths, stanzas: t.Sequence[t.Mapping[str, t.Any]]) -> str:
     """The configuration of one server (HCL), in the order in which people read it."""
     addresses = Addresses.of(options)
     head = {
@@ -161,7 +161,7 @@ def configuration(options: Options, places: Places, stanzas: t.Sequence[t.Mappin
     return "\n".join(lines) + "\n" + protected(options, places.kind)
 
 
-def protected(options: Options, kind: Kind) -> str:
+def protected(options: Options, kind: Product) -> str:
     """The end of a configuration, which may hold secrets: what protects the root key, and where the audit log goes."""
     lines = []
     for name, settings in sorted(json.loads(options["seal"] or "{}").items()):
@@ -185,7 +185,7 @@ def without_joins(text: str) -> str:
     return re.sub(r"\n\n  retry_join(?:_as_non_voter = true| \{.*?\n  \})", "", text, flags=re.DOTALL)
 
 
-def _storage(options: Options, places: Places, stanzas: t.Sequence[t.Mapping[str, t.Any]]) -> list[str]:
+def _storage(options: Options, places: InstancePaths, stanzas: t.Sequence[t.Mapping[str, t.Any]]) -> list[str]:
     raft = {"path": places.data, "node_id": options["node_id"]}
     own = _keys(options["storage_settings"], "  ", ordered=True)
     if options["storage"] != "raft":
@@ -249,7 +249,9 @@ def audit_directories(options: Options) -> list[str]:
     return sorted({device.directory for device in devices_in(json.loads(options["audit"] or "[]")) if device.directory})
 
 
-def unit(options: Options, places: Places, account: str, home: str, has_environment: bool, extras: t.Sequence[str], digest: str) -> str:
+def unit(
+    options: Options, places: InstancePaths, account: str, home: str, has_environment: bool, extras: t.Sequence[str], digest: str
+) -> str:
     """The systemd unit. C(home): the installation that it runs from. C(digest) stands in the process's environment."""
     group = options["group"] if options["create_user"] else account
     return UNIT.format(
@@ -268,12 +270,12 @@ def unit(options: Options, places: Places, account: str, home: str, has_environm
     )
 
 
-def command(places: Places, home: str) -> list[str]:
+def command(places: InstancePaths, home: str) -> list[str]:
     """What runs the node."""
     return [f"{home}/bin/{places.kind.program}", "server", f"-config={places.configuration}"]
 
 
-def check(places: Places, home: str) -> list[str]:
+def check(places: InstancePaths, home: str) -> list[str]:
     """What judges the configuration before a switch; nothing where the server cannot."""
     return [f"{home}/bin/{places.kind.program}", *places.kind.check, f"-config={places.configuration}"] if places.kind.check else []
 

@@ -16,7 +16,7 @@ import struct
 import typing as t
 
 from ansible_collections.holdfast.raft.plugins.module_utils._address import Endpoint, endpoint, overlap
-from ansible_collections.holdfast.raft.plugins.module_utils._host.config import MANAGED, Addresses, Places
+from ansible_collections.holdfast.raft.plugins.module_utils._host.config import MANAGED, Addresses, InstancePaths
 from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import has_state, text_of
 from ansible_collections.holdfast.raft.plugins.module_utils._host.ownership import setting
 from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST
@@ -35,7 +35,7 @@ class Listener(t.NamedTuple):
     uid: int
 
 
-def in_the_way(options: t.Mapping[str, t.Any], places: Places, pid: int, unit: str) -> str:
+def in_the_way(options: t.Mapping[str, t.Any], places: InstancePaths, pid: int, unit: str) -> str:
     """Why the node cannot be on this host; "" when it can. C(pid): its own process, 0 when it does not run. C(unit): the file of the
     systemd unit that has its name now."""
     found = others(places, unit)
@@ -57,7 +57,7 @@ def in_the_way(options: t.Mapping[str, t.Any], places: Places, pid: int, unit: s
     return ""
 
 
-def others(places: Places, unit: str) -> str:
+def others(places: InstancePaths, unit: str) -> str:
     """What has the name or a directory of the node, and is not the node's; "" when nothing has."""
     return _other_unit(text_of(unit), places) or _other_directory(places)
 
@@ -67,7 +67,7 @@ def is_ours(unit: str) -> bool:
     return "/bin/holdfast server" in unit or "HOLDFAST_CONFIG_HASH=" in unit
 
 
-def _other_unit(text: str, places: Places) -> str:
+def _other_unit(text: str, places: InstancePaths) -> str:
     """Whose the unit C(text) is, when it is not that of this node."""
     if text and not is_ours(text):
         return f"there is a systemd unit {places.unit} of another program"
@@ -78,7 +78,7 @@ def _other_unit(text: str, places: Places) -> str:
     return ""
 
 
-def _other_directory(places: Places) -> str:
+def _other_directory(places: InstancePaths) -> str:
     """Which directory of the node is in use by another product. Where a new node would be, those above count, too."""
     above = not os.path.exists(places.configuration)
     for directory in (places.data, os.path.dirname(places.data))[: 1 + above]:

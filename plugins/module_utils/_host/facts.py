@@ -18,7 +18,7 @@ import socket
 import ssl
 
 from ansible_collections.holdfast.raft.plugins.module_utils._address import endpoint
-from ansible_collections.holdfast.raft.plugins.module_utils._host import config as files
+from ansible_collections.holdfast.raft.plugins.module_utils._host import config
 
 LOST = "lost+found"  # in the root of many file systems, and nobody's data
 
@@ -40,7 +40,7 @@ class Installed:
 
 def in_use(place: str) -> bool:
     """Whether a process or a unit runs from below C(place)."""
-    for path in (*glob.glob("/proc/[0-9]*/cmdline"), *glob.glob(f"{files.SYSTEMD}/*.service")):
+    for path in (*glob.glob("/proc/[0-9]*/cmdline"), *glob.glob(f"{config.SYSTEMD}/*.service")):
         text = text_of(path)
         if text.startswith(f"{place}/") or f"={place}/" in text:
             return True

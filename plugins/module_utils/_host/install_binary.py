@@ -23,7 +23,7 @@ MARK = ".complete"
 
 
 class Program:
-    """See _types.Server. The mark of an installation is the digest of its program."""
+    """See installer.Server. The mark of an installation is the digest of its program."""
 
     target = ""
     needs: t.Sequence[str] = ()

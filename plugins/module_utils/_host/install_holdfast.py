@@ -66,7 +66,7 @@ class Python:
 
 
 class Holdfast:
-    """See _types.Server."""
+    """See installer.Server."""
 
     def __init__(self, module: AnsibleModule) -> None:
         self._module, self._version = module, module.params["_given"]["version"]

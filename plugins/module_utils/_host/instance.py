@@ -24,9 +24,7 @@ import typing as t
 from ansible.module_utils.basic import AnsibleModule
 
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError, Refused
-from ansible_collections.holdfast.raft.plugins.module_utils._host import config as files
-from ansible_collections.holdfast.raft.plugins.module_utils._host import conflicts as neighbours
-from ansible_collections.holdfast.raft.plugins.module_utils._host import facts as sight
+from ansible_collections.holdfast.raft.plugins.module_utils._host import config, conflicts, facts
 from ansible_collections.holdfast.raft.plugins.module_utils._host.access import out_of_reach
 from ansible_collections.holdfast.raft.plugins.module_utils._host.changes import Changes, Owner, amend, bring_back, keep
 from ansible_collections.holdfast.raft.plugins.module_utils._host.install_binary import Program
@@ -59,8 +57,8 @@ class Node:
         given = module.params["_given"]
         self._release: list[str] = (given or {}).get("release") or []
         self.kind = KINDS[self._release[0]] if self._release else HOLDFAST if given else kind_here(module.params)
-        self.options = files.named(module.params, self.kind)
-        self.places = files.Places.of(self.options, self.kind)
+        self.options = config.named(module.params, self.kind)
+        self.places = config.InstancePaths.of(self.options, self.kind)
         self.changes = Changes(module, dry)
         self.prefix = self.options["prefix"].rstrip("/")
         self._module = module
@@ -77,10 +75,10 @@ class Node:
             "server": " ".join(self._release[:2]) or self.kind.name,
             "configuration": self.places.configuration,
             "running": self._service.running() is not None,
-            "has_data": sight.has_state(self.places.data),
-            "storage": sight.storage(sight.text_of(self.places.configuration)),
-            "ca": sight.certificates(self.places.ca),
-            "certificate": sight.certificates(self.places.certificate),
+            "has_data": facts.has_state(self.places.data),
+            "storage": facts.storage(facts.text_of(self.places.configuration)),
+            "ca": facts.certificates(self.places.ca),
+            "certificate": facts.certificates(self.places.certificate),
             "log_command": self._service.log_command,
         }
 
@@ -123,11 +121,11 @@ class Node:
 
     def _seal(self, configuration: str) -> blocks.HostSeal:
         """Describe the seal that the host has, and the one of the new configuration."""
-        variables = files.variables(self.options)
+        variables = config.variables(self.options)
         elsewhere = blocks.is_set_elsewhere(self.options["settings"], variables)
         missing = blocks.missing_settings(json.loads(self.options["seal"] or "{}"), variables, self.kind == HOLDFAST)
         return blocks.HostSeal(
-            configured=blocks.describe(sight.text_of(self.places.configuration)),
+            configured=blocks.describe(facts.text_of(self.places.configuration)),
             wanted=None if elsewhere else blocks.describe(configuration),
             missing=[] if missing and self._service.altered else missing,  # A drop-in file of the unit may set the variables.
         )
@@ -149,8 +147,8 @@ class Node:
         only = self.options["remove_only"]
         if self.changes.dry and only == LEFT:  # where nothing is changed, it has not left yet
             only = CLUSTER
-        kept = neighbours.others(self.places, self._service.unit) or why_it_stays(
-            sight.text_of(self.places.configuration), only, self.options["cluster_name"], found["running"]
+        kept = conflicts.others(self.places, self._service.unit) or why_it_stays(
+            facts.text_of(self.places.configuration), only, self.options["cluster_name"], found["running"]
         )
         if kept:
             self._module.warn(kept)
@@ -188,7 +186,7 @@ class Node:
                 "does not move from one storage to another: build a new cluster for that, under another name. Nothing was changed"
             )
         looks = options["_given"].get("looks")
-        other = "" if looks else neighbours.in_the_way(options, self.places, self._service.pid, self._service.unit)
+        other = "" if looks else conflicts.in_the_way(options, self.places, self._service.pid, self._service.unit)
         if other:
             raise Refused(f"{other}. Nothing was changed")
 
@@ -204,28 +202,28 @@ class Node:
         package = options["_given"]
         self._server: Server = Holdfast(self._module) if self.kind == HOLDFAST else Program(self._module, self.prefix)
         home = f"{self.prefix}/{self._server.name}"
-        given = files.variables(options)
-        stanzas = files.joins(options, places)
-        bare = files.configuration(files.lasting(options, self.kind), places, [])
+        given = config.variables(options)
+        stanzas = config.joins(options, places)
+        bare = config.configuration(config.lasting(options, self.kind), places, [])
 
         def unit(digest: str) -> str:
             if not self._systemd:
                 return ""
-            return files.unit(options, places, self._account, home, bool(given), package["extras"], digest)
+            return config.unit(options, places, self._account, home, bool(given), package["extras"], digest)
 
-        protected = files.protected(options, self.kind)
-        secret = files.environment_digest({**given, **({"": protected} if protected else {})}, options["node_id"])
+        protected = config.protected(options, self.kind)
+        secret = config.environment_digest({**given, **({"": protected} if protected else {})}, options["node_id"])
         digest = hashlib.sha256("\0".join((bare, home, unit(""), secret)).encode()).hexdigest()
         digest += f"-{hashlib.sha256(json.dumps(stanzas, sort_keys=True).encode()).hexdigest()[:8]}"
-        listen = files.Addresses.of(options).listen
+        listen = config.Addresses.of(options).listen
         start = Start(home, self._account if options["create_user"] else "", bool(given), digest, listen)
-        texts = {places.environment: files.environment_file(given), places.configuration: files.configuration(options, places, stanzas)}
+        texts = {places.environment: config.environment_file(given), places.configuration: config.configuration(options, places, stanzas)}
         if self._systemd:
             texts[places.unit_file] = unit(digest)
         return start, texts
 
     def _install(self, start: Start) -> None:
-        name, installed = os.path.basename(start.home), sight.Installed.below(self.prefix)
+        name, installed = os.path.basename(start.home), facts.Installed.below(self.prefix)
         if name in installed.complete and installed.current == name and self._works(start.home):
             return
         archive = self.options["_given"]["path"]
@@ -287,16 +285,16 @@ class Node:
                 changes.directory(directory, owner)
         for directory, owner in instance.items():
             changes.directory(directory, owner)
-        for directory in filter(lambda path: not os.path.isdir(path), files.audit_directories(options)):
+        for directory in filter(lambda path: not os.path.isdir(path), config.audit_directories(options)):
             changes.directory(directory, own)
         for path, name in ((places.ca, "tls_ca_content"), (places.certificate, "tls_cert_content"), (places.key, "tls_key_content")):
             if options[name]:
                 changes.file(path, options[name], self._owner(0o640))
         if self._systemd:
-            for directory in files.NEEDRESTART:
+            for directory in config.NEEDRESTART:
                 if not os.path.isdir(directory):
                     changes.directory(directory, Owner("root", "root", 0o755))
-            changes.file(self._left_alone, files.LEFT_ALONE.replace("WORD", self.kind.word), Owner("root", "root", 0o644), shown=str)
+            changes.file(self._left_alone, config.LEFT_ALONE.replace("WORD", self.kind.word), Owner("root", "root", 0o644), shown=str)
             there = any(os.path.lexists(f"{place}/{self.kind.program}") for place in (COMMANDS, "/usr/bin"))
             if not there and os.path.isdir(COMMANDS):
                 changes.do(self._command, lambda: os.symlink(self._program, self._command))
@@ -312,7 +310,7 @@ class Node:
 
     @property
     def _left_alone(self) -> str:
-        return f"{files.NEEDRESTART[-1]}/{self.kind.word}.conf"
+        return f"{config.NEEDRESTART[-1]}/{self.kind.word}.conf"
 
     def _has_account(self, directory: str) -> bool:
         """Whether C(directory) belongs to the account of the node, and that has fewer rights than root."""
@@ -324,7 +322,7 @@ class Node:
 
     def _differs(self, configuration: str) -> bool:
         """Whether there is something in it for a process that runs."""
-        return files.without_joins(sight.text_of(self.places.configuration)) != files.without_joins(configuration)
+        return config.without_joins(facts.text_of(self.places.configuration)) != config.without_joins(configuration)
 
     def _reload(self, start: Start, texts: t.Mapping[str, str]) -> None:
         """Has the process read new files, which it can start with, too."""
@@ -345,8 +343,8 @@ class Node:
 
     def _stale(self) -> bool:
         """Whether the listener shows another certificate than the file: a run may have been cut off before the reload."""
-        wanted = files.certificate_digest(self.options["tls_cert_content"] or "")
-        return bool(wanted) and sight.served(files.Addresses.of(self.options).listen) not in ("", wanted)
+        wanted = config.certificate_digest(self.options["tls_cert_content"] or "")
+        return bool(wanted) and facts.served(config.Addresses.of(self.options).listen) not in ("", wanted)
 
     def _write(self, texts: t.Mapping[str, str]) -> None:
         places = self.places
@@ -357,8 +355,8 @@ class Node:
                 owner = Owner("root", "root", 0o600) if self.options["create_user"] else Owner(None, None, 0o600)
                 self.changes.file(path, text, owner) if text else self.changes.no_file(path)
             else:
-                secret = files.hidden(text) != text
-                self.changes.file(path, text, self._its_own(0o600) if secret else self._owner(0o640), shown=files.hidden)
+                secret = config.hidden(text) != text
+                self.changes.file(path, text, self._its_own(0o600) if secret else self._owner(0o640), shown=config.hidden)
 
     def _switch(self, start: Start, texts: t.Mapping[str, str]) -> None:
         places, stopped = self.places, False
@@ -387,15 +385,15 @@ class Node:
     def _leave(self) -> None:
         """What the instances of a host share, after the last of them. Another one keeps a directory here, or runs from here."""
         options = self.options
-        units = filter(neighbours.is_ours, map(sight.text_of, glob.glob(f"{files.SYSTEMD}/{self.kind.word}*.service")))
-        spared = files.NEEDRESTART if self._systemd and not any(units) else ()
+        units = filter(conflicts.is_ours, map(facts.text_of, glob.glob(f"{config.SYSTEMD}/{self.kind.word}*.service")))
+        spared = config.NEEDRESTART if self._systemd and not any(units) else ()
         if spared:
             self.changes.no_file(self._left_alone)
         shared = [options["config_dir"], options["data_dir"], options["run_dir"], options["log_dir"]]
         configured, stored = (glob.glob(os.path.join(glob.escape(path), "*")) for path in shared[:2])
         if any(os.path.exists(f"{path}/{kind.word}.hcl") for path in configured for kind in KINDS.values()):
             return
-        if any(map(sight.has_state, stored)) or sight.in_use(self.prefix):
+        if any(map(facts.has_state, stored)) or facts.in_use(self.prefix):
             return
         for path in glob.glob(os.path.join(glob.escape(self.prefix), "*", ".complete")):
             if not os.path.islink(os.path.dirname(path)):
@@ -421,7 +419,7 @@ def _complain(faults: list[str]) -> None:
 
 def _processes(word: str) -> list[int]:
     """Those that were started with C(word) as an argument."""
-    found = ((path.split("/")[2], sight.text_of(path).split("\0")) for path in glob.glob("/proc/[0-9]*/cmdline"))
+    found = ((path.split("/")[2], facts.text_of(path).split("\0")) for path in glob.glob("/proc/[0-9]*/cmdline"))
     return [int(pid) for pid, words in found if word in words]
 
 

@@ -15,23 +15,23 @@ import typing as t
 
 from ansible_collections.holdfast.raft.plugins.module_utils._address import endpoint
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import Refused
-from ansible_collections.holdfast.raft.plugins.module_utils._host.config import MANAGED, Options, Places, named
+from ansible_collections.holdfast.raft.plugins.module_utils._host.config import MANAGED, InstancePaths, Options, named
 from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import text_of
-from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST, KINDS, Kind
+from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST, KINDS, Product
 
 ANY, CLUSTER, LEFT = "any", "cluster", "left"
 PATIENCE = 20.0  # seconds: a server learns of its removal from the others
 HERE = {"0.0.0.0": "127.0.0.1", "::": "::1", "": "127.0.0.1"}
 
 
-def kind_here(options: Options) -> Kind:
+def kind_here(options: Options) -> Product:
     """Which server of the cluster is on this host, by its configuration: the inventory may not say it any more."""
     return next((kind for kind, cluster, _places in _ours(options) if cluster == options["cluster_name"]), HOLDFAST)
 
 
-def check_kind(options: Options, wanted: Kind) -> None:
+def check_kind(options: Options, wanted: Product) -> None:
     """Raises Refused where a server of another kind has the name or the place of the one that is wanted: none can read another's data."""
-    own = Places.of(named(options, wanted), wanted)
+    own = InstancePaths.of(named(options, wanted), wanted)
     for kind, cluster, places in _ours(options):
         if kind != wanted and (cluster == options["cluster_name"] or places.config == own.config):
             way = "leave out holdfast_release" if kind == HOLDFAST else f"set holdfast_release to a release of {kind.name}"
@@ -41,10 +41,10 @@ def check_kind(options: Options, wanted: Kind) -> None:
             )
 
 
-def _ours(options: Options) -> t.Iterator[tuple[Kind, str, Places]]:
+def _ours(options: Options) -> t.Iterator[tuple[Product, str, InstancePaths]]:
     """Servers that holdfast_node has made as this instance of the host, and the names of their clusters."""
     for kind in KINDS.values():
-        places = Places.of(named(options, kind), kind)
+        places = InstancePaths.of(named(options, kind), kind)
         text = text_of(places.configuration)
         if text.startswith(MANAGED):
             yield kind, setting(text, "cluster_name"), places

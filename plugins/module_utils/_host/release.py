@@ -19,7 +19,7 @@ import zipfile
 import zlib
 
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._products import OPENBAO, VAULT, Kind
+from ansible_collections.holdfast.raft.plugins.module_utils._products import OPENBAO, VAULT, Product
 
 EXAMPLE = "openbao_2.6.2_linux_amd64.tar.gz"
 # Of an ELF header, as the kernel calls them.
@@ -71,7 +71,7 @@ def read(path: str, target: str = "") -> Release:
     return found
 
 
-def _read(path: str, kind: Kind, head: bytes, content: t.IO[bytes], copy: t.IO[bytes]) -> Release:
+def _read(path: str, kind: Product, head: bytes, content: t.IO[bytes], copy: t.IO[bytes]) -> Release:
     """Of the program that begins with C(head)."""
     named = re.search(r"_v?(\d+\.\d+\.\d+)([0-9A-Za-z.+~-]*)_", os.path.basename(path))
     if named is None:

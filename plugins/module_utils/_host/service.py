@@ -17,7 +17,7 @@ import typing as t
 from ansible.module_utils.basic import AnsibleModule
 
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._host.config import Places, check, command
+from ansible_collections.holdfast.raft.plugins.module_utils._host.config import InstancePaths, check, command
 from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import hash_of_process, text_of
 
 LINES = 5
@@ -91,7 +91,7 @@ class Service(t.Protocol):
 class Systemd:
     """A unit."""
 
-    def __init__(self, module: AnsibleModule, places: Places) -> None:
+    def __init__(self, module: AnsibleModule, places: InstancePaths) -> None:
         self._module = module
         self._places = places
         self._state: dict[str, str] = {}
@@ -183,7 +183,7 @@ class Systemd:
 class Process:
     """A process under supervise.py, which every installation brings."""
 
-    def __init__(self, module: AnsibleModule, places: Places, prefix: str) -> None:
+    def __init__(self, module: AnsibleModule, places: InstancePaths, prefix: str) -> None:
         self._module = module
         self._places = places
         self._current = os.path.join(prefix, "current")

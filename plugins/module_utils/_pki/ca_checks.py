@@ -42,7 +42,7 @@ ADVICE = (
 
 
 @dataclasses.dataclass(frozen=True)
-class Own:
+class ControllerCa:
     """The controller's CA. C(key) is set where the run would make and renew it itself."""
 
     cert: str
@@ -51,7 +51,7 @@ class Own:
 
 
 @dataclasses.dataclass(frozen=True)
-class Evidence:
+class HostCertificates:
     """What one host has: the PEM of its CA and of its certificate, and whether it holds data of a cluster. C(own), C(key): the
     files of the certificate that this controller would give it, and of its key."""
 
@@ -64,7 +64,7 @@ class Evidence:
     key: str = ""
 
 
-def check(own: Own, hosts: t.Sequence[Evidence]) -> None:
+def check(own: ControllerCa, hosts: t.Sequence[HostCertificates]) -> None:
     """Raises Refused when the run would replace the CA that a cluster has.
 
     Hosts that show no file (those outside of the run, say) are judged by what listens at their address.
@@ -91,7 +91,7 @@ def check(own: Own, hosts: t.Sequence[Evidence]) -> None:
             raise Refused(f"{evidence.host} {reason}; it would get a certificate that its clients do not trust; {ADVICE}")
 
 
-def check_newest(ca_cert: str, hosts: t.Sequence[Evidence], remade: t.Collection[str], new_keys: bool) -> None:
+def check_newest(ca_cert: str, hosts: t.Sequence[HostCertificates], remade: t.Collection[str], new_keys: bool) -> None:
     """Raises Refused when the run would put an older certificate in the place of a host's: its key may have been replaced after a leak.
 
     C(remade): the hosts whose certificate the run makes anew first, with C(new_keys) or with the key that this controller has."""
@@ -117,7 +117,7 @@ def check_newest(ca_cert: str, hosts: t.Sequence[Evidence], remade: t.Collection
         )
 
 
-def check_there(hosts: t.Sequence[Evidence]) -> None:
+def check_there(hosts: t.Sequence[HostCertificates]) -> None:
     """Raises Refused when a certificate that the run only copies, or its key, is not on this controller."""
     missing = [path for evidence in hosts if evidence.own for path in (evidence.own, evidence.key) if path and not os.path.isfile(path)]
     if missing:
@@ -152,14 +152,14 @@ def check_switched(ca_cert: str, servers: t.Sequence[t.Mapping[str, t.Any]]) -> 
         )
 
 
-def _missing(own: Own) -> str:
+def _missing(own: ControllerCa) -> str:
     """What the controller lacks of its CA; empty when all is there."""
     if own.key and pki_certificate.load_key(own.key) is None:
         return f"there is no {own.key}"
     return "" if _authorities(_read(own.cert)) else f"there is no certificate in {own.cert}"
 
 
-def _difference(own: Own, evidence: Evidence) -> str:
+def _difference(own: ControllerCa, evidence: HostCertificates) -> str:
     """What the host's files have of another CA; empty when nothing."""
     authorities = _authorities(_read(own.cert))
     trusted = {_fingerprint(authority): authority for authority in authorities}

@@ -18,7 +18,7 @@ import re
 import tempfile
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import CustodyError, RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import KeyStoreError, RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._pki import x509 as pki_x509
 from ansible_collections.holdfast.raft.plugins.module_utils._pki.x509 import issued_by, not_after, not_before
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import VAULT_HEADER
@@ -40,7 +40,7 @@ KEY_MODE = "mode of the key"
 
 
 @dataclasses.dataclass(frozen=True)
-class Wanted:
+class CertificateSpec:
     """A certificate as it should be. C(usage) is C(ca), C(server) or C(client); C(names) are C(DNS:...) and C(IP:...). What it is for
     stands in these; of a longer C(common_name) the beginning is taken. Raises RaftError for what no certificate can say."""
 
@@ -59,7 +59,7 @@ class Wanted:
 
 
 @dataclasses.dataclass(frozen=True)
-class Place:
+class CertificatePaths:
     """The files of one certificate and of the CA that signs it (its own, for a CA)."""
 
     cert: str
@@ -96,7 +96,7 @@ def normal_names(names: t.Sequence[str]) -> tuple[str, ...]:
     return tuple(sorted(result))
 
 
-def inspect(place: Place, wanted: Wanted, now: datetime.datetime) -> Finding:
+def inspect(place: CertificatePaths, wanted: CertificateSpec, now: datetime.datetime) -> Finding:
     """Compares what is there with C(wanted)."""
     key, certificate = load_key(place.key), load_certificate(place.cert)
     reasons = []
@@ -122,7 +122,7 @@ def inspect(place: Place, wanted: Wanted, now: datetime.datetime) -> Finding:
     return Finding(shown, tuple(reasons))
 
 
-def require_usable_ca(place: Place, wanted: Wanted, now: datetime.datetime) -> None:
+def require_usable_ca(place: CertificatePaths, wanted: CertificateSpec, now: datetime.datetime) -> None:
     """Raises RaftError for a CA that is there and cannot sign now. It is never replaced automatically, since clients trust it."""
     path, key_path = (place.cert, place.key) if wanted.usage == "ca" else (place.ca_cert, place.ca_key)
     ca = load_certificate(path)
@@ -243,7 +243,7 @@ def _text(moment: datetime.datetime) -> str:
     return moment.strftime("%Y-%m-%dT%H:%M:%SZ")
 
 
-def issue(place: Place, wanted: Wanted, now: datetime.datetime, new_key: bool = False) -> None:
+def issue(place: CertificatePaths, wanted: CertificateSpec, now: datetime.datetime, new_key: bool = False) -> None:
     """Writes key (kept when there is one, unless C(new_key)) and certificate; each file appears whole or not at all, new keys with 0600."""
     key = None if new_key else load_key(place.key)
     if key is None:
@@ -264,7 +264,7 @@ def issue(place: Place, wanted: Wanted, now: datetime.datetime, new_key: bool = 
 
 
 def keep(
-    place: Place, wanted: Wanted, now: datetime.datetime, check_mode: bool, new_key: bool = False
+    place: CertificatePaths, wanted: CertificateSpec, now: datetime.datetime, check_mode: bool, new_key: bool = False
 ) -> tuple[list[str], dict[str, t.Any], dict[str, t.Any]]:
     """Makes or renews a certificate unless it is as wanted: why, and what a diff shows of it before and after. Raises RaftError.
     A key that others may read gets another mode, and is no reason for a new certificate.
@@ -303,16 +303,16 @@ def load_key(path: str) -> ec.EllipticCurvePrivateKey | None:
     if content is None:
         return None
     if content.startswith(VAULT_HEADER):
-        raise CustodyError(
+        raise KeyStoreError(
             f"{path} is encrypted with Ansible Vault, which the keys of the collection's own CA cannot be. Run ansible-vault decrypt on it "
             "for this run, and encrypt it again afterwards"
         )
     try:
         key = serialization.load_pem_private_key(content, password=None)
     except (ValueError, TypeError, UnsupportedAlgorithm):
-        raise CustodyError(f"{path} contains no unencrypted PEM key; move it away and a new key will be generated") from None
+        raise KeyStoreError(f"{path} contains no unencrypted PEM key; move it away and a new key will be generated") from None
     if not isinstance(key, ec.EllipticCurvePrivateKey):
-        raise CustodyError(f"{path} contains a key that is not an elliptic-curve key; move it away and a new key will be generated")
+        raise KeyStoreError(f"{path} contains a key that is not an elliptic-curve key; move it away and a new key will be generated")
     return key
 
 
@@ -325,7 +325,7 @@ def load_certificate(path: str) -> x509.Certificate | None:
         return None
 
 
-def _certificate(wanted: Wanted, key: t.Any, ca_key: t.Any, ca_name: x509.Name, now: datetime.datetime) -> x509.Certificate:
+def _certificate(wanted: CertificateSpec, key: t.Any, ca_key: t.Any, ca_name: x509.Name, now: datetime.datetime) -> x509.Certificate:
     ca = wanted.usage == "ca"
     builder = (
         x509.CertificateBuilder()
@@ -407,7 +407,7 @@ def _hide(key: str) -> None:
     try:
         os.chmod(key, 0o600)
     except OSError as exc:
-        raise CustodyError(f"others may read or change the key {key}, and its mode cannot be mended: {exc.strerror}") from exc
+        raise KeyStoreError(f"others may read or change the key {key}, and its mode cannot be mended: {exc.strerror}") from exc
 
 
 def _content(path: str) -> bytes | None:
@@ -417,7 +417,7 @@ def _content(path: str) -> bytes | None:
     except FileNotFoundError:
         return None
     except OSError as exc:
-        raise CustodyError(f"{path} cannot be read: {exc.strerror}") from exc
+        raise KeyStoreError(f"{path} cannot be read: {exc.strerror}") from exc
 
 
 def write(path: str, content: bytes, mode: int) -> None:
@@ -431,4 +431,4 @@ def write(path: str, content: bytes, mode: int) -> None:
             os.fsync(stream.fileno())
         os.replace(partial, path)
     except OSError as exc:
-        raise CustodyError(f"{path} cannot be written: {exc.strerror}") from exc
+        raise KeyStoreError(f"{path} cannot be written: {exc.strerror}") from exc

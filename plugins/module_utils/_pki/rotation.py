@@ -22,7 +22,7 @@ BEGIN, SWITCH, FINISH = "begin", "switch", "finish"
 class Rotation:
     """The CA in C(directory), and the next one beside it."""
 
-    def __init__(self, directory: str, wanted: certificate.Wanted, check_mode: bool) -> None:
+    def __init__(self, directory: str, wanted: certificate.CertificateSpec, check_mode: bool) -> None:
         self._wanted = wanted
         self._check_mode = check_mode
         self._ca, self._key, self._next, self._next_key = (
@@ -51,7 +51,7 @@ class Rotation:
             if len(self._trusted()) > 1:
                 return []  # it signs already
             found.append("a next CA")
-            place = certificate.Place(self._next, self._next_key, "", "")
+            place = certificate.CertificatePaths(self._next, self._next_key, "", "")
             # Without its certificate, a key is what a switch that was cut off has left: that of the CA which signs now.
             self._do(lambda: certificate.issue(place, self._wanted, now, new_key=True))
             if self._check_mode:

@@ -36,12 +36,14 @@ SPEC: dict[str, dict[str, t.Any]] = {
 }
 
 
-def certificates(params: t.Mapping[str, t.Any]) -> list[tuple[str, pki_certificate.Wanted]]:
+def certificates(params: t.Mapping[str, t.Any]) -> list[tuple[str, pki_certificate.CertificateSpec]]:
     """Names of the files without their ending, and what they should be: the CA first. Raises RaftError."""
 
-    def wanted(usage: str, common_name: str, names: t.Sequence[str] = ()) -> pki_certificate.Wanted:
+    def wanted(usage: str, common_name: str, names: t.Sequence[str] = ()) -> pki_certificate.CertificateSpec:
         days = params["ca_valid_days" if usage == "ca" else "valid_days"]
-        return pki_certificate.Wanted(usage, common_name, pki_certificate.normal_names(list(names)), days, params["renew_before_days"])
+        return pki_certificate.CertificateSpec(
+            usage, common_name, pki_certificate.normal_names(list(names)), days, params["renew_before_days"]
+        )
 
     found = [("ca", wanted("ca", params["ca_common_name"]))]
     for server in params["servers"]:
@@ -91,7 +93,7 @@ def _keep(params: t.Mapping[str, t.Any], check_mode: bool) -> dict[str, t.Any]:
             issued[f"{name}.pem"] = ["no certificate"]
             continue
         ca = () if wanted.usage == "ca" else (os.path.join(directory, "ca.pem"), os.path.join(directory, "ca.key"))
-        place = pki_certificate.Place(file, os.path.join(directory, f"{name}.key"), *(ca or ("", "")))
+        place = pki_certificate.CertificatePaths(file, os.path.join(directory, f"{name}.key"), *(ca or ("", "")))
         new_key = params["new_keys"] and wanted.usage != "ca"
         reasons, before, after = pki_certificate.keep(place, wanted, now, check_mode, new_key)
         kept = set(reasons) <= {pki_certificate.KEY_MODE} and wanted.usage != "ca"
@@ -107,7 +109,9 @@ def _keep(params: t.Mapping[str, t.Any], check_mode: bool) -> dict[str, t.Any]:
     return {"changed": missing or bool(issued), "issued": issued, "diff": diff}
 
 
-def _outdated(place: pki_certificate.Place, wanted: pki_certificate.Wanted, days: int | None, now: datetime.datetime) -> str:
+def _outdated(
+    place: pki_certificate.CertificatePaths, wanted: pki_certificate.CertificateSpec, days: int | None, now: datetime.datetime
+) -> str:
     """Why a certificate that is as wanted is to be replaced all the same, where those are that were made C(days) ago; else empty."""
     certificate = pki_certificate.load_certificate(place.cert)
     if days is None or certificate is None:

@@ -27,7 +27,7 @@ class Host(t.NamedTuple):
 
 
 @dataclasses.dataclass(frozen=True)
-class Leaving:
+class RemovalPlan:
     """The members that leave and those that stay; those that no host of the inventory is (C(unnamed)); what each host is called in the
     cluster (C(called)), and why nobody may leave (C(problem)). C(answering): of those that leave, the addresses that go on answering from
     old data."""
@@ -40,7 +40,7 @@ class Leaving:
     answering: tuple[str, ...] = ()
 
 
-def leaving(view: ClusterView, nodes: t.Mapping[str, Node], wanted: t.Sequence[Host], going: t.Sequence[Host], only: bool) -> Leaving:
+def leaving(view: ClusterView, nodes: t.Mapping[str, Node], wanted: t.Sequence[Host], going: t.Sequence[Host], only: bool) -> RemovalPlan:
     """C(wanted): the hosts that are to be members, C(going): those that are not. With C(only) no others leave than these, without it also
     every member that is no host. C(nodes): URL -> what it says."""
     found = {host.host: view.meant(host.node_id, host.url, host.cluster_addr) for host in [*wanted, *going]}
@@ -65,7 +65,7 @@ def leaving(view: ClusterView, nodes: t.Mapping[str, Node], wanted: t.Sequence[H
     stay = tuple(node_id for node_id in members if node_id not in leave)
     gone = [nodes.get(server.api_address) for server in view.servers if server.node_id in leave]
     answering = tuple(node.url for node in gone if node and node.product and not node.sealed and not KINDS[node.product].leaves_sealed)
-    return Leaving(tuple(leave), stay, tuple(unnamed), called, problem, answering)
+    return RemovalPlan(tuple(leave), stay, tuple(unnamed), called, problem, answering)
 
 
 def _outside(node: Node | None, clusters: t.Collection[str], alive: bool) -> bool:

@@ -28,7 +28,7 @@ NEXT = "Look at the log of that server and at the playbook status, remove the ca
 
 
 @dataclasses.dataclass(frozen=True)
-class Sight:
+class ClusterObservation:
     """What can be seen of a cluster at one moment: the membership (None: C(unknown) says why), and which members are unsealed.
 
     C(versions): of members whose version cannot go back once a newer one has led, as it is with OpenBao and Vault."""
@@ -46,7 +46,9 @@ class Sight:
         return not any(self.versions.get(other, own) != own for other in leading)
 
 
-def look(cluster: Cluster, urls: t.Mapping[str, str], waiter: Waiter | None = None, prove: bool = False, write: bool = True) -> Sight:
+def observe(
+    cluster: Cluster, urls: t.Mapping[str, str], waiter: Waiter | None = None, prove: bool = False, write: bool = True
+) -> ClusterObservation:
     """Reads membership and seal state. C(urls): node_id -> API address, from the inventory, where a member may have another name than it
     has; other members are asked at the address that the leader names, and not waited for longer than C(waiter) does. C(prove): voters
     that do not get the log are not healthy, with C(write) seen by an entry that is written now. Raises Forbidden when the token may not
@@ -70,7 +72,7 @@ def look(cluster: Cluster, urls: t.Mapping[str, str], waiter: Waiter | None = No
             view, unknown = None, f"no entry can be written to the log: {exc}"
     asked = dict(zip(known, nodes))
     versions = {node_id: node.version for node_id, node in asked.items() if node.reachable and node.product not in ("", HOLDFAST.name)}
-    return Sight(view, {node_id: unsealed(node) for node_id, node in asked.items()}, unknown, versions)
+    return ClusterObservation(view, {node_id: unsealed(node) for node_id, node in asked.items()}, unknown, versions)
 
 
 def name_of(view: ClusterView | None, node_id: str, url: str | None) -> str:
@@ -90,11 +92,13 @@ def unsealed(node: Node) -> bool | None:
     return node.initialized and not node.sealed if node.reachable else None
 
 
-def wait_until_dispensable(cluster: Cluster, urls: t.Mapping[str, str], node_id: str, waiter: Waiter, write: bool = True) -> Sight:
+def wait_until_dispensable(
+    cluster: Cluster, urls: t.Mapping[str, str], node_id: str, waiter: Waiter, write: bool = True
+) -> ClusterObservation:
     """Waits until C(node_id) may be restarted. Raises Refused with the reason when that does not come about."""
 
-    def read() -> Sight:
-        sight = look(cluster, urls, waiter, prove=True, write=write)
+    def read() -> ClusterObservation:
+        sight = observe(cluster, urls, waiter, prove=True, write=write)
         server = name_of(sight.view, node_id, urls.get(node_id))
         check_restart(sight.view, sight.serving, server, alone=len(urls) == 1, unknown=sight.unknown)
         _check_last(sight, server)
@@ -106,7 +110,7 @@ def wait_until_dispensable(cluster: Cluster, urls: t.Mapping[str, str], node_id:
         raise Refused(f"{exc}; nothing more was restarted. {NEXT}") from None
 
 
-def _check_last(sight: Sight, node_id: str) -> None:
+def _check_last(sight: ClusterObservation, node_id: str) -> None:
     """Raises Refused when the leader would hand over to a newer version while a server is not healthy, which could still go back."""
     leads = sight.view is not None and sight.view.leader is not None and sight.view.leader.node_id == node_id
     if sight.view is None or not leads or sight.way_back(node_id):
@@ -125,13 +129,13 @@ def _check_last(sight: Sight, node_id: str) -> None:
 
 def wait_until_back(
     cluster: Cluster, urls: t.Mapping[str, str], node_id: str, cluster_addr: str, sealed: bool, waiter: Waiter, write: bool = True
-) -> Sight:
+) -> ClusterObservation:
     """Waits until C(node_id) serves again: unsealed, healthy, and replicated under the address that it is configured with. Every voter that
     answers has to get the log then.
 
     With C(sealed) it is left as it is, and only has to answer."""
 
-    def arrived(sight: Sight) -> str:
+    def arrived(sight: ClusterObservation) -> str:
         """What is missing; empty when nothing is."""
         name = name_of(sight.view, node_id, urls.get(node_id))
         state = sight.serving.get(name)
@@ -158,7 +162,7 @@ def wait_until_back(
 
     try:
         return waiter.until(
-            lambda: look(cluster, urls, waiter, prove=not sealed, write=write),
+            lambda: observe(cluster, urls, waiter, prove=not sealed, write=write),
             lambda sight: not arrived(sight),
             f"{node_id} to be back in service",
             describe=arrived,

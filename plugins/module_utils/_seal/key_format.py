@@ -13,7 +13,7 @@ import os
 import re
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import CustodyError
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import KeyStoreError
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import ESCAPES, OF_RECOVERY, OF_UNSEAL, share_bytes, shares_in
 
 BYTE_ORDER_MARKS = ((codecs.BOM_UTF16_LE, "utf-16-le"), (codecs.BOM_UTF16_BE, "utf-16-be"))
@@ -49,7 +49,7 @@ def check_replaceable(content: bytes, place: str, count: int, threshold: int) ->
     except ValueError:
         fits = False
     if not fits:
-        raise CustodyError(
+        raise KeyStoreError(
             f"{place} cannot take {count} new shares and keep its format and notes; nothing was changed. Keep the number of shares "
             "that the file has, or put them into a file with one share on each line"
         )

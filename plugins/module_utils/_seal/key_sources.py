@@ -15,7 +15,7 @@ import re
 import subprocess
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import CustodyError
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import KeyStoreError
 
 COMMAND_TIMEOUT = 60  # seconds
 LONGEST_SHARE = 65  # bytes: a share is one byte longer than the key, and what PGP has encrypted is far longer
@@ -110,7 +110,7 @@ def word(value: t.Any, what: str) -> str:
     """C(value) without the blanks and line ends around it, as it goes into a header. Raises CustodyError, which never shows it."""
     text = str(value or "").strip()
     if not all("!" <= character <= "~" for character in text):
-        raise CustodyError(f"the {what} is not a single word of printable ASCII characters")
+        raise KeyStoreError(f"the {what} is not a single word of printable ASCII characters")
     return text
 
 
@@ -120,7 +120,7 @@ def from_file(path: str) -> bytes:
         with open(path, "rb") as stream:
             return decrypted(path, stream.read())
     except OSError as exc:
-        raise CustodyError(f"{path} cannot be read: {exc.strerror}") from exc
+        raise KeyStoreError(f"{path} cannot be read: {exc.strerror}") from exc
 
 
 def decrypted(path: str, content: bytes) -> bytes:
@@ -128,7 +128,7 @@ def decrypted(path: str, content: bytes) -> bytes:
     if not content.startswith(VAULT_HEADER):
         return content
     if os.path.realpath(path) not in DECRYPTED:
-        raise CustodyError(
+        raise KeyStoreError(
             f"{path} is encrypted with Ansible Vault and was not decrypted: give its password with --ask-vault-pass or "
             "--vault-password-file, and run the task on the controller"
         )
@@ -162,12 +162,12 @@ def call(argv: t.Sequence[str], verb: str, data: bytes = b"") -> bytes:
     try:
         done = subprocess.run([*argv, verb], input=data, capture_output=True, timeout=COMMAND_TIMEOUT, check=False)
     except OSError as exc:
-        raise CustodyError(f"{argv[0]} {verb} failed: {exc.strerror}") from exc
+        raise KeyStoreError(f"{argv[0]} {verb} failed: {exc.strerror}") from exc
     except subprocess.TimeoutExpired:
-        raise CustodyError(f"{argv[0]} {verb} timed out after {COMMAND_TIMEOUT} s") from None
+        raise KeyStoreError(f"{argv[0]} {verb} timed out after {COMMAND_TIMEOUT} s") from None
     if done.returncode != 0:
         hint = "; while nothing is kept yet, it has to print nothing and end with status 0" if verb == "read" else ""
-        raise CustodyError(f"{argv[0]} {verb} failed with status {done.returncode}{hint}")
+        raise KeyStoreError(f"{argv[0]} {verb} failed with status {done.returncode}{hint}")
     return done.stdout
 
 
@@ -211,5 +211,5 @@ def seal_key_from_file(path: str) -> bytes:
     """Return the static seal key of a file, or no bytes without a path. Raise CustodyError if the file has none."""
     key = seal_key_in(from_file(path)) if path else b""
     if path and not key:
-        raise CustodyError(f"{path} has no seal key: expected 32 bytes, as they are, in hexadecimal or in base64")
+        raise KeyStoreError(f"{path} has no seal key: expected 32 bytes, as they are, in hexadecimal or in base64")
     return key

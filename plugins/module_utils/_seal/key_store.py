@@ -21,9 +21,9 @@ import tempfile
 import time
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _ephemeral as module_utils__ephemeral
+from ansible_collections.holdfast.raft.plugins.module_utils import _ephemeral
 from ansible_collections.holdfast.raft.plugins.module_utils._ephemeral import in_execution_environment
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import CustodyError
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import KeyStoreError
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import (
     call,
     decrypted,
@@ -39,7 +39,7 @@ COMMAND_LOCK_PATIENCE = 60.0
 BUSY = "another run is initialising this cluster"
 
 
-class FileCustody:
+class FileKeyStore:
     """A file of mode 0600. While an init is under way its bytes go to C(PATH.pending), which a rename completes.
 
     A run that may change either holds an exclusive lock on C(PATH.lock), which stays there (removing it would let two runs
@@ -72,7 +72,7 @@ class FileCustody:
             self._exclusive = change
         except BlockingIOError:
             self.release()
-            raise CustodyError(f"{BUSY}: it holds {self.path}.lock; run again when it has ended") from None
+            raise KeyStoreError(f"{BUSY}: it holds {self.path}.lock; run again when it has ended") from None
         except OSError:
             self.release()
 
@@ -98,7 +98,7 @@ class FileCustody:
             os.ftruncate(self._lock, len(content))
             os.fsync(self._lock)
         except OSError as exc:
-            raise CustodyError(f"{self.path}.lock cannot be written: {exc.strerror}") from exc
+            raise KeyStoreError(f"{self.path}.lock cannot be written: {exc.strerror}") from exc
 
     def read(self) -> bytes | None:
         """What is kept, or None. An answer that was written but not renamed (killed between) counts, and under the lock the
@@ -113,7 +113,7 @@ class FileCustody:
                 os.replace(self.pending, self.path)
                 _sync_directory(self.path)
             except OSError as exc:
-                raise CustodyError(f"{self.pending} holds the unseal shares and could not be renamed: {exc.strerror}") from exc
+                raise KeyStoreError(f"{self.pending} holds the unseal shares and could not be renamed: {exc.strerror}") from exc
         return waiting
 
     def interrupted(self) -> bool:
@@ -123,19 +123,19 @@ class FileCustody:
     def prepare(self) -> None:
         """Makes sure that an answer can be written, without asking the server anything yet. Takes the lock if need be."""
         if self._is_ephemeral():
-            raise CustodyError(self._ephemeral())
+            raise KeyStoreError(self._ephemeral())
         try:
             if not self._exclusive:
                 os.makedirs(self._directory, mode=0o700, exist_ok=True)
                 self.lock()
             if not self._exclusive:
-                raise CustodyError(
+                raise KeyStoreError(
                     f"unseal shares could not be kept in {self.path}: {self.path}.lock cannot be locked; nothing was initialised"
                 )
             if os.path.lexists(self.path):
-                raise CustodyError(f"{self._useless()}; nothing was initialised")
+                raise KeyStoreError(f"{self._useless()}; nothing was initialised")
             if parsed(_bytes(self.pending)):
-                raise CustodyError(f"{self.pending} holds shares already, which are never overwritten; nothing was initialised")
+                raise KeyStoreError(f"{self.pending} holds shares already, which are never overwritten; nothing was initialised")
             with contextlib.suppress(FileNotFoundError):
                 os.unlink(self.pending)
             self._fd = os.open(self.pending, os.O_RDWR | os.O_CREAT | os.O_EXCL | os.O_NOFOLLOW | os.O_CLOEXEC, 0o600)
@@ -145,10 +145,10 @@ class FileCustody:
             os.fsync(self._fd)
             _sync_directory(self.pending)
             if _bytes(self.pending) != blank:
-                raise CustodyError(f"{self.pending} did not read back as it was written")
+                raise KeyStoreError(f"{self.pending} did not read back as it was written")
         except OSError as exc:
             self.abandon()
-            raise CustodyError(f"unseal shares could not be kept in {self.path}: {exc.strerror}; nothing was initialised") from exc
+            raise KeyStoreError(f"unseal shares could not be kept in {self.path}: {exc.strerror}; nothing was initialised") from exc
 
     def keep(self, answer: bytes) -> None:
         """Writes the answer into the place prepared, syncs, then gives the file its name.
@@ -173,7 +173,7 @@ class FileCustody:
             _sync_directory(self.path)
         except OSError as exc:
             where = self.pending if self._holds_pending() else self.path
-            raise CustodyError(
+            raise KeyStoreError(
                 f"the server is initialised, and its unseal shares and root token are in {where}, which could not be renamed to "
                 f"{self.path}: {exc.strerror}; keep that file, remove the cause, and run again"
             ) from exc
@@ -215,10 +215,10 @@ class FileCustody:
         return f"{self.path} {fault_of(_bytes(self.path), 'unseal shares')}: restore it, or move it away if it is no longer needed"
 
     def _ephemeral(self) -> str:
-        return module_utils__ephemeral.fault(self.path, "use shares_command (in the playbooks: holdfast_shares_command)")
+        return _ephemeral.fault(self.path, "use shares_command (in the playbooks: holdfast_shares_command)")
 
     def _is_ephemeral(self) -> bool:
-        return not self._allow_ephemeral and in_execution_environment() and module_utils__ephemeral.is_fleeting(self.path)
+        return not self._allow_ephemeral and in_execution_environment() and _ephemeral.is_fleeting(self.path)
 
     def _holds_pending(self) -> bool:
         """Whether the file of that name is the one that prepare made."""
@@ -235,7 +235,7 @@ class FileCustody:
         self._fd = -1
 
 
-class CommandCustody:
+class CommandKeyStore:
     """A program: C(ARGV store) gets the JSON on standard input, C(ARGV read) prints it (nothing, when there is none)."""
 
     def __init__(self, argv: t.Sequence[str]) -> None:
@@ -261,11 +261,11 @@ class CommandCustody:
         """Stores a probe and reads it back. What is kept already is never overwritten, also not what came just now."""
         self._lock_program()
         if shares_in(self.read()):
-            raise CustodyError(f"{BUSY}: {self._argv[0]} holds shares that were not there a moment ago; run again")
+            raise KeyStoreError(f"{BUSY}: {self._argv[0]} holds shares that were not there a moment ago; run again")
         probe = json.dumps({"holdfast_probe": secrets.token_hex(8)}).encode()
         call(self._argv, "store", probe)
         if self.read() != probe:
-            raise CustodyError(f"{self._argv[0]} did not return the data it was given; nothing was initialised")
+            raise KeyStoreError(f"{self._argv[0]} did not return the data it was given; nothing was initialised")
 
     def keep(self, answer: bytes) -> None:
         """Stores the answer and reads it back, more than once if need be; at last a private file keeps it, which the
@@ -276,7 +276,7 @@ class CommandCustody:
                 if self.read() == answer.strip():
                     return
                 reason = f"{self._argv[0]} did not return the data it was given"
-            except CustodyError as exc:
+            except KeyStoreError as exc:
                 reason = str(exc)
             time.sleep(pause)
         raise _rescued(answer, os.path.expanduser("~"), reason, f"{self._argv[0]} store")
@@ -297,13 +297,13 @@ class CommandCustody:
                 return
             except BlockingIOError:
                 if time.monotonic() > deadline:
-                    raise CustodyError(f"{BUSY}, or another cluster, with {self._argv[0]}; run again when it has ended") from None
+                    raise KeyStoreError(f"{BUSY}, or another cluster, with {self._argv[0]}; run again when it has ended") from None
             except OSError:
                 return
             time.sleep(0.1)
 
 
-class NoCustody:
+class NoKeyStore:
     """The answer is returned by the module, and kept nowhere."""
 
     def lock(self, change: bool = True) -> None:
@@ -328,10 +328,10 @@ class NoCustody:
         """Nothing was prepared."""
 
 
-Custody = t.Union[FileCustody, CommandCustody, NoCustody]
+Custody = t.Union[FileKeyStore, CommandKeyStore, NoKeyStore]
 
 
-def _rescued(answer: bytes, directory: str, reason: str, place: str) -> CustodyError:
+def _rescued(answer: bytes, directory: str, reason: str, place: str) -> KeyStoreError:
     """The error for an answer that could not go to C(place): it is in a file of mode 0600 now, which the message names."""
     for candidate in (directory, tempfile.gettempdir()):
         try:
@@ -343,11 +343,11 @@ def _rescued(answer: bytes, directory: str, reason: str, place: str) -> CustodyE
             _sync_directory(path)
         except OSError:
             continue
-        return CustodyError(
+        return KeyStoreError(
             f"the server is initialised, but {reason}; its unseal shares and root token are in {path} instead (mode 0600): "
             f"give them to {place}, remove that file, and run again"
         )
-    return CustodyError(
+    return KeyStoreError(
         f"the server is initialised, but {reason}, and no other file could be written: its unseal shares are lost, and it "
         "holds no data yet; stop it, move its data directory away, start it, and run again"
     )
@@ -360,7 +360,7 @@ def _bytes(path: str) -> bytes | None:
     except (FileNotFoundError, NotADirectoryError):
         return None
     except OSError as exc:
-        raise CustodyError(f"{path} cannot be read: {exc.strerror}") from exc
+        raise KeyStoreError(f"{path} cannot be read: {exc.strerror}") from exc
 
 
 def _sync_directory(path: str) -> None:

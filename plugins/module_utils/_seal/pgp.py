@@ -17,7 +17,7 @@ import textwrap
 import typing as t
 
 from ansible_collections.holdfast.raft.plugins.module_utils import _ephemeral
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import CustodyError
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import KeyStoreError
 
 KEY, MESSAGE = "PUBLIC KEY BLOCK", "MESSAGE"
 PATIENCE = 300  # seconds for somebody who has to type a passphrase
@@ -29,7 +29,7 @@ def public_key(path: str) -> str:
         with open(path, "rb") as stream:
             content = stream.read()
     except OSError as exc:
-        raise CustodyError(f"the public key {path} cannot be read: {exc.strerror}") from exc
+        raise KeyStoreError(f"the public key {path} cannot be read: {exc.strerror}") from exc
     binary = _unarmoured(content, KEY) if b"-----BEGIN PGP" in content else content
     if binary and not binary[0] & 0x80:  # no PGP packet begins so
         try:
@@ -37,7 +37,7 @@ def public_key(path: str) -> str:
         except binascii.Error:
             binary = b""
     if not binary or not binary[0] & 0x80:
-        raise CustodyError(f"{path} is not a public PGP key: write one with gpg --export --armor NAME")
+        raise KeyStoreError(f"{path} is not a public PGP key: write one with gpg --export --armor NAME")
     return base64.b64encode(binary).decode()
 
 
@@ -68,12 +68,12 @@ def decrypted(content: bytes, source: str) -> bytes:
     try:
         done = subprocess.run(command, input=content, capture_output=True, timeout=PATIENCE, check=False)
     except FileNotFoundError:
-        raise CustodyError(f"{source} is encrypted with PGP, and there is no gpg here to decrypt it: install GnuPG") from None
+        raise KeyStoreError(f"{source} is encrypted with PGP, and there is no gpg here to decrypt it: install GnuPG") from None
     except subprocess.TimeoutExpired:
-        raise CustodyError(f"{source} was not decrypted in {PATIENCE} s: gpg waited for a passphrase") from None
+        raise KeyStoreError(f"{source} was not decrypted in {PATIENCE} s: gpg waited for a passphrase") from None
     if done.returncode != 0:
         reason = "".join(done.stderr.decode("utf-8", "replace").strip().splitlines()[-1:]).replace("gpg: ", "", 1)
-        raise CustodyError(f"gpg cannot decrypt {source}: {reason}")
+        raise KeyStoreError(f"gpg cannot decrypt {source}: {reason}")
     return done.stdout
 
 
@@ -105,7 +105,7 @@ def check_place(directory: str, keys: t.Sequence[str], allow_ephemeral: bool) ->
     _ephemeral.check(directory, allow_ephemeral)
     for path in files(directory, keys):
         if os.path.lexists(path):
-            raise CustodyError(f"{path} is there already, and no share is ever overwritten: move it away; nothing was initialised")
+            raise KeyStoreError(f"{path} is there already, and no share is ever overwritten: move it away; nothing was initialised")
 
 
 def _unarmoured(content: bytes, kind: str) -> bytes:

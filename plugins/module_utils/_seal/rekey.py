@@ -14,7 +14,7 @@ import time
 import typing as t
 
 from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import ApiError, CustodyError, Forbidden, RaftError, Refused
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import ApiError, Forbidden, KeyStoreError, RaftError, Refused
 from ansible_collections.holdfast.raft.plugins.module_utils._pki.certificate import write
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_format import check_replaceable, replace_shares
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import (
@@ -30,7 +30,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources im
 BEFORE = "before-rekey-"  # the shares that a rekey has replaced
 
 
-class Kept:
+class KeyLocation:
     """Where the shares are: a file, or a program that gets C(read) and C(store)."""
 
     def __init__(self, path: str, argv: t.Sequence[str]) -> None:
@@ -48,13 +48,13 @@ class Kept:
         if self._argv:
             return
         if is_vault_encrypted(self._path):
-            raise CustodyError(
+            raise KeyStoreError(
                 f"{self._path} is encrypted with Ansible Vault, and the new shares cannot be written back encrypted; nothing was "
                 "changed. Run ansible-vault decrypt on it, then the rekey, then ansible-vault encrypt"
             )
         directory = os.path.dirname(os.path.realpath(self._path))
         if os.path.isdir(directory) and not os.access(directory, os.W_OK):
-            raise CustodyError(f"the new shares could not be kept, since {directory} cannot be written; nothing was changed")
+            raise KeyStoreError(f"the new shares could not be kept, since {directory} cannot be written; nothing was changed")
 
     def store(self, content: bytes) -> None:
         """In the place of what was there. Raises CustodyError unless it can be read again."""
@@ -63,7 +63,7 @@ class Kept:
         else:
             _rewrite(self._path, content)
         if self.read().strip() != content.strip():
-            raise CustodyError(f"{self.place} did not return the data it was given")
+            raise KeyStoreError(f"{self.place} did not return the data it was given")
 
 
 def _rewrite(path: str, content: bytes) -> None:
@@ -72,7 +72,7 @@ def _rewrite(path: str, content: bytes) -> None:
     try:
         before = os.stat(target)
     except OSError as exc:
-        raise CustodyError(f"{path} cannot be written: {exc.strerror}") from exc
+        raise KeyStoreError(f"{path} cannot be written: {exc.strerror}") from exc
     write(target, content, 0o600)
     with contextlib.suppress(OSError):  # It stays private then.
         os.chown(target, before.st_uid, before.st_gid)
@@ -128,7 +128,7 @@ class Rekey:
 
 
 def rekey(
-    job: Rekey, kept: Kept, place: str, wish: t.Mapping[str, t.Any], force: bool = False, earlier: t.Sequence[str] = ()
+    job: Rekey, kept: KeyLocation, place: str, wish: t.Mapping[str, t.Any], force: bool = False, earlier: t.Sequence[str] = ()
 ) -> tuple[dict[str, t.Any], str]:
     """The server's answer with the new shares, and the file in the directory C(place) that has the old ones.
 
@@ -138,7 +138,7 @@ def rekey(
     saved = [path for path in saved_key_files([place, *earlier]) if os.path.basename(path).startswith(BEFORE)]
     if not _plain(kept.read()):
         what = "recovery" if job.automatic else "unseal"
-        raise CustodyError(f"{kept.place} has no {what} shares that could be given: their keepers have them; nothing was changed")
+        raise KeyStoreError(f"{kept.place} has no {what} shares that could be given: their keepers have them; nothing was changed")
     other = job.under_way()
     if other and not force and not any(path.endswith(f"-{other[:8]}.keys.json") for path in saved):
         raise Refused(
@@ -165,7 +165,7 @@ def rekey(
             job.give(_plain(new), answer["verification_nonce"], verify=True)
     except RaftError as exc:
         if not verified:
-            raise CustodyError(
+            raise KeyStoreError(
                 f"the cluster has new shares, but they cannot be kept: {exc}. The server has a copy, which only their keepers can decrypt: "
                 "read it at once with operator rotate-keys -backup-retrieve, or operator rekey on Vault"
             ) from exc
@@ -173,7 +173,7 @@ def rekey(
     return answer, before
 
 
-def _valid(job: Rekey, kept: Kept, saved: t.Sequence[str]) -> bytes:
+def _valid(job: Rekey, kept: KeyLocation, saved: t.Sequence[str]) -> bytes:
     """The kept shares, or those that they took the place of when a run was cut off before the cluster knew the new ones."""
     content = kept.read()
     if job.takes(_plain(content)):
@@ -201,7 +201,7 @@ def _forget(job: Rekey, nonce: str, before: str) -> None:
         os.unlink(before)
 
 
-def _undo(job: Rekey, kept: Kept, old: bytes, new: bytes, before: str, cause: RaftError) -> None:
+def _undo(job: Rekey, kept: KeyLocation, old: bytes, new: bytes, before: str, cause: RaftError) -> None:
     """Returns when the cluster has the new shares all the same. Raises RaftError when the old ones are valid, and kept again."""
     try:
         if nonce := job.under_way():
@@ -209,12 +209,12 @@ def _undo(job: Rekey, kept: Kept, old: bytes, new: bytes, before: str, cause: Ra
         elif job.takes(_plain(new)):
             return
     except RaftError as exc:
-        raise CustodyError(
+        raise KeyStoreError(
             f"{cause}. Nobody can tell now which shares are valid ({exc}): the new ones are in {kept.place}, the old ones in {before}. "
             "Keep both, and run this again when the cluster has a leader"
         ) from exc
     try:
         kept.store(old)
     except RaftError as exc:
-        raise CustodyError(f"{cause}. The old shares are valid, and only in {before}, since {exc}") from exc
+        raise KeyStoreError(f"{cause}. The old shares are valid, and only in {before}, since {exc}") from exc
     raise cause

@@ -15,7 +15,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._api.waiter import W
 from ansible_collections.holdfast.raft.plugins.module_utils._api.workers import within
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import (
     ApiError,
-    CustodyError,
+    KeyStoreError,
     RaftError,
     SharesRefused,
     Unreachable,
@@ -43,7 +43,7 @@ def needed(node: Node, shares: t.Sequence[str]) -> list[str]:
     """As many distinct shares as C(node) asks for. Raises RaftError when there are too few."""
     distinct = list(dict.fromkeys(shares))
     if len(distinct) < node.threshold:
-        raise CustodyError(f"{node.url} needs {node.threshold} different unseal shares, {len(distinct)} were given")
+        raise KeyStoreError(f"{node.url} needs {node.threshold} different unseal shares, {len(distinct)} were given")
     return distinct[: node.threshold]
 
 
@@ -77,7 +77,7 @@ def submit(client: Client, node: Node, shares: t.Sequence[str]) -> None:
 def add(client: Client, node: Node, shares: t.Sequence[str], afresh: bool = False) -> None:
     """Gives C(node) these shares beside those that it has, or, C(afresh), instead of them. Raises as C(unseal)."""
     if not all(map(share_bytes, shares)):
-        raise CustodyError(
+        raise KeyStoreError(
             f"{node.url} got no unseal shares: those given are encrypted or damaged, for each is a word in hexadecimal or base64"
         )
     if afresh:

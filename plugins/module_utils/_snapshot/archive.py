@@ -148,11 +148,11 @@ def _repacked(path: str) -> str:
     return f"{path} was packed again after it was saved. Unpack it: {' | '.join(steps)} > {wanted}, and give that file"
 
 
-class Enough(Exception):
+class StopReading(Exception):
     """The rest of an archive need not be sent."""
 
 
-class Glimpse:
+class StateScanner:
     """Gives C(state.bin) to C(on_state) while an archive comes in. C(feed) raises Enough behind it, and C(on_state) may do so before."""
 
     def __init__(self, on_state: t.Callable[[bytes], None]) -> None:
@@ -172,14 +172,14 @@ class Glimpse:
                 else:
                     self._open()
         except (tarfile.TarError, zlib.error):
-            raise Enough from None
+            raise StopReading from None
 
     def _open(self) -> None:
         self._member = tarfile.TarInfo.frombuf(self._rest[: tarfile.BLOCKSIZE], "utf-8", "surrogateescape")
         self._rest = self._rest[tarfile.BLOCKSIZE :]
         self._left = -(-self._member.size // tarfile.BLOCKSIZE) * tarfile.BLOCKSIZE
         if self._member.name == "SHA256SUMS":
-            raise Enough
+            raise StopReading
 
     def _pass_on(self) -> None:
         part, self._rest = self._rest[: self._left], self._rest[self._left :]

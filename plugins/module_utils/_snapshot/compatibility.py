@@ -8,8 +8,8 @@ holdfast.raft."""
 from __future__ import annotations
 
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import Refused
-from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST, OPENBAO, VAULT, Kind
-from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.metadata import Contents
+from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST, OPENBAO, VAULT, Product
+from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.metadata import SnapshotContents
 
 SHAMIR = "shamir"
 OTHER_KEY = (
@@ -19,7 +19,7 @@ OTHER_KEY = (
 )
 
 
-def check_product(contents: Contents, url: str, target: Kind | None) -> None:
+def check_product(contents: SnapshotContents, url: str, target: Product | None) -> None:
     """Refuse a snapshot that the target cannot read. Only OpenBao reads another product's: that of Vault."""
     source = contents.product
     if source is None:
@@ -47,7 +47,7 @@ def check_product(contents: Contents, url: str, target: Kind | None) -> None:
     )
 
 
-def check_seal(contents: Contents, url: str, seal_type: str) -> None:
+def check_seal(contents: SnapshotContents, url: str, seal_type: str) -> None:
     """A server cannot be unsealed with the state of another kind of seal. C(seal_type): that of the server, empty when it does not say."""
     if seal_type and seal_type != contents.seal_type:
         needed = "no stanza seal" if contents.seal_type == SHAMIR else "the stanza seal of that cluster"
@@ -57,7 +57,7 @@ def check_seal(contents: Contents, url: str, seal_type: str) -> None:
         )
 
 
-def check_place(contents: Contents, url: str, same_cluster: bool) -> None:
+def check_place(contents: SnapshotContents, url: str, same_cluster: bool) -> None:
     """Only the cluster that a snapshot of OpenBao or Vault is of may have its leases and passwords: another one revokes and changes them
     where they are valid. A state that does not tell its cluster passes."""
     if contents.origin and not same_cluster:

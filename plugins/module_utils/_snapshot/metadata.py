@@ -18,7 +18,7 @@ import traceback
 import typing as t
 
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import ArchiveError, MissingLibrary, Refused
-from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST, OPENBAO, VAULT, Kind
+from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST, OPENBAO, VAULT, Product
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import share_bytes
 
 SEAL_CONFIG = b"core/seal-config"
@@ -36,7 +36,7 @@ WHOLE_TABLES = (b"core/mounts", b"core/local-mounts", b"core/auth", b"core/local
 NOT_HOLDFAST = (b"core/versions/", b"core/wrapping/jwtkey", b"core/master")
 
 
-class Contents:
+class SnapshotContents:
     """Collects from the pieces of a C(state.bin) what a restore must know of it."""
 
     def __init__(self, path: str) -> None:
@@ -81,7 +81,7 @@ class Contents:
         self._counts()
 
     @property
-    def product(self) -> Kind | None:
+    def product(self) -> Product | None:
         """Return the product whose storage layout this state has, or None if its names do not tell."""
         if self._names.intersection(WHOLE_TABLES):
             return VAULT
@@ -160,7 +160,7 @@ class Contents:
         parts = list(dict.fromkeys(share_bytes(share) or b"" for share in shares))
         return parts == [secret] or ({len(part) for part in parts} == {len(secret) + 1} and combine(parts) == secret)
 
-    def has_recovery_keys_of(self, other: Contents, seal_keys: t.Sequence[bytes]) -> bool:
+    def has_recovery_keys_of(self, other: SnapshotContents, seal_keys: t.Sequence[bytes]) -> bool:
         """Return True if both states are known to have the same recovery keys. A new seal key also changes the stored record."""
         own, theirs = (state._recovery_key(seal_keys) or state._values.get(RECOVERY_KEY, b"") for state in (self, other))
         return own == theirs

@@ -18,7 +18,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._api.workers import 
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import ApiError, RaftError, Refused, TimedOut, Unreachable
 from ansible_collections.holdfast.raft.plugins.module_utils._products import OPENBAO, VAULT
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.unseal import unseal
-from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.metadata import Contents
+from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.metadata import SnapshotContents
 from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.postgres import Database, Dump, beside, publish
 from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.transfer import routes, unused
 
@@ -42,7 +42,7 @@ class Restore:
 
     def examine(self) -> Dump:
         """Reads the file to its end, tries the shares on it, and looks at the servers. Raises Refused for a dump of no use here."""
-        contents = Contents(self.path)
+        contents = SnapshotContents(self.path)
         dump = self.database.read(self.path, contents)
         contents.finish()
         if contents.product in (OPENBAO, VAULT):
@@ -87,7 +87,7 @@ class Restore:
         """
         if self.database.tables() is None:
             return
-        path, contents = unused(directory, "dump"), Contents("the database")
+        path, contents = unused(directory, "dump"), SnapshotContents("the database")
         with beside(path) as partial:
             dump = self.database.save(partial, contents)
             self.claimed = contents.provable
@@ -97,7 +97,7 @@ class Restore:
                 publish(partial, path)
                 self.backup_file = path
 
-    def _prove_kinship(self, present: Contents) -> None:
+    def _prove_kinship(self, present: SnapshotContents) -> None:
         """Raises Refused when the shares of the dump do not open what the database holds."""
         try:
             present.prove(self.shares)

@@ -17,9 +17,9 @@ import subprocess
 import tempfile
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import ArchiveError, CustodyError, RaftError, Refused
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import ArchiveError, KeyStoreError, RaftError, Refused
 from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.libpq import environment_of, with_tls
-from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.metadata import ROOT_KEY, SEAL_CONFIG, Contents
+from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.metadata import ROOT_KEY, SEAL_CONFIG, SnapshotContents
 
 PROGRAMS = ("pg_dump", "pg_restore", "psql")
 CONNECT = "10"  # seconds
@@ -90,21 +90,21 @@ class Database:
             raise Refused(f"the table {self.table} was not made by holdfast: it has no {self.table}_fence beside it; nothing was changed")
         return (table, fence) if table else None
 
-    def contents(self) -> Contents:
+    def contents(self) -> SnapshotContents:
         """What the table says of the seal, without a dump; the table must be there."""
-        found = Contents(f"the table {self.table}")
+        found = SnapshotContents(f"the table {self.table}")
         names = ", ".join(_literal(f"/{name.decode()}") for name in (SEAL_CONFIG, ROOT_KEY))
         for row in self._query(f"SELECT path || key, encode(value, 'hex') FROM {self._place} WHERE path || key IN ({names})").splitlines():
             name, _bar, value = row.partition("|")
             found.entry(name[1:].encode(), bytes.fromhex(value))
         return found
 
-    def save(self, path: str, contents: Contents | None = None) -> Dump:
+    def save(self, path: str, contents: SnapshotContents | None = None) -> Dump:
         """Writes both tables, as they are at one moment, to a file, and reads it again to its end; see C(read)."""
         self._run("pg_dump", "--format=custom", f"--table={self._place}", f"--table={self._fence}", f"--file={path}")
         return self.read(path, contents)
 
-    def read(self, path: str, contents: Contents | None = None) -> Dump:
+    def read(self, path: str, contents: SnapshotContents | None = None) -> Dump:
         """Reads a dump to its end; C(contents) collects what is said of the seal. Raises ArchiveError for anything else."""
         digest, entries, found = hashlib.sha256(), 0, []
         table, inside = "", False
@@ -241,7 +241,7 @@ def beside(path: str) -> t.Iterator[str]:
         fd, partial = tempfile.mkstemp(prefix=".dump-", dir=directory)
         os.close(fd)
     except OSError as exc:
-        raise CustodyError(f"no file can be created in {directory}: {exc.strerror}") from exc
+        raise KeyStoreError(f"no file can be created in {directory}: {exc.strerror}") from exc
     try:
         yield partial
     finally:

@@ -19,12 +19,12 @@ from ansible_collections.holdfast.raft.plugins.module_utils._api.models import N
 from ansible_collections.holdfast.raft.plugins.module_utils._api.session import RAFT, Cluster, is_holdfast, read_nodes, try_node
 from ansible_collections.holdfast.raft.plugins.module_utils._api.waiter import Waiter
 from ansible_collections.holdfast.raft.plugins.module_utils._api.workers import for_each, within
-from ansible_collections.holdfast.raft.plugins.module_utils._checks import shares as checks_shares
+from ansible_collections.holdfast.raft.plugins.module_utils._checks import shares as share_checks
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import (
     ApiError,
     ArchiveError,
-    CustodyError,
     Forbidden,
+    KeyStoreError,
     NotFound,
     OutcomeUnknown,
     RaftError,
@@ -42,7 +42,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources im
 )
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.unseal import unseal
 from ansible_collections.holdfast.raft.plugins.module_utils._snapshot import archive, compatibility
-from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.metadata import WAY_OUT, Contents
+from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.metadata import WAY_OUT, SnapshotContents
 
 # The sentence of Vault and OpenBao for a snapshot whose sealed sums this cluster cannot open.
 OTHER_CLUSTER = "could not verify hash file"
@@ -79,7 +79,7 @@ def check_target(path: str) -> None:
         raise ArchiveError(f"path: {path!r} is {what}; name the file that is to be written; nothing was changed")
 
 
-def check_origin(path: str, old: Contents, new: Contents) -> None:
+def check_origin(path: str, old: SnapshotContents, new: SnapshotContents) -> None:
     """Raises Refused when the file C(path), which holds C(old), would be replaced by the state of another cluster."""
     if old.origin and new.origin and old.origin != new.origin:
         raise Refused(
@@ -94,13 +94,13 @@ def save(cluster: Cluster, path: str, force: bool = False) -> tuple[bool, archiv
     Returns whether the file is new or holds another state than before; a file of the same state is left as it is. Raises Refused where
     C(path) is a snapshot of another cluster, unless C(force) is set.
     """
-    before, after = Contents(path), Contents(path)
+    before, after = SnapshotContents(path), SnapshotContents(path)
     old = described(path, before)
     directory = os.path.dirname(os.path.abspath(path))
     try:
         fd, partial = tempfile.mkstemp(prefix=".snapshot-", dir=directory)
     except OSError as exc:
-        raise CustodyError(f"no file can be created in {directory}: {exc.strerror}") from exc
+        raise KeyStoreError(f"no file can be created in {directory}: {exc.strerror}") from exc
     try:
         with os.fdopen(fd, "wb") as stream:
             cluster.leader().download(f"{RAFT}/snapshot", stream.write)
@@ -132,10 +132,10 @@ def unused(directory: str, ending: str) -> str:
 def writable(directory: str) -> None:
     """Raises CustodyError for a directory where no file can be made."""
     if not os.access(directory, os.W_OK):
-        raise CustodyError(f"no file can be created in {directory}")
+        raise KeyStoreError(f"no file can be created in {directory}")
 
 
-def described(path: str, contents: Contents | None = None) -> archive.Archive | None:
+def described(path: str, contents: SnapshotContents | None = None) -> archive.Archive | None:
     """What is in a file that is a snapshot already, else None; C(contents) glances at the state inside."""
     try:
         return archive.check(path, contents.glance if contents else None) if os.path.exists(path) else None
@@ -149,7 +149,7 @@ class Restore:
 
     cluster: Cluster
     path: str
-    contents: Contents
+    contents: SnapshotContents
     force: bool
     shares: t.Sequence[str]
     waiter: Waiter
@@ -182,7 +182,7 @@ class Restore:
         node, self.holdfast = try_node(leader), is_holdfast(leader)
         compatibility.check_product(self.contents, leader.url, HOLDFAST if self.holdfast else KINDS.get(node.product))
         compatibility.check_seal(self.contents, leader.url, node.seal_type)
-        present = checks_shares.present_state(leader)
+        present = share_checks.present_state(leader)
         self.same_cluster = present is not None and bool(present.origin) and present.origin == self.contents.origin
         self._check_seal_key()
         if self.shares:
@@ -202,7 +202,7 @@ class Restore:
             return {}
         keys = {self.seal_key_file: seal_key_from_file(self.seal_key_file)}
         for path in [self._previous_seal_key, *saved_key_files(self._saved_in, "seal.key")]:
-            with contextlib.suppress(CustodyError):
+            with contextlib.suppress(KeyStoreError):
                 keys[path] = seal_key_from_file(path)
         return keys
 
@@ -228,7 +228,7 @@ class Restore:
                 f"{self._previous_seal_key}, run the playbook build, and restore again. {self._where_keys_are()}"
             )
 
-    def _check_recovery_keys(self, present: Contents | None, url: str) -> None:
+    def _check_recovery_keys(self, present: SnapshotContents | None, url: str) -> None:
         """Refuse a snapshot whose recovery keys are not at hand. An automatic seal would open it, and nobody would notice the loss."""
         if present is None:
             self.unproven = "the token may not read a snapshot, so the recovery keys of this one were not compared with the cluster's"
@@ -255,7 +255,7 @@ class Restore:
         for path in saved_key_files(self._saved_in):
             try:
                 verdicts[path] = self.contents.accepts(shares_in(from_file(path)), list(self._seal_keys.values()))
-            except CustodyError:
+            except KeyStoreError:
                 verdicts[path] = None
         how = "Give the snapshot's keys with shares_file (in the playbook restore: holdfast_restore_shares_file)."
         if proven := [path for path, verdict in verdicts.items() if verdict]:
@@ -401,7 +401,7 @@ class Restore:
                 )
             try:
                 unseal(client, self.shares, self.waiter, wait=False)
-            except (SharesRefused, CustodyError) as exc:
+            except (SharesRefused, KeyStoreError) as exc:
                 if refusals.left() > 0:
                     raise
                 raise RaftError(
@@ -411,7 +411,7 @@ class Restore:
             return not try_node(client).sealed
 
         what = f"{url} to be unsealed with the snapshot's shares"
-        self.waiter.until(attempt, bool, what, tolerate=(Unreachable, ApiError, SharesRefused, CustodyError))
+        self.waiter.until(attempt, bool, what, tolerate=(Unreachable, ApiError, SharesRefused, KeyStoreError))
 
     def _settled(self, nodes: t.Sequence[Node]) -> bool:
         """Unsealed everywhere, with the restored state, and a leader routes requests again."""

@@ -15,7 +15,7 @@ import typing as t
 
 from ansible_collections.holdfast.raft.plugins.module_utils import _ephemeral
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.blocks import PREVIOUS_KEY_FILE
-from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.values import Given
+from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.values import RunVariables
 
 Environment = t.Mapping[str, str]
 
@@ -33,7 +33,7 @@ class Keys:
     apart: bool
 
     @classmethod
-    def of(cls, given: Given, directory: str, environment: Environment) -> Keys:
+    def of(cls, given: RunVariables, directory: str, environment: Environment) -> Keys:
         command = given.argv("holdfast_shares_command")
         file = "" if command else given.path("holdfast_shares_file", f"{directory}/init.json")
         token_file, token_command = given.path("holdfast_token_file"), given.argv("holdfast_token_command")
@@ -63,7 +63,7 @@ class Certificates:
     own_ca: bool
 
     @classmethod
-    def of(cls, given: Given, home: str, ours: bool, environment: Environment) -> Certificates:
+    def of(cls, given: RunVariables, home: str, ours: bool, environment: Environment) -> Certificates:
         """C(ours): the servers are holdfast's. Whoever has installed others makes their certificates.
 
         Where others make them, an empty holdfast_ca_cert means the CAs of the system, and so does none where no CA is at hand. On a
@@ -82,7 +82,7 @@ class Certificates:
 
 
 @dataclasses.dataclass(frozen=True)
-class Places:
+class ControllerPaths:
     """All of them. C(state): where an inventory of local nodes has everything."""
 
     home: str
@@ -94,7 +94,7 @@ class Places:
     old_keys: str
 
     @classmethod
-    def of(cls, given: Given, name: str, ours: bool, environment: Environment) -> Places:
+    def of(cls, given: RunVariables, name: str, ours: bool, environment: Environment) -> ControllerPaths:
         """C(name): that of the cluster."""
         home = given.path("holdfast_home", f"~/.holdfast/{name}")
         secrets = given.path("holdfast_secrets_dir", f"{home}/secrets")

@@ -43,7 +43,7 @@ def absolute(path: str | None) -> str:
     return os.path.abspath(found) if found else ""
 
 
-class Given:
+class RunVariables:
     """The variables that a run was given. An empty one was not given."""
 
     def __init__(self, values: Variables) -> None:

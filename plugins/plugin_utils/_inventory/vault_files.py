@@ -13,7 +13,7 @@ import typing as t
 
 from ansible.errors import AnsibleError
 
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import CustodyError
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import KeyStoreError
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import VAULT_HEADER, is_vault_encrypted
 
 OPTIONS = ("shares_file", "token_file", "seal_key_file", "previous_seal_key_file")
@@ -28,7 +28,7 @@ def read(loader: t.Any, path: str) -> bytes:
     try:
         return bytes(loader._vault.decrypt(content))
     except AnsibleError:
-        raise CustodyError(
+        raise KeyStoreError(
             f"{path} is encrypted with Ansible Vault and cannot be decrypted: give its password with --ask-vault-pass or "
             "--vault-password-file"
         ) from None
@@ -40,6 +40,6 @@ def with_decrypted_files(loader: t.Any, options: t.Mapping[str, t.Any]) -> dict[
     for name in OPTIONS:
         path = os.path.join(loader.get_basedir(), os.path.expanduser(os.path.expandvars(str(options.get(name) or ""))))
         if is_vault_encrypted(path):
-            with contextlib.suppress(OSError, CustodyError):
+            with contextlib.suppress(OSError, KeyStoreError):
                 files[os.path.realpath(path)] = base64.b64encode(read(loader, path)).decode()
     return {**options, "decrypted_files": files} if files else dict(options)

@@ -11,7 +11,7 @@ import typing as t
 
 
 @dataclasses.dataclass(frozen=True)
-class Stored:
+class StoredKeys:
     """The places of keys on this controller. Each is empty if there is nothing."""
 
     shares: str = ""
@@ -22,7 +22,7 @@ class Stored:
     unused_seal_key: str = ""  # The inventory no longer asks for it.
 
 
-def backups(stored: Stored, seal_type: str) -> list[str]:
+def backups(stored: StoredKeys, seal_type: str) -> list[str]:
     """Return a line for each thing to back up, with what is lost without it."""
     automatic = seal_type not in ("", "shamir")
     opens = "no server can be unsealed and no snapshot can be opened"
@@ -55,7 +55,7 @@ def after_migration(disabled_seals: t.Iterable[str], seal_type: str) -> list[str
     ]
 
 
-def verdict(stored: Stored, proofs: t.Mapping[str, t.Any], held_by_others: bool) -> tuple[list[str], str]:
+def verdict(stored: StoredKeys, proofs: t.Mapping[str, t.Any], held_by_others: bool) -> tuple[list[str], str]:
     """Return the lines about the result of raft_keys_info, and the error with which the run has to fail, if any."""
     if proofs.get("failed"):
         return [f"WARNING: the stored keys are not proven: {proofs['msg']}"], ""

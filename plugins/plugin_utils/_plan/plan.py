@@ -13,15 +13,15 @@ import time
 import typing as t
 
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.hosts import Member, refuse_taken
-from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.paths import Places
+from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.paths import ControllerPaths
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.unmanaged import group_of, refusal
-from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.values import Given, Variables, absolute, flag
+from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.values import RunVariables, Variables, absolute, flag
 
 RETIRED = "holdfast_retired"
 TURN = 30  # seconds; a restart begins a few seconds after the look at the others
 TURN_OF_A_REBOOT = 60
 Ask = t.Callable[..., t.Dict[str, t.Any]]  # runs a module on the controller, with its options, and returns its result
-Found = t.Dict[str, t.Any]
+PlanResult = t.Dict[str, t.Any]
 
 
 @dataclasses.dataclass(frozen=True)
@@ -30,7 +30,7 @@ class Plan:
     fewer than the group with --limit; C(called): those that did at the beginning."""
 
     playbook: str
-    given: Given
+    given: RunVariables
     groups: t.Mapping[str, t.Sequence[str]]
     hostvars: t.Mapping[str, Variables]
     here: t.Sequence[str]
@@ -65,8 +65,8 @@ class Plan:
         return refusal(self.group, self.given.text("holdfast_group") or self.release, self.service, installs)
 
     @functools.cached_property
-    def places(self) -> Places:
-        return Places.of(self.given, self.name, not self.foreign(installs=True), self.environment)
+    def places(self) -> ControllerPaths:
+        return ControllerPaths.of(self.given, self.name, not self.foreign(installs=True), self.environment)
 
     @functools.cached_property
     def removed(self) -> list[str]:
@@ -140,14 +140,14 @@ class Plan:
         """With postgresql the values are in a database, and Raft says which server serves (ha_storage)."""
         return self.given.text("holdfast_storage", "raft") != "raft"
 
-    def api(self, kept: bool = False) -> Found:
+    def api(self, kept: bool = False) -> PlanResult:
         """What the modules that ask the API take (holdfast_api), but for a token that is a variable. C(kept): with the token that is kept
         with the unseal shares."""
         keys = self.places.keys.together() if kept else self.places.keys
         places = {name: value for name, value in dataclasses.asdict(keys).items() if name != "apart"}
         return {"url": [member.url for member in self.members.values()], "ca_cert": self.places.certificates.trusted, **places}
 
-    def described(self) -> Found:
+    def described(self) -> PlanResult:
         """For the playbooks, as plain data."""
         return {
             "made": time.time(),  # the newest one counts, where a host could not be reached
@@ -172,7 +172,7 @@ class Plan:
             "in_database": self.in_database,
         }
 
-    def named(self, called: t.Mapping[str, str]) -> Found:
+    def named(self, called: t.Mapping[str, str]) -> PlanResult:
         """The members by host, and addresses and hosts by node_id. C(called): the node_id that a host has in its cluster, where that is
         known to be another one."""
         members = {host: {**dataclasses.asdict(member), **self._side(host)} for host, member in self.members.items()}
@@ -184,7 +184,7 @@ class Plan:
             "host_of": {member["node_id"]: host for host, member in members.items()},
         }
 
-    def _side(self, host: str) -> Found:
+    def _side(self, host: str) -> PlanResult:
         """Of a host: the file with which runs take turns, and whether tasks there become another user."""
         values = self.hostvars[host]
         configuration = (values.get("_holdfast_node_seen") or {}).get("configuration")

@@ -8,10 +8,10 @@ from __future__ import annotations
 
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Ask, Found, Plan
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Ask, Plan, PlanResult
 from ansible_collections.holdfast.raft.plugins.plugin_utils._steps import build, clean, rekey, show, shrink, snapshot
 
-Step = t.Callable[[Plan, Ask, Found], Found]
+Step = t.Callable[[Plan, Ask, PlanResult], PlanResult]
 STEPS: dict[tuple[str, str], Step] = {
     **{(playbook, "plan"): build.build for playbook in ("build", "grow", "rotate_certificates")},
     ("rolling_restart", "plan"): build.rolling_restart,

@@ -14,12 +14,12 @@ from ansible_collections.holdfast.raft.plugins.module_utils._products import KIN
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.hosts import surveyed
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.unmanaged import unit_fault
 from ansible_collections.holdfast.raft.plugins.plugin_utils._lock import holder
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import TURN, TURN_OF_A_REBOOT, Ask, Found, Plan
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import TURN, TURN_OF_A_REBOOT, Ask, Plan, PlanResult
 
 PKI = ("ca_common_name", "ca_valid_days", "valid_days", "renew_before_days")  # variables of the role holdfast_pki that count here too
 
 
-def build(plan: Plan, ask: Ask, _earlier: Found) -> Found:
+def build(plan: Plan, ask: Ask, _earlier: PlanResult) -> PlanResult:
     """Also for grow, upgrade and rotate_certificates. Raises RaftError when the run could not be finished."""
     pki = _pki(plan) if plan.places.certificates.kept else {}
     restart = plan.given.flag("holdfast_restart", True)
@@ -48,7 +48,7 @@ def _audited(plan: Plan, initialized: bool) -> bool:
     return asked and (initialized or not (plan.leave_sealed or plan.check_mode))
 
 
-def _seal_key_due(plan: Plan, found: Found) -> bool:
+def _seal_key_due(plan: Plan, found: PlanResult) -> bool:
     """Return True if the static seal key has to be made. Raise RaftError if the servers may have another one already."""
     if not plan.seal_key or os.path.isfile(plan.seal_key):
         return False
@@ -61,7 +61,7 @@ def _seal_key_due(plan: Plan, found: Found) -> bool:
     return True
 
 
-def rolling_restart(plan: Plan, ask: Ask, _earlier: Found) -> Found:
+def rolling_restart(plan: Plan, ask: Ask, _earlier: PlanResult) -> PlanResult:
     """All servers restart. Raises RaftError when something has to be done before."""
     service, reboots = plan.service, plan.reboots
     for host in plan.here if service else ():
@@ -88,7 +88,7 @@ def rolling_restart(plan: Plan, ask: Ask, _earlier: Found) -> Found:
     return {**_judged(plan, found), "way": "restart_service" if service else "restart"}
 
 
-def upgrade(plan: Plan, ask: Ask, _earlier: Found) -> Found:
+def upgrade(plan: Plan, ask: Ask, _earlier: PlanResult) -> PlanResult:
     """Before the snapshot that comes first. Raises RaftError when servers of others answer."""
     if not plan.release:  # else the build looks at the hosts first
         hosts = [surveyed(member, plan.hostvars[host], present=False) for host, member in plan.members.items()]
@@ -96,11 +96,11 @@ def upgrade(plan: Plan, ask: Ask, _earlier: Found) -> Found:
     return {"versions": ask("raft_info", token="", token_file="", token_command=[])["nodes"]}
 
 
-def _survey(plan: Plan) -> list[Found]:
+def _survey(plan: Plan) -> list[PlanResult]:
     return [surveyed(member, plan.hostvars[host], host in plan.here) for host, member in plan.members.items()]
 
 
-def _options(plan: Plan) -> Found:
+def _options(plan: Plan) -> PlanResult:
     """What both judgements need."""
     given, places, audit = plan.given, plan.places, plan.given.value("holdfast_audit")
     return {
@@ -125,7 +125,7 @@ def _servers(plan: Plan) -> list[str]:
     return sorted(set(filter(None, seen)))
 
 
-def new_cluster(plan: Plan) -> Found:
+def new_cluster(plan: Plan) -> PlanResult:
     """The options of its initialisation, as raft_preflight and raft_bootstrap have them."""
     return {
         "secret_shares": plan.given.number("holdfast_secret_shares", 5),
@@ -141,7 +141,7 @@ def _ca_key(plan: Plan) -> str:
     return f"{certificates.directory}/ca.key" if certificates.own_ca else ""
 
 
-def _pki(plan: Plan) -> Found:
+def _pki(plan: Plan) -> PlanResult:
     """The options of holdfast_pki."""
     given = plan.given
     wanted = {name: given.value(f"holdfast_pki_{name}") for name in PKI}
@@ -165,7 +165,7 @@ def rotated_after(plan: Plan) -> int:
     return 0 if plan.given.flag("holdfast_force") else 1
 
 
-def _judged(plan: Plan, found: Found) -> Found:
+def _judged(plan: Plan, found: PlanResult) -> PlanResult:
     """What both need to restart servers, and to end. Where nothing is installed, the server at an address is the one that is meant,
     whatever its name."""
     seconds = TURN_OF_A_REBOOT if plan.reboots else TURN
@@ -181,7 +181,7 @@ def _judged(plan: Plan, found: Found) -> Found:
     }
 
 
-def _membership(plan: Plan, found: Found) -> Found:
+def _membership(plan: Plan, found: PlanResult) -> PlanResult:
     """Who is initialised, unsealed and joined. Without keys there is nothing to be done at the API, or raft_preflight would have
     refused."""
     here = {host: member for host, member in plan.members.items() if host in plan.here}

@@ -11,16 +11,16 @@ import glob
 import os
 
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import RETIRED, Ask, Found, Plan
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import RETIRED, Ask, Plan, PlanResult
 
 
-def everybody(plan: Plan, _ask: Ask, _earlier: Found) -> Found:
+def everybody(plan: Plan, _ask: Ask, _earlier: PlanResult) -> PlanResult:
     """The hosts of the cluster, and those that have left it."""
     retired = [host for host in plan.leavers if host in plan.groups.get(RETIRED, ())]
     return {"everybody": list(dict.fromkeys([*plan.groups[plan.group], *retired]))}
 
 
-def clean(plan: Plan, ask: Ask, earlier: Found) -> Found:
+def clean(plan: Plan, ask: Ask, earlier: PlanResult) -> PlanResult:
     """Whose keys are here, as long as the servers can say so."""
     path = plan.places.keys.shares_file
     addresses = [member.url.rstrip("/") for member in plan.servers(plan.groups[plan.group]).values()]
@@ -39,7 +39,7 @@ def clean(plan: Plan, ask: Ask, earlier: Found) -> Found:
     }
 
 
-def forget(plan: Plan, ask: Ask, earlier: Found) -> Found:
+def forget(plan: Plan, ask: Ask, earlier: PlanResult) -> PlanResult:
     """What goes from the controller, after the servers. Raises RaftError while one still runs that needs the keys: one that another
     directory or group has, say."""
     # Nothing secret is sent.
@@ -71,7 +71,7 @@ def forget(plan: Plan, ask: Ask, earlier: Found) -> Found:
     }
 
 
-def _keys_of_snapshots(plan: Plan) -> list[Found]:
+def _keys_of_snapshots(plan: Plan) -> list[PlanResult]:
     """Return source and destination of each key file that snapshots on this controller need, and that is not saved yet."""
     places = plan.places
     if not any(glob.glob(f"{glob.escape(places.snapshots)}/**/*.{ending}", recursive=True) for ending in ("snap", "dump")):

@@ -17,14 +17,14 @@ from ansible import constants
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import is_vault_encrypted
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import command_line, key_summary, summary
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Ask, Found, Plan
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Ask, Plan, PlanResult
 from ansible_collections.holdfast.raft.plugins.plugin_utils._steps.shrink import leaving
 
 BUILDS = ("build", "grow", "rotate_certificates")
 PROVING = ("build", "grow", "rekey", "restore")  # The playbook upgrade runs build.
 
 
-def show(plan: Plan, ask: Ask, earlier: Found) -> Found:
+def show(plan: Plan, ask: Ask, earlier: PlanResult) -> PlanResult:
     """C(said): how the cluster is, and what to do next. C(shell): the file for a shell, where it would change."""
     info = earlier["info"] if earlier.get("settled") else _read(plan, ask)
     shell = _shell(plan, earlier) if plan.playbook in BUILDS and not plan.check_mode else ""
@@ -51,7 +51,7 @@ def show(plan: Plan, ask: Ask, earlier: Found) -> Found:
     }
 
 
-def rekeyed(plan: Plan, ask: Ask, _earlier: Found) -> Found:
+def rekeyed(plan: Plan, ask: Ask, _earlier: PlanResult) -> PlanResult:
     """Prove the keys after a rekey, whose token may not be allowed to read the membership. Raise RaftError for wrong ones."""
     lines, fault = _keys(plan, ask, ask("raft_info", token="", token_file="", token_command=[]))
     if fault:
@@ -59,11 +59,11 @@ def rekeyed(plan: Plan, ask: Ask, _earlier: Found) -> Found:
     return {"said": lines}
 
 
-def _keys(plan: Plan, ask: Ask, info: Found) -> tuple[list[str], str]:
+def _keys(plan: Plan, ask: Ask, info: PlanResult) -> tuple[list[str], str]:
     """Return the lines about keys, and the error for wrong ones. Playbooks that can change the keys prove them."""
     places = plan.places
     ca_key = f"{places.certificates.directory}/ca.key"
-    stored = key_summary.Stored(
+    stored = key_summary.StoredKeys(
         shares=places.keys.place if places.keys.shares_command or os.path.isfile(places.keys.shares_file) else "",
         seal_key=plan.seal_key if os.path.isfile(plan.seal_key) else "",
         previous_seal_key=plan.previous_seal_key if os.path.isfile(plan.previous_seal_key) else "",
@@ -86,14 +86,14 @@ def _keys(plan: Plan, ask: Ask, info: Found) -> tuple[list[str], str]:
     return [*verdict, *lines], fault
 
 
-def _read(plan: Plan, ask: Ask) -> Found:
+def _read(plan: Plan, ask: Ask) -> PlanResult:
     """Without the CA nothing can be verified, so no token may go out: the servers are only asked whether they are initialised."""
     if plan.places.certificates.known:
         return ask("raft_info")
     return ask("raft_info", ca_cert="", validate_certs=False, token="", token_file="", token_command=[])
 
 
-def _known(plan: Plan, info: Found, earlier: Found, has_shell: bool) -> summary.Run:
+def _known(plan: Plan, info: PlanResult, earlier: PlanResult, has_shell: bool) -> summary.Run:
     """What is known beside the state of the cluster. C(has_shell): there is a file for a shell, or will be."""
     members, api = earlier["members"], earlier["api"]
     named = leaving(info, members.values(), ())
@@ -126,7 +126,7 @@ def _program(plan: Plan) -> str:
     return path if os.path.isfile(path) else ""
 
 
-def _shell(plan: Plan, earlier: Found) -> str:
+def _shell(plan: Plan, earlier: PlanResult) -> str:
     """No secret is in it: the token is read from where it is kept."""
     api = earlier["api"]
     token_file = "" if is_vault_encrypted(api["token_file"]) else api["token_file"]  # A shell cannot read such a file.
@@ -138,7 +138,7 @@ def _shell(plan: Plan, earlier: Found) -> str:
         return text
 
 
-def _for_workflows(info: Found) -> Found:
+def _for_workflows(info: PlanResult) -> PlanResult:
     """For the jobs of AWX that come after this one."""
     data = {"holdfast_result_leader": info["leader"], "holdfast_result_members": [member["node_id"] for member in info["members"]]}
     return {"data": data, "per_host": False, "aggregate": True}

@@ -13,17 +13,17 @@ from ansible_collections.holdfast.raft.plugins.module_utils._api.models import C
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._raft import removal
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.values import Variables
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Ask, Found, Plan
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Ask, Plan, PlanResult
 
 Members = t.Iterable[t.Mapping[str, t.Any]]
 
 
-def everybody(plan: Plan, _ask: Ask, _earlier: Found) -> Found:
+def everybody(plan: Plan, _ask: Ask, _earlier: PlanResult) -> PlanResult:
     """The hosts of the group, and those that leave or have left."""
     return {"everybody": list(dict.fromkeys([*plan.groups[plan.group], *plan.leavers]))}
 
 
-def shrink(plan: Plan, ask: Ask, _earlier: Found) -> Found:
+def shrink(plan: Plan, ask: Ask, _earlier: PlanResult) -> PlanResult:
     """Raises RaftError when somebody else might leave than who is meant."""
     everybody = [vars(member) for member in plan.servers(plan.groups[plan.group]).values()]
     going = plan.servers(host for host in plan.leavers if host not in plan.wanted)
@@ -52,7 +52,7 @@ def shrink(plan: Plan, ask: Ask, _earlier: Found) -> Found:
     }
 
 
-def _not_wiped(plan: Plan, info: Found, found: removal.Leaving, wiped: list[str]) -> list[str]:
+def _not_wiped(plan: Plan, info: PlanResult, found: removal.RemovalPlan, wiped: list[str]) -> list[str]:
     """Return a warning for each member that leaves and whose host this run does not visit."""
     hosts = {node_id: host for host, node_id in found.called.items()}
     addresses = {member["node_id"]: member["address"] for member in info["members"]}
@@ -72,7 +72,7 @@ def _not_wiped(plan: Plan, info: Found, found: removal.Leaving, wiped: list[str]
     return warnings
 
 
-def leaving(info: Found, wanted: Members, going: Members, only: bool = False) -> removal.Leaving:
+def leaving(info: PlanResult, wanted: Members, going: Members, only: bool = False) -> removal.RemovalPlan:
     """Which members leave when the servers C(wanted) stay and C(going) go, from what raft_info has returned. C(only): nobody else
     leaves."""
     servers = [_made(Server, row) for row in info["members"]]

@@ -11,11 +11,11 @@ import re
 import time
 
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.paths import same_content
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Ask, Found, Plan
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Ask, Plan, PlanResult
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.validation import snapshot_given
 
 
-def snapshot(plan: Plan, ask: Ask, _earlier: Found) -> Found:
+def snapshot(plan: Plan, ask: Ask, _earlier: PlanResult) -> PlanResult:
     """The name has the identity of the cluster, since a new one may be called as one that is gone, and have its directory."""
     given, keep = snapshot_given(plan), plan.given.number("holdfast_snapshot_keep", 0)
     identity = ""
@@ -31,7 +31,7 @@ def snapshot(plan: Plan, ask: Ask, _earlier: Found) -> Found:
     }
 
 
-def older(_plan: Plan, _ask: Ask, earlier: Found) -> Found:
+def older(_plan: Plan, _ask: Ask, earlier: PlanResult) -> PlanResult:
     """The snapshots that are too many, by the names that this playbook gives, which sort by their time: those of other clusters, and those
     that somebody has named, stay."""
     stem, ending, keep = (earlier["older"][name] for name in ("stem", "ending", "keep"))
@@ -41,7 +41,7 @@ def older(_plan: Plan, _ask: Ask, earlier: Found) -> Found:
     return {"surplus": [f"{directory}/{name}" for name in found[:-keep]]}
 
 
-def restore(plan: Plan, ask: Ask, earlier: Found) -> Found:
+def restore(plan: Plan, ask: Ask, earlier: PlanResult) -> PlanResult:
     """Before and after: a token of its own may be another cluster's, or the data may not know it. Then the one is tried that is kept with
     the unseal shares. C(earlier): what this has returned before."""
     given, keys = plan.given, plan.places.keys
@@ -72,6 +72,6 @@ def restore(plan: Plan, ask: Ask, earlier: Found) -> Found:
     }
 
 
-def _place(api: Found) -> Found:
+def _place(api: PlanResult) -> PlanResult:
     """Of the token."""
     return {name: api[name] for name in ("token_file", "token_command")}

@@ -32,10 +32,10 @@ RAFT = "sys/storage/raft"
 def make_tls(directory: pathlib.Path) -> pathlib.Path:
     now = datetime.datetime.now(datetime.timezone.utc)
     ca = (str(directory / "ca.pem"), str(directory / "ca.key"))
-    pki_certificate.issue(pki_certificate.Place(*ca, "", ""), pki_certificate.Wanted("ca", "test CA", (), 30, 1), now)
+    pki_certificate.issue(pki_certificate.CertificatePaths(*ca, "", ""), pki_certificate.CertificateSpec("ca", "test CA", (), 30, 1), now)
     for name, names in (("server", ("DNS:localhost", "IP:127.0.0.1")), ("named", ("DNS:holdfast.test",))):
-        place = pki_certificate.Place(str(directory / f"{name}.pem"), str(directory / f"{name}.key"), *ca)
-        pki_certificate.issue(place, pki_certificate.Wanted("server", name, names, 30, 1), now)
+        place = pki_certificate.CertificatePaths(str(directory / f"{name}.pem"), str(directory / f"{name}.key"), *ca)
+        pki_certificate.issue(place, pki_certificate.CertificateSpec("server", name, names, 30, 1), now)
     return directory
 
 

@@ -5,13 +5,13 @@ from __future__ import annotations
 
 import re
 
-from holdfast.audit.types import Device
+from holdfast.audit.types import DeviceConfig
 from holdfast.core.core import HoldfastCore
 from holdfast.core.request import Namespaces, Request
 from holdfast.core.router import Route
 from holdfast.logical import fields
 from holdfast.logical.path_spec import Parameter
-from holdfast.logical.response import Answer, ApiError, Operation
+from holdfast.logical.response import ApiError, Operation, Response
 
 _READ, _UPDATE, _DELETE = Operation.READ, Operation.UPDATE, Operation.DELETE
 _HEADER = re.compile(r"[\w!#$%&'*+.^`|~-]{1,200}", re.ASCII)
@@ -22,15 +22,15 @@ def _path(request: Request) -> str:
     return request.params["path"].strip("/") + "/"
 
 
-async def _list(core: HoldfastCore, _: Request) -> Answer:
+async def _list(core: HoldfastCore, _: Request) -> Response:
     names = ("description", "local", "options", "path", "type")
     listed = {entry.path: {name: getattr(entry, name) for name in names} for entry in core.unsealed().audit.entries}
-    return Answer(listed, top_level=True)
+    return Response(listed, top_level=True)
 
 
 async def _enable(core: HoldfastCore, request: Request) -> None:
     data = request.data
-    device = Device(
+    device = DeviceConfig(
         _path(request),
         fields.string(data, "type"),
         fields.string(data, "description"),
@@ -44,27 +44,27 @@ async def _disable(core: HoldfastCore, request: Request) -> None:
     await core.unsealed().audit.disable(_path(request))
 
 
-async def _hash(core: HoldfastCore, request: Request) -> Answer:
+async def _hash(core: HoldfastCore, request: Request) -> Response:
     text = fields.string(request.data, "input")
     if not text:
         raise ApiError(400, 'the "input" parameter is empty')
     salt = core.unsealed().audit.salt(_path(request))
     if salt is None:
         raise ApiError(400, f'unknown audit backend "{_path(request)}"')
-    return Answer({"hash": salt.hash(text)}, top_level=True)
+    return Response({"hash": salt.hash(text)}, top_level=True)
 
 
-async def _headers(core: HoldfastCore, _: Request) -> Answer:
+async def _headers(core: HoldfastCore, _: Request) -> Response:
     listed = {name: {"hmac": hashed} for name, hashed in core.audit.point.headers.items()}
-    return Answer({"headers": listed}, top_level=True)
+    return Response({"headers": listed}, top_level=True)
 
 
-async def _read_header(core: HoldfastCore, request: Request) -> Answer:
+async def _read_header(core: HoldfastCore, request: Request) -> Response:
     name = request.params["header"]
     hashed = core.audit.point.headers.get(name.lower())
     if hashed is None:
         raise ApiError(400, "Could not find header in config")
-    return Answer({name: {"hmac": hashed}}, top_level=True)
+    return Response({name: {"hmac": hashed}}, top_level=True)
 
 
 async def _write_header(core: HoldfastCore, request: Request) -> None:

@@ -5,11 +5,11 @@ from __future__ import annotations
 
 from holdfast.api.status import health_status
 from holdfast.core.core import HoldfastCore
-from holdfast.core.request import Form, Namespaces, Request, Token, Where
+from holdfast.core.request import AuthRequirement, BodyFormat, Namespaces, Request, ServedBy
 from holdfast.core.router import Route
 from holdfast.logical import fields
 from holdfast.logical.path_spec import Parameter
-from holdfast.logical.response import Answer, ApiError, Operation
+from holdfast.logical.response import ApiError, Operation, Response
 
 _DEFAULTS = {
     "activecode": 200,
@@ -20,7 +20,7 @@ _DEFAULTS = {
 }
 
 
-async def _health(core: HoldfastCore, request: Request) -> Answer:
+async def _health(core: HoldfastCore, request: Request) -> Response:
     """Query codes replace the statuses, `standbyok` makes a standby count as active."""
     query = request.query_values()
     codes = {name: _code(query[name][0]) if name in query else default for name, default in _DEFAULTS.items()}
@@ -31,7 +31,7 @@ async def _health(core: HoldfastCore, request: Request) -> Answer:
     if as_active:
         codes["standbycode"] = codes["activecode"]
     body = health_status(core)
-    return Answer(body, status=codes[_state(body, core.removed())])
+    return Response(body, status=codes[_state(body, core.removed())])
 
 
 def _state(body: dict[str, object], removed: bool) -> str:
@@ -56,10 +56,10 @@ ROUTES = (
         "sys/health",
         {Operation.READ: _health, Operation.HEADER: _health},
         "The state of this server, as an HTTP status.",
-        where=Where.HERE,
-        token=Token.NONE,
+        served_by=ServedBy.HERE,
+        token=AuthRequirement.NONE,
         namespaces=Namespaces.ROOT_ONLY,
-        form=Form.BARE,
+        form=BodyFormat.BARE,
         parameters=(
             Parameter("standbyok", "bool", "A standby counts as active."),
             *(Parameter(name, "int", f"Status instead of {status}.") for name, status in _DEFAULTS.items()),

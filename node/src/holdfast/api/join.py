@@ -5,28 +5,28 @@ from __future__ import annotations
 
 from holdfast.cluster.challenger import Challenger
 from holdfast.core.core import HoldfastCore
-from holdfast.core.request import Form, Namespaces, Request, Token, Where
+from holdfast.core.request import AuthRequirement, BodyFormat, Namespaces, Request, ServedBy
 from holdfast.core.router import SMALL, Route
-from holdfast.logical.path_spec import CERTIFICATES, Parameter
-from holdfast.logical.response import Answer, ApiError, Operation, unsupported_path
+from holdfast.logical.path_spec import MAX_PEM_CHARS, Parameter
+from holdfast.logical.response import ApiError, Operation, Response, unsupported_path
 
 _READ, _UPDATE = Operation.READ, Operation.UPDATE
 
 
-async def _join(core: HoldfastCore, request: Request) -> Answer:
-    return Answer(await core.join(request.data))
+async def _join(core: HoldfastCore, request: Request) -> Response:
+    return Response(await core.join(request.data))
 
 
-async def _status(core: HoldfastCore, _: Request) -> Answer:
-    return Answer(core.join_status())
+async def _status(core: HoldfastCore, _: Request) -> Response:
+    return Response(core.join_status())
 
 
-async def _bootstrap(core: HoldfastCore, _: Request) -> Answer:
+async def _bootstrap(core: HoldfastCore, _: Request) -> Response:
     await core.bootstrap()
-    return Answer()
+    return Response()
 
 
-async def _no_bootstrap(_: HoldfastCore, __: Request) -> Answer:
+async def _no_bootstrap(_: HoldfastCore, __: Request) -> Response:
     raise ApiError(400)
 
 
@@ -37,12 +37,12 @@ def _challenger(core: HoldfastCore) -> Challenger:
     return challenger
 
 
-async def _challenge(core: HoldfastCore, request: Request) -> Answer:
-    return Answer(await _challenger(core).challenge(request.data))
+async def _challenge(core: HoldfastCore, request: Request) -> Response:
+    return Response(await _challenger(core).challenge(request.data))
 
 
-async def _answer(core: HoldfastCore, request: Request) -> Answer:
-    return Answer(await _challenger(core).accept(request.data))
+async def _answer(core: HoldfastCore, request: Request) -> Response:
+    return Response(await _challenger(core).accept(request.data))
 
 
 _SERVER_ID = Parameter("server_id", help="node_id of the server that joins.")
@@ -54,10 +54,10 @@ ROUTES = (
         "sys/storage/raft/join",
         {_UPDATE: _join},
         "Have this server join a cluster.",
-        where=Where.HERE,
-        token=Token.NONE,
+        served_by=ServedBy.HERE,
+        token=AuthRequirement.NONE,
         namespaces=Namespaces.ROOT_ONLY,
-        form=Form.BARE,
+        form=BodyFormat.BARE,
         struct="JoinRequest",
         parameters=(
             Parameter(
@@ -67,10 +67,10 @@ ROUTES = (
             Parameter("auto_join_scheme", help="http or https."),
             Parameter("auto_join_port", "uint", "Port of the servers that are found, where the search names none."),
             Parameter(
-                "leader_ca_cert", help="PEM of the CA that signed the leader's certificate.", longest=CERTIFICATES
+                "leader_ca_cert", help="PEM of the CA that signed the leader's certificate.", longest=MAX_PEM_CHARS
             ),
-            Parameter("leader_client_cert", help="PEM of a client certificate.", longest=CERTIFICATES),
-            Parameter("leader_client_key", help="PEM of its key.", longest=CERTIFICATES),
+            Parameter("leader_client_cert", help="PEM of a client certificate.", longest=MAX_PEM_CHARS),
+            Parameter("leader_client_key", help="PEM of its key.", longest=MAX_PEM_CHARS),
             Parameter("leader_tls_servername", help="The name that the leader's certificate must have."),
             Parameter("retry", "bool", "Answer at once, and go on trying in the background until it works."),
             Parameter("non_voter", "bool", "Join as a permanent non-voter."),
@@ -80,25 +80,25 @@ ROUTES = (
         "sys/storage/raft/join-status",
         {_READ: _status},
         "How far the join of this server is, in classes that tell nothing of the network.",
-        where=Where.HERE,
-        token=Token.NONE,
+        served_by=ServedBy.HERE,
+        token=AuthRequirement.NONE,
         namespaces=Namespaces.ROOT_ONLY,
-        form=Form.BARE,
+        form=BodyFormat.BARE,
     ),
     Route(
         "sys/storage/raft/bootstrap",
         {_UPDATE: _bootstrap, **{op: _no_bootstrap for op in Operation if op not in (_UPDATE, Operation.HELP)}},
         "Form the cluster of servers whose data is in another storage (ha_storage).",
-        where=Where.HERE,
-        token=Token.NONE,
+        served_by=ServedBy.HERE,
+        token=AuthRequirement.NONE,
         namespaces=Namespaces.ROOT_ONLY,
-        form=Form.BARE,
+        form=BodyFormat.BARE,
     ),
     Route(
         "sys/storage/raft/bootstrap/challenge",
         {_UPDATE: _challenge},
         "Phase one of a join: a challenge that only the unseal key opens, for one server and its key.",
-        token=Token.NONE,
+        token=AuthRequirement.NONE,
         namespaces=Namespaces.ROOT_ONLY,
         limit=SMALL,
         parameters=(_SERVER_ID, _CLUSTER_ADDR, _CSR),
@@ -107,7 +107,7 @@ ROUTES = (
         "sys/storage/raft/bootstrap/answer",
         {_UPDATE: _answer},
         "Phase two of a join: the answer, for membership and a certificate.",
-        token=Token.NONE,
+        token=AuthRequirement.NONE,
         namespaces=Namespaces.ROOT_ONLY,
         limit=SMALL,
         parameters=(

@@ -11,15 +11,15 @@ from holdfast.core.request import Request
 from holdfast.core.router import Route
 from holdfast.logical import fields
 from holdfast.logical.path_spec import Parameter
-from holdfast.logical.response import Answer, ApiError, Operation
+from holdfast.logical.response import ApiError, Operation, Response
 
 _READ, _UPDATE = Operation.READ, Operation.UPDATE
 
 
-async def _status(core: HoldfastCore, _: Request) -> Answer:
+async def _status(core: HoldfastCore, _: Request) -> Response:
     barrier = core.unsealed().barrier
     active = barrier.keyring.active
-    return Answer(
+    return Response(
         {"encryptions": barrier.encryptions, "install_time": active.installed, "term": active.term}, top_level=True
     )
 
@@ -28,10 +28,10 @@ async def _rotate(core: HoldfastCore, _: Request) -> None:
     await core.unsealed().data_keys.rotate()
 
 
-async def _read_config(core: HoldfastCore, _: Request) -> Answer:
+async def _read_config(core: HoldfastCore, _: Request) -> Response:
     rotation = core.unsealed().barrier.keyring.rotation
     interval: Any = fields.format_duration(rotation.interval) if rotation.interval else 0
-    return Answer({"enabled": rotation.enabled, "interval": interval, "max_operations": rotation.max_operations})
+    return Response({"enabled": rotation.enabled, "interval": interval, "max_operations": rotation.max_operations})
 
 
 async def _write_config(core: HoldfastCore, request: Request) -> None:

@@ -9,13 +9,13 @@ from holdfast.core.request import Request
 from holdfast.core.router import Route
 from holdfast.logical import fields
 from holdfast.logical.path_spec import Parameter
-from holdfast.logical.response import Answer, Operation
+from holdfast.logical.response import Operation, Response
 
 
-async def _list(core: HoldfastCore, request: Request) -> Answer:
-    opened, wanted = core.unsealed(), fields.string(request.data, "mount_accessor")
-    entries = [mount.entry for mount in opened.mounts.auth.values() if wanted in ("", mount.entry.accessor)]
-    found = [(entry.accessor, await opened.logins.locked.of(entry)) for entry in entries]
+async def _list(core: HoldfastCore, request: Request) -> Response:
+    state, wanted = core.unsealed(), fields.string(request.data, "mount_accessor")
+    entries = [mount.entry for mount in state.mounts.auth.values() if wanted in ("", mount.entry.accessor)]
+    found = [(entry.accessor, await state.logins.locked.of(entry)) for entry in entries]
     mounts = [
         {"mount_accessor": accessor, "counts": len(aliases), "alias_identifiers": aliases}
         for accessor, aliases in sorted(found, key=lambda item: -len(item[1]))
@@ -23,12 +23,12 @@ async def _list(core: HoldfastCore, request: Request) -> Answer:
     ]
     total = sum(len(aliases) for _, aliases in found)
     namespace = {"namespace_id": "root", "namespace_path": "", "counts": total, "mount_accessors": mounts}
-    return Answer({"by_namespace": [namespace], "total": total})
+    return Response({"by_namespace": [namespace], "total": total})
 
 
 async def _unlock(core: HoldfastCore, request: Request) -> None:
-    opened, accessor, alias = core.unsealed(), request.params["mount_accessor"], request.params["alias_identifier"]
-    await opened.logins.locked.unlock(accessor, identifier(alias))
+    state, accessor, alias = core.unsealed(), request.params["mount_accessor"], request.params["alias_identifier"]
+    await state.logins.locked.unlock(accessor, identifier(alias))
 
 
 ROUTES = (

@@ -7,11 +7,11 @@ import json
 
 from holdfast.core.core import HoldfastCore
 from holdfast.core.errors import sealed
-from holdfast.core.request import Form, Namespaces, Request, Token, Where
+from holdfast.core.request import AuthRequirement, BodyFormat, Namespaces, Request, ServedBy
 from holdfast.core.router import Route
-from holdfast.eventloop.time_slice import Turns
+from holdfast.eventloop.time_slice import TimeSlicer
 from holdfast.logical.path_spec import Parameter
-from holdfast.logical.response import Answer, Operation
+from holdfast.logical.response import Operation, Response
 from holdfast.telemetry.metrics_formats import as_json, as_prometheus
 
 _PROMETHEUS = "prometheus"
@@ -27,13 +27,13 @@ def _wanted(request: Request) -> str:
     return request.query_values().get("format", [""])[0] or (_PROMETHEUS if scraper else "")
 
 
-def _refused(text: str) -> Answer:
-    return Answer(status=400, raw=(b"text/plain", text.encode()))
+def _refused(text: str) -> Response:
+    return Response(status=400, raw=(b"text/plain", text.encode()))
 
 
-async def _metrics(core: HoldfastCore, request: Request) -> Answer:
+async def _metrics(core: HoldfastCore, request: Request) -> Response:
     # A sealed server lets everybody through to here, for it cannot judge a token; and it may have been unsealed since.
-    if request.asks is not Token.NONE and request.client is None:
+    if request.auth_requirement is not AuthRequirement.NONE and request.client is None:
         raise sealed()
     wanted, metrics = _wanted(request), core.metrics
     if wanted not in _FORMS:
@@ -43,8 +43,8 @@ async def _metrics(core: HoldfastCore, request: Request) -> Answer:
     content_type, write = _FORMS[wanted]
     async with metrics.one_at_a_time:
         scrape = await metrics.scrape()
-        with Turns() as rest:
-            return Answer(raw=(content_type, await write(scrape, rest)))
+        with TimeSlicer() as rest:
+            return Response(raw=(content_type, await write(scrape, rest)))
 
 
 ROUTES = (
@@ -52,12 +52,12 @@ ROUTES = (
         "sys/metrics",
         {Operation.READ: _metrics},
         "The figures of this server, as JSON or for Prometheus.",
-        where=Where.HERE,
+        served_by=ServedBy.HERE,
         namespaces=Namespaces.ROOT_ONLY,
-        form=Form.BARE,
+        form=BodyFormat.BARE,
         parameters=(Parameter("format", help='"prometheus" for the text that Prometheus reads.'),),
-        unless="disallow_metrics",
+        disabled_by="disallow_metrics",
         closed=(403, "metrics endpoint is disabled for this listener"),
-        token_unless="unauthenticated_metrics_access",  # noqa: S106
+        unauthenticated_by="unauthenticated_metrics_access",
     ),
 )

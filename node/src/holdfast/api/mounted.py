@@ -8,40 +8,40 @@ from dataclasses import replace
 from holdfast.auth.types import AuthMethod, AuthRequest
 from holdfast.core.core import HoldfastCore
 from holdfast.core.mounts.table import Mount
-from holdfast.core.pipeline.mount_request import narrowed
+from holdfast.core.pipeline.mount_request import to_mount_request
 from holdfast.core.request import Request
 from holdfast.core.router import SMALL, Handler, Route
-from holdfast.logical.response import Answer, ApiError, Operation, unsupported_path
+from holdfast.logical.response import ApiError, Operation, Response, unsupported_path
 from holdfast.storage.space_freeing import makes_room
 
 
-async def _read(_: HoldfastCore, request: Request) -> Answer | None:
+async def _read(_: HoldfastCore, request: Request) -> Response | None:
     mount = request.mount
     if mount is None or mount.engine is None:
         raise _nothing_there(request, mount)
-    return await mount.engine.handle(narrowed(request, mount, request.client))
+    return await mount.engine.handle(to_mount_request(request, mount, request.client))
 
 
-async def _write(core: HoldfastCore, request: Request) -> Answer | None:
-    opened, client = core.unsealed(), request.client
-    mount = request.mount and opened.mounts.now(request.mount.entry)  # it may be gone since the policies were asked
+async def _write(core: HoldfastCore, request: Request) -> Response | None:
+    state, client = core.unsealed(), request.client
+    mount = request.mount and state.mounts.now(request.mount.entry)  # it may be gone since the policies were asked
     if mount is None or mount.engine is None:
-        if mount is None and opened.mounts.locate(request.path)[0] is not None:
+        if mount is None and state.mounts.locate(request.path)[0] is not None:
             raise ApiError(409, "the mount of this path was changed by another request; try again")
         raise _nothing_there(request, mount)
-    asked, own = narrowed(request, mount, client), mount.entry.type == "cubbyhole"
+    asked, own = to_mount_request(request, mount, client), mount.entry.type == "cubbyhole"
     writer = asked.owner if own else mount.entry.uuid
-    opened.mounts.running.begin(writer)
+    state.mounts.running.begin(writer)
     try:
         # Who removes the token has seen this write by now, or has removed it before.
-        if own and client is not None and not await opened.tokens.stored(client):
+        if own and client is not None and not await state.tokens.stored(client):
             raise ApiError(403, "permission denied")
         if client is None and isinstance(mount.engine, AuthMethod) and isinstance(asked, AuthRequest):
-            request.login = await opened.logins.login(mount, mount.engine, asked)
+            request.login = await state.logins.login(mount, mount.engine, asked)
             return request.login
         return await mount.engine.handle(asked)
     finally:
-        opened.mounts.running.end(writer)
+        state.mounts.running.end(writer)
 
 
 def _nothing_there(request: Request, mount: Mount | None) -> ApiError:
@@ -57,8 +57,8 @@ def _follows(core: HoldfastCore, request: Request) -> bool:
 
 
 def _is_login(core: HoldfastCore, request: Request) -> bool:
-    inner = core.unsealed().mounts.locate(request.path)[1]
-    return inner is not None and inner.login
+    mount_route = core.unsealed().mounts.locate(request.path)[1]
+    return mount_route is not None and mount_route.login
 
 
 _HANDLERS: dict[Operation, Handler] = {
@@ -80,4 +80,4 @@ ROUTES = (
     _row("auth/token/*path", "A path of the mount of tokens."),
     replace(_row("auth/*path", "A path of a mounted auth method."), open=_is_login, open_limit=SMALL),
 )
-MOUNTS = replace(_row("*path", "A path of a mounted secret engine."), commits=True, follows=_follows)
+MOUNTS = replace(_row("*path", "A path of a mounted secret engine."), commits=True, standby_readable=_follows)

@@ -12,14 +12,14 @@ from holdfast.core.core import HoldfastCore
 from holdfast.core.mounts.entry import BUILT_IN, MountEntry
 from holdfast.core.mounts.table import Mount
 from holdfast.core.policy.acl import Acl
-from holdfast.core.request import Request, Token
+from holdfast.core.request import AuthRequirement, Request
 from holdfast.core.router import Route
 from holdfast.core.upgrade_guard import needs_format
 from holdfast.engines.registry import ENGINES
-from holdfast.eventloop.time_slice import Turns
+from holdfast.eventloop.time_slice import TimeSlicer
 from holdfast.logical import fields
 from holdfast.logical.path_spec import Parameter
-from holdfast.logical.response import Answer, ApiError, Operation
+from holdfast.logical.response import ApiError, Operation, Response
 
 _READ, _UPDATE, _DELETE = Operation.READ, Operation.UPDATE, Operation.DELETE
 _TO_ANYBODY = ("type", "description", "options")  # of a mount that is visible without a token
@@ -39,16 +39,16 @@ def _path(request: Request) -> str:
     return request.params["path"].rstrip("/") + "/"
 
 
-async def _list(core: HoldfastCore, request: Request) -> Answer:
+async def _list(core: HoldfastCore, request: Request) -> Response:
     table = _table(core, request)
-    return Answer({path: table[path].entry.info() for path in sorted(table)}, top_level=True)
+    return Response({path: table[path].entry.info() for path in sorted(table)}, top_level=True)
 
 
-async def _read(core: HoldfastCore, request: Request) -> Answer:
+async def _read(core: HoldfastCore, request: Request) -> Response:
     mount = _table(core, request).get(_path(request))
     if mount is None:
         raise ApiError(400, f"No {'auth engine' if _of_auth(request) else 'secret engine mount'} at {_path(request)}")
-    return Answer(mount.entry.info(), top_level=True)
+    return Response(mount.entry.info(), top_level=True)
 
 
 async def _enable(core: HoldfastCore, request: Request) -> None:
@@ -89,9 +89,9 @@ async def _disable(core: HoldfastCore, request: Request) -> None:
     await core.unsealed().mounts.disable(_path(request), auth=_of_auth(request))
 
 
-async def _ui_list(core: HoldfastCore, request: Request) -> Answer:
+async def _ui_list(core: HoldfastCore, request: Request) -> Response:
     mounts = core.unsealed().mounts
-    return Answer(
+    return Response(
         {
             "auth": await _shown(mounts.auth, "auth/", request.acl),
             "secret": await _shown(mounts.mounts, "", request.acl),
@@ -101,7 +101,7 @@ async def _ui_list(core: HoldfastCore, request: Request) -> Answer:
 
 async def _shown(table: Mapping[str, Mount], prefix: str, acl: Acl | None) -> dict[str, Any]:
     found = {}
-    with Turns() as rest:
+    with TimeSlicer() as rest:
         for path, mount in list(table.items()):
             await rest()  # a policy may have thousands of rules
             if mount.entry.config.get("listing_visibility") == "unauth" or (
@@ -112,7 +112,7 @@ async def _shown(table: Mapping[str, Mount], prefix: str, acl: Acl | None) -> di
     return found
 
 
-async def _ui_read(core: HoldfastCore, request: Request) -> Answer:
+async def _ui_read(core: HoldfastCore, request: Request) -> Response:
     path = request.params["path"]
     mount = core.unsealed().mounts.locate(path)[0]
     if mount is None or request.acl is None or not request.acl.touches(mount.entry.prefix):
@@ -121,7 +121,7 @@ async def _ui_read(core: HoldfastCore, request: Request) -> Answer:
             403,
             f'preflight capability check returned 403, please ensure client\'s policies grant access to path "{shown}"',
         )
-    return Answer({**mount.entry.info(), "path": mount.entry.path})
+    return Response({**mount.entry.info(), "path": mount.entry.path})
 
 
 _MOUNT = (
@@ -153,7 +153,9 @@ ROUTES = (
         "sys/internal/ui/mounts",
         {_READ: _ui_list},
         "The mounts that the token has any right in; without a token those that are visible to all.",
-        token=Token.OPTIONAL,
+        token=AuthRequirement.OPTIONAL,
     ),
-    Route("sys/internal/ui/mounts/*path", {_READ: _ui_read}, "The mount that a path lies in.", token=Token.VALID),
+    Route(
+        "sys/internal/ui/mounts/*path", {_READ: _ui_read}, "The mount that a path lies in.", token=AuthRequirement.VALID
+    ),
 )

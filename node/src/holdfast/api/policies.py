@@ -6,32 +6,32 @@ from __future__ import annotations
 from typing import Any
 
 from holdfast.core.core import HoldfastCore
-from holdfast.core.pipeline.mount_request import as_judged
+from holdfast.core.pipeline.mount_request import normalize_for_acl
 from holdfast.core.policy.acl import Acl
 from holdfast.core.policy.hcl import decode
 from holdfast.core.policy.store import Policy
 from holdfast.core.request import Request
 from holdfast.core.router import Route
-from holdfast.eventloop.time_slice import Turns
+from holdfast.eventloop.time_slice import TimeSlicer
 from holdfast.logical import fields
-from holdfast.logical.path_spec import STORED, Parameter
-from holdfast.logical.response import Answer, ApiError, Operation, wrapped
+from holdfast.logical.path_spec import STORAGE_LIMIT, Parameter
+from holdfast.logical.response import ApiError, Operation, Response, wrapped
 
 _READ, _UPDATE, _DELETE, _LIST = Operation.READ, Operation.UPDATE, Operation.DELETE, Operation.LIST
 
 
-async def _list_policies(core: HoldfastCore, request: Request) -> Answer:
+async def _list_policies(core: HoldfastCore, request: Request) -> Response:
     """Below a name: those that begin with it and a slash."""
     below = request.params["name"] + "/" if "name" in request.params else ""
     names = [name for name in await core.unsealed().policies.names() if name.startswith(below)]
     if not names:
         raise ApiError(404)
-    return Answer({"keys": names})
+    return Response({"keys": names})
 
 
-async def _read_policy(core: HoldfastCore, request: Request) -> Answer | None:
+async def _read_policy(core: HoldfastCore, request: Request) -> Response | None:
     policy = await core.unsealed().policies.get(request.params["name"])
-    return None if policy is None else Answer({"policy": policy.text, **_about(policy)})
+    return None if policy is None else Response({"policy": policy.text, **_about(policy)})
 
 
 def _about(policy: Policy) -> dict[str, Any]:
@@ -45,18 +45,18 @@ def _about(policy: Policy) -> dict[str, Any]:
     }
 
 
-async def _write_legacy(core: HoldfastCore, request: Request) -> Answer | None:
+async def _write_legacy(core: HoldfastCore, request: Request) -> Response | None:
     older = not request.data.get("policy") and bool(request.data.get("rules"))
     if older:
         request.data["policy"] = request.data["rules"]
     warnings = ["'rules' is deprecated, please use 'policy' instead"] if older else []
     warnings += await _store_policy(core, request)
-    return Answer(warnings=warnings) if warnings else None
+    return Response(warnings=warnings) if warnings else None
 
 
-async def _write_policy(core: HoldfastCore, request: Request) -> Answer | None:
+async def _write_policy(core: HoldfastCore, request: Request) -> Response | None:
     warnings = await _store_policy(core, request)
-    return Answer(warnings=warnings) if warnings else None
+    return Response(warnings=warnings) if warnings else None
 
 
 async def _store_policy(core: HoldfastCore, request: Request) -> list[str]:
@@ -73,51 +73,51 @@ async def _delete_policy(core: HoldfastCore, request: Request) -> None:
     await core.unsealed().policies.delete(request.params["name"])
 
 
-async def _list_legacy(core: HoldfastCore, _: Request) -> Answer:
+async def _list_legacy(core: HoldfastCore, _: Request) -> Response:
     names = await core.unsealed().policies.names()
-    return Answer({"keys": names, "policies": names}, top_level=True)
+    return Response({"keys": names, "policies": names}, top_level=True)
 
 
-async def _read_legacy(core: HoldfastCore, request: Request) -> Answer | None:
+async def _read_legacy(core: HoldfastCore, request: Request) -> Response | None:
     policy = await core.unsealed().policies.get(request.params["name"])
-    return None if policy is None else Answer({"rules": policy.text, **_about(policy)}, top_level=True)
+    return None if policy is None else Response({"rules": policy.text, **_about(policy)}, top_level=True)
 
 
-async def _capabilities_self(core: HoldfastCore, request: Request) -> Answer:
-    return await _judged(core, request.rights(), request.data)
+async def _capabilities_self(core: HoldfastCore, request: Request) -> Response:
+    return await _judged(core, request.permissions(), request.data)
 
 
-async def _capabilities(core: HoldfastCore, request: Request) -> Answer:
+async def _capabilities(core: HoldfastCore, request: Request) -> Response:
     entry = await core.unsealed().tokens.find(core.unsealed().tokens.salted(fields.string(request.data, "token")))
     if entry is None:
         raise ApiError(400, wrapped("invalid token"))
     return await _judged(core, await core.unsealed().policies.acl(entry.policies), request.data)
 
 
-async def _capabilities_accessor(core: HoldfastCore, request: Request) -> Answer:
+async def _capabilities_accessor(core: HoldfastCore, request: Request) -> Response:
     found = await core.unsealed().tokens.by_accessor(fields.string(request.data, "accessor"))
     if found is None:
         raise ApiError(400, wrapped("invalid accessor"))
     return await _judged(core, await core.unsealed().policies.acl(found[1].policies), request.data)
 
 
-async def _judged(core: HoldfastCore, acl: Acl, data: dict[str, Any]) -> Answer:
+async def _judged(core: HoldfastCore, acl: Acl, data: dict[str, Any]) -> Response:
     paths = fields.strings(data, "paths") or fields.strings(data, "path")
     if not paths:
         raise ApiError(400, "paths must be supplied")
     answer: dict[str, Any] = {}
-    with Turns() as rest:
+    with TimeSlicer() as rest:
         for path in paths:
             await rest()
-            rules, judged = as_judged(acl, path, *core.unsealed().mounts.locate(path)[:2])
+            rules, judged = normalize_for_acl(acl, path, *core.unsealed().mounts.locate(path)[:2])
             answer[path] = rules.capabilities(judged)
     if len(paths) == 1:
         answer["capabilities"] = answer[paths[0]]
-    return Answer(answer, top_level=True)
+    return Response(answer, top_level=True)
 
 
 _POLICY = (
-    Parameter("policy", help="The rules, in HCL or JSON, plain or in base64.", longest=STORED, normalize=decode),
+    Parameter("policy", help="The rules, in HCL or JSON, plain or in base64.", longest=STORAGE_LIMIT, normalize=decode),
     Parameter("cas", "int", "Store only if this is the current version; -1: only if there is none."),
     Parameter("cas_required", "bool", "Whether every later write must name cas."),
 )
@@ -146,7 +146,7 @@ ROUTES = (
             Parameter(
                 "rules",
                 help="The same as policy, by its older name.",
-                longest=STORED,
+                longest=STORAGE_LIMIT,
                 normalize=decode,
                 same_as="policy",
             ),

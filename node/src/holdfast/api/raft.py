@@ -9,14 +9,14 @@ from dataclasses import replace
 from datetime import UTC, datetime
 from typing import Any
 
-from holdfast.cluster.rotation import Rotation
+from holdfast.cluster.rotation import CaRotation
 from holdfast.core.core import HoldfastCore
 from holdfast.core.lifecycle.autopilot_config import AUTOPILOT_KEY, DURATIONS, autopilot_config, autopilot_dict
 from holdfast.core.request import Namespaces, Request
 from holdfast.core.router import Handler, Route
 from holdfast.logical import fields
 from holdfast.logical.path_spec import Parameter
-from holdfast.logical.response import Answer, ApiError, Operation, unsupported_path, wrapped
+from holdfast.logical.response import ApiError, Operation, Response, unsupported_path, wrapped
 from holdfast.storage.types import ABSENT, RaftMembership, Server
 
 _READ, _UPDATE = Operation.READ, Operation.UPDATE
@@ -30,7 +30,7 @@ def _cluster(core: HoldfastCore) -> RaftMembership:
     return core.cluster
 
 
-async def _configuration(core: HoldfastCore, _: Request) -> Answer:
+async def _configuration(core: HoldfastCore, _: Request) -> Response:
     servers = [
         {
             "address": server.address,
@@ -41,7 +41,7 @@ async def _configuration(core: HoldfastCore, _: Request) -> Answer:
         }
         for server in _cluster(core).servers()
     ]
-    return Answer({"config": {"index": 0, "servers": servers}})
+    return Response({"config": {"index": 0, "servers": servers}})
 
 
 def _server(core: HoldfastCore, node_id: str) -> Server | None:
@@ -67,7 +67,7 @@ def _only_voter(core: HoldfastCore, node_id: str) -> bool:
     return {server.node_id for server in _cluster(core).servers() if server.voter} == {node_id}
 
 
-async def _remove(core: HoldfastCore, request: Request) -> Answer | None:
+async def _remove(core: HoldfastCore, request: Request) -> Response | None:
     node_id = _server_id(request)
     dr_token = fields.string(request.data, "dr_operation_token")
     if _only_voter(core, node_id):
@@ -75,7 +75,7 @@ async def _remove(core: HoldfastCore, request: Request) -> Answer | None:
             400, f"need at least one voter in configuration: {node_id} is the last one and cannot be removed"
         )
     await _cluster(core).remove_server(node_id)
-    return Answer(warnings=[_NO_DR]) if dr_token else None
+    return Response(warnings=[_NO_DR]) if dr_token else None
 
 
 async def _promote(core: HoldfastCore, request: Request) -> None:
@@ -96,32 +96,32 @@ async def _demote(core: HoldfastCore, request: Request) -> None:
     await _cluster(core).demote(server.node_id)
 
 
-async def _read_upgrade(core: HoldfastCore, _: Request) -> Answer:
+async def _read_upgrade(core: HoldfastCore, _: Request) -> Response:
     cluster = _cluster(core)
     servers = {server.node_id: server.reads for server in cluster.servers()}
-    return Answer({"format": cluster.format, "next_format": min(servers.values()), "servers": servers})
+    return Response({"format": cluster.format, "next_format": min(servers.values()), "servers": servers})
 
 
 async def _finish_upgrade(core: HoldfastCore, _: Request) -> None:
     await _cluster(core).finish_upgrade()
 
 
-def _rotation(core: HoldfastCore) -> Rotation:
+def _rotation(core: HoldfastCore) -> CaRotation:
     _cluster(core)
     rotation = core.unsealed().rotation
     assert rotation is not None
     return rotation
 
 
-async def _read_tls(core: HoldfastCore, _: Request) -> Answer:
-    return Answer(_rotation(core).state())
+async def _read_tls(core: HoldfastCore, _: Request) -> Response:
+    return Response(_rotation(core).state())
 
 
 async def _rotate_tls(core: HoldfastCore, _: Request) -> None:
     await _rotation(core).begin()
 
 
-async def _state(core: HoldfastCore, _: Request) -> Answer | None:
+async def _state(core: HoldfastCore, _: Request) -> Response | None:
     state = _cluster(core).autopilot_state()
     if state is None:
         return None
@@ -153,11 +153,11 @@ async def _state(core: HoldfastCore, _: Request) -> Answer | None:
     non_voters = [server.node_id for server in state.servers if server.node_type == "non-voter"]
     if non_voters:
         data["non_voters"] = non_voters
-    return Answer(data)
+    return Response(data)
 
 
-async def _read_autopilot(core: HoldfastCore, _: Request) -> Answer:
-    return Answer(autopilot_dict(autopilot_config(await core.unsealed().barrier.get(AUTOPILOT_KEY))))
+async def _read_autopilot(core: HoldfastCore, _: Request) -> Response:
+    return Response(autopilot_dict(autopilot_config(await core.unsealed().barrier.get(AUTOPILOT_KEY))))
 
 
 async def _write_autopilot(core: HoldfastCore, request: Request) -> None:

@@ -8,13 +8,13 @@ import base64
 from typing import Any
 
 from holdfast.core.core import HoldfastCore
-from holdfast.core.request import Form, Namespaces, Request, Token, Where
+from holdfast.core.request import AuthRequirement, BodyFormat, Namespaces, Request, ServedBy
 from holdfast.core.router import SMALL, Handler, Route
-from holdfast.core.seal.rekey import Made, Rekey, Wanted, made_before
+from holdfast.core.seal.rekey import Rekey, RekeyConfig, RekeyResult, made_before
 from holdfast.core.seal.shares import check_length, parse_share
 from holdfast.logical import fields
-from holdfast.logical.path_spec import CERTIFICATES, Parameter
-from holdfast.logical.response import Answer, ApiError, Operation
+from holdfast.logical.path_spec import MAX_PEM_CHARS, Parameter
+from holdfast.logical.response import ApiError, Operation, Response
 
 _READ, _UPDATE, _DELETE = Operation.READ, Operation.UPDATE, Operation.DELETE
 _OPEN = "disable_unauthed_rekey_endpoints"
@@ -41,7 +41,7 @@ _STATE: dict[str, Any] = {
 }
 
 
-class _Shares:
+class _RekeyHandlers:
     """The handlers of one kind of shares. `bare`: in the older form, where no token has been shown."""
 
     def __init__(self, *, recovery: bool, bare: bool = False) -> None:
@@ -63,7 +63,7 @@ class _Shares:
                 raise ApiError(400, text)
         return fields.string(request.data, "nonce")
 
-    async def _state(self, core: HoldfastCore) -> Answer:
+    async def _state(self, core: HoldfastCore) -> Response:
         rekey = self._rekey(core)
         attempt = rekey.attempt
         state: dict[str, Any] = {"started": False, "t": 0, "n": 0, "required": await rekey.required()}
@@ -79,10 +79,10 @@ class _Shares:
                 **({"verification_nonce": attempt.verification} if attempt.verification or not self._bare else {}),
                 **({"pgp_fingerprints": attempt.fingerprints, "backup": wanted.backup} if wanted.pgp_keys else {}),
             }
-        return Answer(_STATE | state if self._bare else state)
+        return Response(_STATE | state if self._bare else state)
 
-    def _made(self, made: Made) -> Answer:
-        return Answer(
+    def _made(self, made: RekeyResult) -> Response:
+        return Response(
             {
                 "nonce": made.nonce,
                 "complete": True,
@@ -98,12 +98,12 @@ class _Shares:
             irreplaceable=bool(made.shares) and not made.verification,
         )
 
-    async def read(self, core: HoldfastCore, _: Request) -> Answer:
+    async def read(self, core: HoldfastCore, _: Request) -> Response:
         return await self._state(core)
 
-    async def begin(self, core: HoldfastCore, request: Request) -> Answer:
+    async def begin(self, core: HoldfastCore, request: Request) -> Response:
         data = request.data
-        wanted = Wanted(
+        wanted = RekeyConfig(
             fields.integer(data, "secret_shares"),
             fields.integer(data, "secret_threshold"),
             tuple(fields.strings(data, "pgp_keys") or ()),
@@ -116,12 +116,12 @@ class _Shares:
     async def cancel(self, core: HoldfastCore, _: Request) -> None:
         await self._rekey(core).cancel()
 
-    async def give(self, core: HoldfastCore, request: Request) -> Answer:
+    async def give(self, core: HoldfastCore, request: Request) -> Response:
         nonce = self._share(request)
         made = await self._rekey(core).add(parse_share(request.data), nonce, request.gone)
         return self._made(made) if made is not None else await self._state(core)
 
-    async def give_again(self, core: HoldfastCore, request: Request) -> Answer:
+    async def give_again(self, core: HoldfastCore, request: Request) -> Response:
         # An unsealed server can check a token and audit the request, so it has to.
         if not core.sealed() or (core.ha is not None and core.ha.leader() is not None):
             raise ApiError(400, "a server of this cluster is unsealed: repeat the request with the last share there")
@@ -135,11 +135,11 @@ class _Shares:
             )
         return self._made(made)
 
-    async def read_verification(self, core: HoldfastCore, _: Request) -> Answer:
+    async def read_verification(self, core: HoldfastCore, _: Request) -> Response:
         attempt = self._rekey(core).attempt
         if attempt is None:
             raise ApiError(400, "no rotation configuration found")
-        return Answer(
+        return Response(
             {
                 "nonce": attempt.verification,
                 "started": attempt.key is not None,
@@ -149,23 +149,23 @@ class _Shares:
             }
         )
 
-    async def show(self, core: HoldfastCore, request: Request) -> Answer:
+    async def show(self, core: HoldfastCore, request: Request) -> Response:
         nonce = self._share(request)
         if await self._rekey(core).verify(parse_share(request.data), nonce):
-            return Answer({"nonce": nonce, "complete": True})
+            return Response({"nonce": nonce, "complete": True})
         return await self.read_verification(core, request)
 
-    async def show_again(self, core: HoldfastCore, request: Request) -> Answer:
+    async def show_again(self, core: HoldfastCore, request: Request) -> Response:
         await self._rekey(core).verify_again()
         return await self.read_verification(core, request)
 
-    async def read_backup(self, core: HoldfastCore, _: Request) -> Answer:
+    async def read_backup(self, core: HoldfastCore, _: Request) -> Response:
         nonce, keys = await self._rekey(core).backup()
         texts = {
             owner: [base64.b64encode(bytes.fromhex(share)).decode() for share in shares]
             for owner, shares in keys.items()
         }
-        return Answer({"nonce": nonce, "keys": keys, "keys_base64": texts}, top_level=True)
+        return Response({"nonce": nonce, "keys": keys, "keys_base64": texts}, top_level=True)
 
     async def remove_backup(self, core: HoldfastCore, _: Request) -> None:
         await self._rekey(core).remove_backup()
@@ -178,7 +178,7 @@ async def _new_root_key(core: HoldfastCore, _: Request) -> None:
 _WANTED = (
     Parameter("secret_shares", "int", "How many shares there are to be."),
     Parameter("secret_threshold", "int", "How many of them are needed."),
-    Parameter("pgp_keys", "[]string", "A public PGP key (base64) for each share.", CERTIFICATES),
+    Parameter("pgp_keys", "[]string", "A public PGP key (base64) for each share.", MAX_PEM_CHARS),
     Parameter("backup", "bool", "Keep the encrypted shares."),
     Parameter("require_verification", "bool", "The new shares are valid when enough of them have been shown."),
 )
@@ -189,7 +189,7 @@ _SHARE = (
 
 
 def _routes(path: str, shares: str, *, recovery: bool, bare: bool) -> list[Route]:
-    of = _Shares(recovery=recovery, bare=bare)
+    of = _RekeyHandlers(recovery=recovery, bare=bare)
     rows: tuple[tuple[str, str, dict[Operation, Handler], tuple[Parameter, ...]], ...] = (
         (
             "init",
@@ -217,13 +217,13 @@ def _routes(path: str, shares: str, *, recovery: bool, bare: bool) -> list[Route
             f"{path}/{name}",
             handlers,
             f"{summary} Without a token, where the listener allows it.",
-            token=Token.NONE,
+            token=AuthRequirement.NONE,
             namespaces=Namespaces.ROOT_ONLY,
-            form=Form.BARE,
-            limit=SMALL if more is _SHARE else CERTIFICATES,
+            form=BodyFormat.BARE,
+            limit=SMALL if more is _SHARE else MAX_PEM_CHARS,
             struct="RekeyRequest" if more is _WANTED else "RekeyUpdateRequest",
             parameters=more,
-            unless=_OPEN,
+            disabled_by=_OPEN,
             after_failure=_REPEAT if name == "update" else "",
         )
         for name, summary, handlers, more in rows
@@ -231,7 +231,7 @@ def _routes(path: str, shares: str, *, recovery: bool, bare: bool) -> list[Route
 
 
 def _backup(path: str, *, recovery: bool) -> Route:
-    handlers = _Shares(recovery=recovery)
+    handlers = _RekeyHandlers(recovery=recovery)
     return Route(
         path,
         {_READ: handlers.read_backup, _DELETE: handlers.remove_backup},
@@ -252,12 +252,12 @@ ROUTES = (
     *_routes("sys/rekey-recovery-key", "recovery shares", recovery=True, bare=True),
     Route(
         "sys/rotate/last-response",
-        {_UPDATE: _Shares(recovery=False, bare=True).give_again},
+        {_UPDATE: _RekeyHandlers(recovery=False, bare=True).give_again},
         "Ask a sealed server for the lost response to the last share of a rekey.",
-        where=Where.HERE,
-        token=Token.NONE,
+        served_by=ServedBy.HERE,
+        token=AuthRequirement.NONE,
         namespaces=Namespaces.ROOT_ONLY,
-        form=Form.BARE,
+        form=BodyFormat.BARE,
         limit=SMALL,
         struct="RekeyUpdateRequest",
         parameters=_SHARE,

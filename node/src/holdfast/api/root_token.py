@@ -8,13 +8,13 @@ from typing import Any
 
 from holdfast.auth.token.entry import random_text
 from holdfast.core.core import HoldfastCore
-from holdfast.core.request import Form, Namespaces, Request, Token
+from holdfast.core.request import AuthRequirement, BodyFormat, Namespaces, Request
 from holdfast.core.router import SMALL, Route
 from holdfast.core.seal.generate_root import OTP_LENGTH, Progress, decode
 from holdfast.core.seal.shares import parse_share
 from holdfast.logical import fields
-from holdfast.logical.path_spec import CERTIFICATES, Parameter
-from holdfast.logical.response import Answer, ApiError, Operation
+from holdfast.logical.path_spec import MAX_PEM_CHARS, Parameter
+from holdfast.logical.response import ApiError, Operation, Response
 
 _READ, _UPDATE, _DELETE = Operation.READ, Operation.UPDATE, Operation.DELETE
 _OPEN = "disable_unauthed_generate_root_endpoints"
@@ -47,28 +47,28 @@ async def _add(core: HoldfastCore, request: Request) -> dict[str, Any]:
     return {**_state(progress), "encoded_token": progress.encoded_token}
 
 
-async def _read(core: HoldfastCore, _: Request) -> Answer:
-    return Answer(_status(await core.unsealed().root_generation.progress()))
+async def _read(core: HoldfastCore, _: Request) -> Response:
+    return Response(_status(await core.unsealed().root_generation.progress()))
 
 
-async def _start(core: HoldfastCore, request: Request) -> Answer:
-    return Answer(await _begin(core, request))
+async def _start(core: HoldfastCore, request: Request) -> Response:
+    return Response(await _begin(core, request))
 
 
 async def _cancel(core: HoldfastCore, _: Request) -> None:
     await core.unsealed().root_generation.cancel()
 
 
-async def _give(core: HoldfastCore, request: Request) -> Answer:
+async def _give(core: HoldfastCore, request: Request) -> Response:
     for name in ("nonce", "key"):
         if not fields.string(request.data, name):
             raise ApiError(400, f"{name} is required")
-    return Answer(await _add(core, request))
+    return Response(await _add(core, request))
 
 
-async def _decode(_: HoldfastCore, request: Request) -> Answer:
+async def _decode(_: HoldfastCore, request: Request) -> Response:
     encoded, otp = fields.string(request.data, "encoded_token"), fields.string(request.data, "otp")
-    return Answer({"token": decode(encoded, otp)})
+    return Response({"token": decode(encoded, otp)})
 
 
 # The older form: bare, and every field is always there.
@@ -86,23 +86,23 @@ _ALL: dict[str, Any] = {
 }
 
 
-async def _read_bare(core: HoldfastCore, _: Request) -> Answer:
-    return Answer(_ALL | _status(await core.unsealed().root_generation.progress()))
+async def _read_bare(core: HoldfastCore, _: Request) -> Response:
+    return Response(_ALL | _status(await core.unsealed().root_generation.progress()))
 
 
-async def _start_bare(core: HoldfastCore, request: Request) -> Answer:
-    return Answer(_ALL | await _begin(core, request))
+async def _start_bare(core: HoldfastCore, request: Request) -> Response:
+    return Response(_ALL | await _begin(core, request))
 
 
-async def _give_bare(core: HoldfastCore, request: Request) -> Answer:
+async def _give_bare(core: HoldfastCore, request: Request) -> Response:
     if not fields.string(request.data, "key"):
         raise ApiError(400, "'key' must be specified in request body as JSON")
     given = await _add(core, request)
-    return Answer(_ALL | given | {"encoded_root_token": given["encoded_token"]})
+    return Response(_ALL | given | {"encoded_root_token": given["encoded_token"]})
 
 
 _ATTEMPT = (
-    Parameter("pgp_key", help="A public PGP key (base64) that the token is encrypted for.", longest=CERTIFICATES),
+    Parameter("pgp_key", help="A public PGP key (base64) that the token is encrypted for.", longest=MAX_PEM_CHARS),
     Parameter("otp", help="What the token is encoded with; one is made and returned when neither is given."),
 )
 _SHARE = (
@@ -127,7 +127,7 @@ ROUTES = (
         "sys/decode-token",
         {_UPDATE: _decode},
         "The token in the answer to the last share, with the one-time password of its attempt.",
-        token=Token.NONE,
+        token=AuthRequirement.NONE,
         limit=SMALL,
         parameters=(Parameter("encoded_token"), Parameter("otp")),
     ),
@@ -135,24 +135,24 @@ ROUTES = (
         "sys/generate-root/attempt",
         {_READ: _read_bare, _UPDATE: _start_bare, _DELETE: _cancel},
         "The same without a token, where the listener allows it.",
-        token=Token.NONE,
+        token=AuthRequirement.NONE,
         namespaces=Namespaces.ROOT_ONLY,
-        form=Form.BARE,
+        form=BodyFormat.BARE,
         limit=SMALL,
         struct="GenerateRootInitRequest",
         parameters=_ATTEMPT,
-        unless=_OPEN,
+        disabled_by=_OPEN,
     ),
     Route(
         "sys/generate-root/update",
         {_UPDATE: _give_bare},
         "The same without a token, where the listener allows it.",
-        token=Token.NONE,
+        token=AuthRequirement.NONE,
         namespaces=Namespaces.ROOT_ONLY,
-        form=Form.BARE,
+        form=BodyFormat.BARE,
         limit=SMALL,
         struct="GenerateRootUpdateRequest",
         parameters=_SHARE,
-        unless=_OPEN,
+        disabled_by=_OPEN,
     ),
 )

@@ -6,22 +6,22 @@ from __future__ import annotations
 from holdfast.api.status import seal_status
 from holdfast.consensus.wal.resource_errors import lacks_room
 from holdfast.core.core import HoldfastCore
-from holdfast.core.request import Form, Namespaces, Request, Token, Where
+from holdfast.core.request import AuthRequirement, BodyFormat, Namespaces, Request, ServedBy
 from holdfast.core.router import Route
-from holdfast.logical.path_spec import CERTIFICATES, Parameter
-from holdfast.logical.response import Answer, ApiError, Operation
+from holdfast.logical.path_spec import MAX_PEM_CHARS, Parameter
+from holdfast.logical.response import ApiError, Operation, Response
 from holdfast.storage.types import NoSpace
 
 _READ, _UPDATE = Operation.READ, Operation.UPDATE
 
 
-async def _initialized(core: HoldfastCore, _: Request) -> Answer:
-    return Answer({"initialized": core.initialized()})
+async def _initialized(core: HoldfastCore, _: Request) -> Response:
+    return Response({"initialized": core.initialized()})
 
 
-async def _init(core: HoldfastCore, request: Request) -> Answer:
+async def _init(core: HoldfastCore, request: Request) -> Response:
     try:
-        return Answer(await core.initialize(request.data))
+        return Response(await core.initialize(request.data))
     except ApiError as error:
         cause = error.__context__
         if isinstance(cause, NoSpace):
@@ -32,14 +32,14 @@ async def _init(core: HoldfastCore, request: Request) -> Answer:
         raise
 
 
-async def _seal_status(core: HoldfastCore, _: Request) -> Answer:
+async def _seal_status(core: HoldfastCore, _: Request) -> Response:
     await core.known.look()
-    return Answer(seal_status(core))
+    return Response(seal_status(core))
 
 
-async def _unseal(core: HoldfastCore, request: Request) -> Answer:
+async def _unseal(core: HoldfastCore, request: Request) -> Response:
     await core.unseal(request.data)
-    return Answer(seal_status(core))
+    return Response(seal_status(core))
 
 
 async def _seal(core: HoldfastCore, _: Request) -> None:
@@ -51,10 +51,10 @@ ROUTES = (
         "sys/init",
         {_READ: _initialized, _UPDATE: _init},
         "Whether the server is initialised; initialise it, and return the shares and the root token.",
-        where=Where.HERE,
-        token=Token.NONE,
+        served_by=ServedBy.HERE,
+        token=AuthRequirement.NONE,
         namespaces=Namespaces.ROOT_ONLY,
-        form=Form.BARE,
+        form=BodyFormat.BARE,
         struct="InitRequest",
         parameters=(
             Parameter("secret_shares", "int", "Number of unseal shares to generate."),
@@ -63,15 +63,15 @@ ROUTES = (
                 "pgp_keys",
                 "[]string",
                 "A public PGP key (base64) for each share, which only its owner can read then.",
-                CERTIFICATES,
+                MAX_PEM_CHARS,
             ),
-            Parameter("root_token_pgp_key", help="The same for the root token.", longest=CERTIFICATES),
+            Parameter("root_token_pgp_key", help="The same for the root token.", longest=MAX_PEM_CHARS),
             Parameter(
                 "recovery_shares", "int", "With auto-unseal, instead of secret_shares: number of recovery shares."
             ),
             Parameter("recovery_threshold", "int", "With auto-unseal: how many of them prove enough keepers."),
             Parameter(
-                "recovery_pgp_keys", "[]string", "With auto-unseal: as pgp_keys, for each of them.", CERTIFICATES
+                "recovery_pgp_keys", "[]string", "With auto-unseal: as pgp_keys, for each of them.", MAX_PEM_CHARS
             ),
         ),
     ),
@@ -79,19 +79,19 @@ ROUTES = (
         "sys/seal-status",
         {_READ: _seal_status},
         "Whether this server is sealed, and how many shares it has been given.",
-        where=Where.HERE,
-        token=Token.NONE,
+        served_by=ServedBy.HERE,
+        token=AuthRequirement.NONE,
         namespaces=Namespaces.IGNORED,
-        form=Form.BARE,
+        form=BodyFormat.BARE,
     ),
     Route(
         "sys/unseal",
         {_UPDATE: _unseal},
         "Give this server one unseal share, or drop those that it has.",
-        where=Where.HERE,
-        token=Token.NONE,
+        served_by=ServedBy.HERE,
+        token=AuthRequirement.NONE,
         namespaces=Namespaces.ROOT_ONLY,
-        form=Form.BARE,
+        form=BodyFormat.BARE,
         struct="UnsealRequest",
         parameters=(
             Parameter("key", help="One share, in hex or base64."),
@@ -103,9 +103,9 @@ ROUTES = (
         "sys/seal",
         {_UPDATE: _seal},
         "Seal this server; a leader hands leadership over first.",
-        where=Where.HERE,
+        served_by=ServedBy.HERE,
         sudo=frozenset({_UPDATE}),
         namespaces=Namespaces.ROOT_ONLY,
-        form=Form.BARE,
+        form=BodyFormat.BARE,
     ),
 )

@@ -13,11 +13,11 @@ from collections.abc import AsyncGenerator, Awaitable, Callable, Iterator
 from holdfast.barrier.key_upgrades import UPGRADES
 from holdfast.core.core import HoldfastCore
 from holdfast.core.metrics import SAVED_KEY
-from holdfast.core.request import Form, Namespaces, Request
+from holdfast.core.request import BodyFormat, Namespaces, Request
 from holdfast.core.router import Route
 from holdfast.core.seal.rekey_response import RESPONSE_KEY
 from holdfast.core.upgrade_guard import SAFEGUARDED, SAFEGUARDS
-from holdfast.logical.response import Answer, ApiError, Operation, unsupported_path
+from holdfast.logical.response import ApiError, Operation, Response, unsupported_path
 from holdfast.snapshot.archive import SnapshotError
 from holdfast.snapshot.restore import Restorer
 from holdfast.snapshot.save import archive_stream
@@ -38,7 +38,7 @@ def _restorer(core: HoldfastCore) -> Restorer:
     return core.restorer
 
 
-async def _save(core: HoldfastCore, request: Request) -> Answer:
+async def _save(core: HoldfastCore, request: Request) -> Response:
     restorer = _restorer(core)
     source = _Data(await restorer.snapshots.open())
     taken, is_backup = time.time(), b"range" not in request.headers  # A range is ignored, but says that a part will do.
@@ -53,7 +53,7 @@ async def _save(core: HoldfastCore, request: Request) -> Answer:
     except BaseException:
         source.close()
         raise
-    return Answer(stream=_Download(first, stream, source, saved), headers=_HEADERS)
+    return Response(stream=_Download(first, stream, source, saved), headers=_HEADERS)
 
 
 class _Data:
@@ -104,15 +104,15 @@ class _Download:
         self._source.close()
 
 
-async def _restore(core: HoldfastCore, request: Request) -> Answer | None:
+async def _restore(core: HoldfastCore, request: Request) -> Response | None:
     return await _replace(core, request, force=False)
 
 
-async def _restore_force(core: HoldfastCore, request: Request) -> Answer | None:
+async def _restore_force(core: HoldfastCore, request: Request) -> Response | None:
     return await _replace(core, request, force=True)
 
 
-async def _replace(core: HoldfastCore, request: Request, *, force: bool) -> Answer | None:
+async def _replace(core: HoldfastCore, request: Request, *, force: bool) -> Response | None:
     restorer, stream = _restorer(core), request.stream
     assert stream is not None
     unfinished = core.cluster is not None and core.cluster.format < SAFEGUARDS
@@ -123,14 +123,14 @@ async def _replace(core: HoldfastCore, request: Request, *, force: bool) -> Answ
     warnings = [*restorer.status.warnings, *await core.state_warnings()]
     if warnings and core.sealed():  # Programs expect 204 for the snapshot of another cluster, and that has no body.
         headers = tuple((b"warning", b'299 - "%b"' % _UNQUOTABLE.sub(b"?", text.encode())) for text in warnings)
-        return Answer(status=204, bare=True, headers=headers)
-    return Answer(warnings=warnings) if warnings else None
+        return Response(status=204, bare=True, headers=headers)
+    return Response(warnings=warnings) if warnings else None
 
 
-async def _status(core: HoldfastCore, _: Request) -> Answer:
+async def _status(core: HoldfastCore, _: Request) -> Response:
     """How the last restore on the leader is doing, and what an administrator has to know of the restored state."""
     status = _restorer(core).status
-    return Answer(status.body(), warnings=[*status.warnings, *await core.state_warnings()] or None)
+    return Response(status.body(), warnings=[*status.warnings, *await core.state_warnings()] or None)
 
 
 ROUTES = (
@@ -139,14 +139,14 @@ ROUTES = (
         {_READ: _save, _UPDATE: _restore},
         "Save a snapshot, or restore one that was sealed with this cluster's key.",
         namespaces=Namespaces.ROOT_ONLY,
-        form=Form.STREAM,
+        form=BodyFormat.STREAM,
     ),
     Route(
         "sys/storage/raft/snapshot-force",
         {_UPDATE: _restore_force},
         "Restore a snapshot whatever key it was sealed with.",
         namespaces=Namespaces.ROOT_ONLY,
-        form=Form.STREAM,
+        form=BodyFormat.STREAM,
     ),
     Route(
         "sys/storage/raft/snapshot-status",

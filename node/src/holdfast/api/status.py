@@ -11,7 +11,7 @@ from urllib.parse import urlsplit
 
 from holdfast.core.core import HoldfastCore
 from holdfast.core.errors import sealed
-from holdfast.seals.registry import SHARED
+from holdfast.seals.registry import SHAMIR
 
 
 def rfc3339(seconds: float) -> str:
@@ -20,7 +20,7 @@ def rfc3339(seconds: float) -> str:
 
 
 def _names(core: HoldfastCore) -> dict[str, Any]:
-    opened = core.opened
+    opened = core.unsealed_state
     return {} if opened is None else {"cluster_name": opened.name, "cluster_id": opened.cluster_id}
 
 
@@ -37,8 +37,8 @@ def seal_status(core: HoldfastCore) -> dict[str, Any]:
         "n": holders.shares if holders else 0,
         "progress": opener.shares.progress,
         "nonce": opener.shares.nonce,
-        "recovery_seal": kind != SHARED,
-        **({"recovery_seal_type": SHARED} if kind != SHARED else {}),
+        "recovery_seal": kind != SHAMIR,
+        **({"recovery_seal_type": SHAMIR} if kind != SHAMIR else {}),
         "version": core.version,
         "commit_date": "",
         "build_date": "",

@@ -5,15 +5,15 @@ from __future__ import annotations
 
 from holdfast.api.status import ha_status, leader_status
 from holdfast.core.core import HoldfastCore
-from holdfast.core.request import Form, Namespaces, Request, Token, Where
+from holdfast.core.request import AuthRequirement, BodyFormat, Namespaces, Request, ServedBy
 from holdfast.core.router import Route
-from holdfast.logical.response import Answer, Operation
+from holdfast.logical.response import Operation, Response
 
 _READ, _UPDATE = Operation.READ, Operation.UPDATE
 
 
-async def _ha_status(core: HoldfastCore, _: Request) -> Answer:
-    return Answer(ha_status(core), top_level=True)
+async def _ha_status(core: HoldfastCore, _: Request) -> Response:
+    return Response(ha_status(core), top_level=True)
 
 
 async def _step_down(core: HoldfastCore, _: Request) -> None:
@@ -21,8 +21,8 @@ async def _step_down(core: HoldfastCore, _: Request) -> None:
         await core.ha.step_down()
 
 
-async def _leader(core: HoldfastCore, _: Request) -> Answer:
-    return Answer(leader_status(core))
+async def _leader(core: HoldfastCore, _: Request) -> Response:
+    return Response(leader_status(core))
 
 
 ROUTES = (
@@ -38,9 +38,9 @@ ROUTES = (
         "sys/leader",
         {_READ: _leader},
         "Which server leads, as far as this one knows.",
-        where=Where.HERE,
-        token=Token.NONE,
+        served_by=ServedBy.HERE,
+        token=AuthRequirement.NONE,
         namespaces=Namespaces.IGNORED,
-        form=Form.BARE,
+        form=BodyFormat.BARE,
     ),
 )

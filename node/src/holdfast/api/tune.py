@@ -17,8 +17,8 @@ from holdfast.core.router import Route
 from holdfast.core.upgrade_guard import SAFEGUARDS, needs_format
 from holdfast.logical import fields
 from holdfast.logical.path_spec import Parameter
-from holdfast.logical.response import Answer, ApiError, Operation
-from holdfast.logical.ttl import Limits
+from holdfast.logical.response import ApiError, Operation, Response
+from holdfast.logical.ttl import TtlLimits
 
 _LISTS = {
     "audit_non_hmac_request_keys": "Fields of requests that the audit log shows as they are.",
@@ -37,10 +37,10 @@ def _mount(core: HoldfastCore, request: Request, missing: str) -> Mount:
     return mount
 
 
-async def _read(core: HoldfastCore, request: Request) -> Answer:
+async def _read(core: HoldfastCore, request: Request) -> Response:
     mount = _mount(core, request, 'cannot fetch sysview for path "{}"')
     entry, config = mount.entry, mount.entry.info()["config"]
-    return Answer(
+    return Response(
         {
             **config.pop(lockout.TUNED, {}),
             **config,
@@ -82,7 +82,7 @@ def _merged(options: Mapping[str, str] | None, changes: Mapping[str, str]) -> di
     return {name: value for name, value in {**(options or {}), **changes}.items() if value}
 
 
-def config_of(entry: MountEntry, data: dict[str, Any], limits: Limits | None = None) -> dict[str, Any]:
+def config_of(entry: MountEntry, data: dict[str, Any], limits: TtlLimits | None = None) -> dict[str, Any]:
     """The mount's settings with those in `data` laid over. Raises ApiError 400 before anything changes.
 
     `limits`: of the server, which OpenBao asks for a new mount only.

@@ -6,10 +6,10 @@ from __future__ import annotations
 from collections.abc import Awaitable, Callable
 
 from holdfast.core.core import HoldfastCore
-from holdfast.core.request import Request, Token
+from holdfast.core.request import AuthRequirement, Request
 from holdfast.core.router import SMALL, Handler, Route
 from holdfast.logical.path_spec import Parameter
-from holdfast.logical.response import Answer, ApiError, Operation
+from holdfast.logical.response import ApiError, Operation, Response
 
 _UPDATE = Operation.UPDATE
 
@@ -31,35 +31,35 @@ def _token(request: Request) -> str:
     raise ApiError(403, f"error validating wrapping token: {why}")
 
 
-async def _its_own_right(core: HoldfastCore, request: Request) -> Token:
+async def _its_own_right(core: HoldfastCore, request: Request) -> AuthRequirement:
     """A wrapping token is its own right to be unwrapped. Who sends another one with it needs the right of that."""
     holder = await core.unsealed().wrapping.holder(token := _token(request))
     if token != request.token:
-        return Token.REQUIRED
+        return AuthRequirement.REQUIRED
     request.client = holder
-    return Token.NONE
+    return AuthRequirement.NONE
 
 
-async def _a_right(core: HoldfastCore, request: Request) -> Token:
+async def _a_right(core: HoldfastCore, request: Request) -> AuthRequirement:
     await core.unsealed().wrapping.holder(_token(request))
-    return Token.REQUIRED
+    return AuthRequirement.REQUIRED
 
 
-async def _wrap(core: HoldfastCore, request: Request) -> Answer:
+async def _wrap(core: HoldfastCore, request: Request) -> Response:
     if not request.wrap_ttl:
         raise ApiError(400, "endpoint requires response wrapping to be used")
-    return await core.unsealed().wrapping.wrap(Answer(request.data), request)
+    return await core.unsealed().wrapping.wrap(Response(request.data), request)
 
 
-async def _unwrap(core: HoldfastCore, request: Request) -> Answer:
+async def _unwrap(core: HoldfastCore, request: Request) -> Response:
     return await core.unsealed().wrapping.unwrap(_token(request))
 
 
-async def _lookup(core: HoldfastCore, request: Request) -> Answer:
-    return Answer(await core.unsealed().wrapping.lookup(_token(request)))
+async def _lookup(core: HoldfastCore, request: Request) -> Response:
+    return Response(await core.unsealed().wrapping.lookup(_token(request)))
 
 
-async def _rewrap(core: HoldfastCore, request: Request) -> Answer:
+async def _rewrap(core: HoldfastCore, request: Request) -> Response:
     return await core.unsealed().wrapping.rewrap(_token(request))
 
 
@@ -67,11 +67,17 @@ def _row(
     name: str,
     handlers: dict[Operation, Handler],
     summary: str,
-    decides: Callable[[HoldfastCore, Request], Awaitable[Token]] | None = None,
+    decides: Callable[[HoldfastCore, Request], Awaitable[AuthRequirement]] | None = None,
 ) -> Route:
     token = Parameter("token", help="The wrapping token, unless it is that of the request.")
     return Route(
-        "sys/wrapping/" + name, handlers, summary, token=Token.NONE, limit=SMALL, parameters=(token,), decides=decides
+        "sys/wrapping/" + name,
+        handlers,
+        summary,
+        token=AuthRequirement.NONE,
+        limit=SMALL,
+        parameters=(token,),
+        resolve_auth=decides,
     )
 
 

@@ -12,13 +12,13 @@ import stat
 import sys
 from collections.abc import Mapping
 
-from holdfast.audit.types import DeviceKind
+from holdfast.audit.types import DeviceType
 from holdfast.audit.writer import Writer
 
 _STDOUT, _DISCARD = "stdout", "discard"
 
 
-class File:
+class FileTarget:
     """A `Target`. `mode` 0 leaves the rights of a file that is there as they are."""
 
     def __init__(self, path: str, mode: int) -> None:
@@ -125,7 +125,9 @@ def _sink(options: Mapping[str, str]) -> Writer:
     if not re.fullmatch("0*[0-7]{1,3}", mode):
         raise ValueError('mode must be the rights of a file in octal, such as "0640"')
     place = {_STDOUT: _STDOUT, _DISCARD: os.devnull}.get(path.lower(), path)
-    return Writer(File(place, int(mode, 8) & ~0o111))  # whoever chooses what is logged must not get a program of it
+    return Writer(
+        FileTarget(place, int(mode, 8) & ~0o111)
+    )  # whoever chooses what is logged must not get a program of it
 
 
-KIND = DeviceKind(_sink, ("file_path", "mode", "path"))
+KIND = DeviceType(_sink, ("file_path", "mode", "path"))

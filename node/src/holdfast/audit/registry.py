@@ -4,6 +4,6 @@
 from __future__ import annotations
 
 from holdfast.audit import file
-from holdfast.audit.types import DeviceKind
+from holdfast.audit.types import DeviceType
 
-DEVICES: dict[str, DeviceKind] = {"file": file.KIND}
+DEVICES: dict[str, DeviceType] = {"file": file.KIND}

@@ -8,7 +8,7 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Protocol
 
-Written = asyncio.Future[str]
+PendingWrite = asyncio.Future[str]
 """Ends with "" when an entry has been written, else with why not; in a bounded time, and never with an exception."""
 
 _TRUE = ("1", "t", "T", "TRUE", "true", "True")
@@ -19,10 +19,10 @@ OPTIONS = ("elide_list_responses", "format", "hmac_accessor", "log_raw", "prefix
 class Sink(Protocol):
     """Where the lines of a device go. Nothing here waits for it, and what is asked is done in its order."""
 
-    def open(self) -> Written:
+    def open(self) -> PendingWrite:
         """Get ready to write. What is only away for now, such as the reader of a pipe, is no failure yet."""
 
-    def write(self, line: Sequence[bytes]) -> Written:
+    def write(self, line: Sequence[bytes]) -> PendingWrite:
         """Add one line, given in pieces; it is opened where it is not."""
 
     def close(self) -> None:
@@ -30,7 +30,7 @@ class Sink(Protocol):
 
 
 @dataclass(frozen=True, slots=True)
-class DeviceKind:
+class DeviceType:
     """A type of device. `sink` reads the `options` that are its own, and touches nothing; it raises ValueError with a sentence."""
 
     sink: Callable[[Mapping[str, str]], Sink]
@@ -38,7 +38,7 @@ class DeviceKind:
 
 
 @dataclass(frozen=True, slots=True)
-class Device:
+class DeviceConfig:
     """One device, as a block or a request describes it. `path` is its name, and ends in "/"."""
 
     path: str
@@ -49,7 +49,7 @@ class Device:
 
 
 @dataclass(frozen=True, slots=True)
-class Style:
+class EntryFormat:
     """How the entries of a device are written."""
 
     raw: bool = False
@@ -59,7 +59,7 @@ class Style:
     skip_test: bool = False
 
     @classmethod
-    def of(cls, options: Mapping[str, str]) -> Style:
+    def of(cls, options: Mapping[str, str]) -> EntryFormat:
         """Raises ValueError with a sentence."""
         if (form := options.get("format", "json")) != "json":
             raise ValueError(f'unknown format type "{form}"')
@@ -84,14 +84,14 @@ def _flag(options: Mapping[str, str], name: str, default: bool) -> bool:
 class AuditSettings:
     """Of one server: the devices that its configuration declares, what it allows, and the kinds that there are."""
 
-    declared: tuple[Device, ...] = ()
+    declared: tuple[DeviceConfig, ...] = ()
     by_api: bool = False
     prefixing: bool = False
-    kinds: Mapping[str, DeviceKind] = field(default_factory=dict)
+    kinds: Mapping[str, DeviceType] = field(default_factory=dict)
 
-    def parts(self, device: Device) -> tuple[Sink, Style]:
+    def parts(self, device: DeviceConfig) -> tuple[Sink, EntryFormat]:
         """What the device is made of; nothing is opened. Raises ValueError with a sentence."""
         kind = self.kinds.get(device.type)
         if kind is None:
             raise ValueError(f'unknown backend type: "{device.type}"')
-        return kind.sink(device.options), Style.of(device.options)
+        return kind.sink(device.options), EntryFormat.of(device.options)

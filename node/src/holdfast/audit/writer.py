@@ -12,7 +12,7 @@ from itertools import groupby
 from queue import SimpleQueue
 from typing import Protocol
 
-from holdfast.audit.types import Written
+from holdfast.audit.types import PendingWrite
 
 PATIENCE = 5.0  # seconds that one write may take
 BACKLOG = 67_108_864  # bytes that may wait for it
@@ -38,7 +38,7 @@ class _Step(Enum):
     CLOSE = "close"
 
 
-_Job = tuple[_Step, Sequence[bytes], Written]
+_Job = tuple[_Step, Sequence[bytes], PendingWrite]
 
 
 class Writer:
@@ -53,11 +53,11 @@ class Writer:
         self._timer: asyncio.TimerHandle | None = None
         self._stuck = ""  # while a batch is overdue
 
-    def open(self) -> Written:
+    def open(self) -> PendingWrite:
         """See `Sink`."""
         return self._ask(_Step.OPEN, ())
 
-    def write(self, line: Sequence[bytes]) -> Written:
+    def write(self, line: Sequence[bytes]) -> PendingWrite:
         """See `Sink`."""
         return self._ask(_Step.WRITE, line)
 
@@ -66,9 +66,9 @@ class Writer:
         if self._waiting[-1][0] is not _Step.CLOSE if self._waiting else self._batches is not None:
             self._ask(_Step.CLOSE, ())
 
-    def _ask(self, step: _Step, line: Sequence[bytes]) -> Written:
+    def _ask(self, step: _Step, line: Sequence[bytes]) -> PendingWrite:
         loop = asyncio.get_running_loop()
-        written: Written = loop.create_future()
+        written: PendingWrite = loop.create_future()
         if step is not _Step.CLOSE and (self._stuck or self._bytes > BACKLOG):
             written.set_result(self._stuck or "it does not keep up with the requests")
             return written

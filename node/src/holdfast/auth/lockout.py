@@ -18,7 +18,7 @@ _FIELDS = ("lockout_threshold", *_DURATIONS, "lockout_disable")
 
 
 @dataclass(frozen=True, slots=True)
-class Failures:
+class FailedLogins:
     """How many logins of somebody have failed in a row, and when the last one did."""
 
     count: int = 0
@@ -26,7 +26,7 @@ class Failures:
 
 
 @dataclass(frozen=True, slots=True)
-class Rule:
+class LockoutRule:
     """So many failures, none later than `lockout_counter_reset` after the one before, lock out for `lockout_duration`."""
 
     lockout_threshold: int = 5
@@ -34,11 +34,11 @@ class Rule:
     lockout_counter_reset: float = 900.0
     disable_lockout: bool = False
 
-    def one_more(self, before: Failures, now: float) -> Failures:
+    def one_more(self, before: FailedLogins, now: float) -> FailedLogins:
         """The failures with one that happens now."""
-        return Failures(1 if now > before.last + self.lockout_counter_reset else before.count + 1, now)
+        return FailedLogins(1 if now > before.last + self.lockout_counter_reset else before.count + 1, now)
 
-    def locks(self, failures: Failures, now: float) -> bool:
+    def locks(self, failures: FailedLogins, now: float) -> bool:
         """Whether these failures keep somebody out now."""
         return (
             not self.disable_lockout
@@ -48,17 +48,17 @@ class Rule:
 
 
 @dataclass(frozen=True, slots=True)
-class Lockouts:
+class LockoutConfig:
     """What the configuration says: a rule for each kind of auth method, or for "all". `disabled`: of the environment, which
     has the last word."""
 
-    rules: Mapping[str, Rule] = field(default_factory=dict)
+    rules: Mapping[str, LockoutRule] = field(default_factory=dict)
     disabled: bool | None = None
 
-    def rule(self, kind: str, config: Mapping[str, Any]) -> Rule:
+    def rule(self, kind: str, config: Mapping[str, Any]) -> LockoutRule:
         """That of a mount with the settings `config`, which come before the configuration."""
-        rule, own = self.rules.get(kind) or self.rules.get("all") or Rule(), config.get(TUNED) or {}
-        rule = Rule(
+        rule, own = self.rules.get(kind) or self.rules.get("all") or LockoutRule(), config.get(TUNED) or {}
+        rule = LockoutRule(
             own.get("lockout_threshold") or rule.lockout_threshold,
             seconds(own, "lockout_duration") or rule.lockout_duration,
             seconds(own, "lockout_counter_reset") or rule.lockout_counter_reset,

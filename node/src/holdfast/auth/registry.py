@@ -6,9 +6,9 @@ from __future__ import annotations
 from holdfast.auth.approle.paths import AppRole
 from holdfast.auth.token.paths import TokenPaths
 from holdfast.auth.userpass import Userpass
-from holdfast.framework.backend import MountKind
+from holdfast.framework.backend import BackendType
 
-AUTH: dict[str, type[MountKind]] = {
+AUTH: dict[str, type[BackendType]] = {
     "approle": AppRole,
     "token": TokenPaths,
     "userpass": Userpass,

@@ -12,7 +12,7 @@ from typing import Any
 
 from holdfast.auth import networks
 from holdfast.auth.records import Record, given, nanoseconds, seconds, texts
-from holdfast.auth.types import Authentication, Lifetime
+from holdfast.auth.types import Authentication, TokenLifetime
 from holdfast.logical import fields
 from holdfast.logical.path_spec import Parameter
 from holdfast.logical.response import ApiError
@@ -40,7 +40,7 @@ _TYPES = ("default", "service", "batch")  # by the numbers that are stored
 _EMPTY = {"[]string": None, "bool": False, "duration": 0, "int": 0, "string": 0}
 
 
-class Settings:
+class TokenSettings:
     """Of one auth method. `older`: for each older name, which is the newer one without "token_", the key that it is stored at."""
 
     def __init__(self, **older: str) -> None:
@@ -94,9 +94,9 @@ class Settings:
         found = {name: self._value(record, name) for name in _KINDS}
         return found | {name: found["token_" + name] for name, key in self._older.items() if record.get(key)}
 
-    def lifetime(self, record: Record) -> Lifetime:
+    def lifetime(self, record: Record) -> TokenLifetime:
         """How long its tokens live."""
-        return Lifetime(*(self._value(record, name) for name in ("token_ttl", "token_max_ttl", "token_period")))
+        return TokenLifetime(*(self._value(record, name) for name in ("token_ttl", "token_max_ttl", "token_period")))
 
     def authentication(self, record: Record, address: str, name: str, metadata: Mapping[str, str]) -> Authentication:
         """What a login from `address` gets. Raises ApiError 400 where it is to be bound to what is no address."""

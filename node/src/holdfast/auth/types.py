@@ -7,9 +7,9 @@ from collections.abc import Awaitable, Callable, Collection, Mapping
 from dataclasses import dataclass, field
 
 from holdfast.auth.token.entry import Client, TokenEntry
-from holdfast.framework.backend import MountKind
+from holdfast.framework.backend import BackendType
 from holdfast.framework.routes import MountRequest
-from holdfast.logical.response import Answer, ApiError
+from holdfast.logical.response import ApiError, Response
 from holdfast.storage.types import Version
 
 _INVALID_CREDENTIALS = "invalid credentials"  # in the audit log
@@ -33,7 +33,7 @@ class AuthRequest(MountRequest):
 
 
 @dataclass(frozen=True, slots=True)
-class Lifetime:
+class TokenLifetime:
     """How long the tokens of a role or a user live, in seconds; 0: as the mount says, or no period."""
 
     ttl: float = 0.0
@@ -47,7 +47,7 @@ class Authentication:
 
     policies: tuple[str, ...]
     name: str = ""
-    lifetime: Lifetime = Lifetime()
+    lifetime: TokenLifetime = TokenLifetime()
     explicit_max_ttl: float = 0.0
     num_uses: int = 0
     no_default_policy: bool = False
@@ -56,7 +56,7 @@ class Authentication:
 
 
 @dataclass(slots=True, kw_only=True)
-class LoggedIn(Answer):
+class LoginResponse(Response):
     """What the handler of a login answers; the core makes the token. The handler itself stores nothing, for it may be cut off.
 
     `spend`: uses the credentials up, with the function that it is given; that stores the token in the same transaction.
@@ -78,7 +78,7 @@ def invalid_credentials(text: str) -> ApiError:
     return ApiError(400, text, cause=_INVALID_CREDENTIALS)
 
 
-class AuthMethod(MountKind):
+class AuthMethod(BackendType):
     """A kind of mount below `auth/` where clients log in. Its handlers get an `AuthRequest`."""
 
     since = 3
@@ -87,6 +87,6 @@ class AuthMethod(MountKind):
         """Whom a login claims to be, for the lockout; "" where nobody is locked out."""
         return ""
 
-    async def renewal(self, token: TokenEntry) -> Lifetime:
+    async def renewal(self, token: TokenEntry) -> TokenLifetime:
         """How long a token of this mount may live as things are now. Raises ApiError 400 when it is not to be renewed."""
-        return Lifetime(token.ttl, period=token.period)
+        return TokenLifetime(token.ttl, period=token.period)

@@ -9,23 +9,30 @@ from typing import Any
 
 from holdfast.auth import networks, passwords
 from holdfast.auth.records import Record, encode, load, texts
-from holdfast.auth.settings import Settings, policy_names
+from holdfast.auth.settings import TokenSettings, policy_names
 from holdfast.auth.token.entry import TokenEntry
-from holdfast.auth.types import AuthMethod, AuthRequest, Lifetime, LoggedIn, WrongCredentials, invalid_credentials
-from holdfast.eventloop.keyed_lock import Queues
+from holdfast.auth.types import (
+    AuthMethod,
+    AuthRequest,
+    LoginResponse,
+    TokenLifetime,
+    WrongCredentials,
+    invalid_credentials,
+)
+from holdfast.eventloop.keyed_lock import KeyedLock
 from holdfast.framework.pagination import PAGE, list_page
 from holdfast.framework.routes import DELETE, LIST, READ, UPDATE, MountRoute, Routes
 from holdfast.framework.view import View, repeated
 from holdfast.logical import fields
 from holdfast.logical.path_spec import Parameter
-from holdfast.logical.response import Answer, ApiError, denied
-from holdfast.logical.ttl import Limits
+from holdfast.logical.response import ApiError, Response, denied
+from holdfast.logical.ttl import TtlLimits
 
 _USERS = "user/"
 _HASH = "PasswordHash"
 _INVALID = "invalid username or password"
 _NO_PASSWORD = "must provide either password or password_hash"  # noqa: S105
-_SETTINGS = Settings(policies="Policies", ttl="TTL", max_ttl="MaxTTL", bound_cidrs="BoundCIDRs")
+_SETTINGS = TokenSettings(policies="Policies", ttl="TTL", max_ttl="MaxTTL", bound_cidrs="BoundCIDRs")
 _NAME = frozenset({"username"})
 _POLICIES = ("token_policies", "policies")
 _PASSWORD = (
@@ -39,11 +46,11 @@ class Userpass(AuthMethod):
 
     kind = "userpass"
 
-    def __init__(self, view: View, limits: Limits | None = None) -> None:
+    def __init__(self, view: View, limits: TtlLimits | None = None) -> None:
         super().__init__(view, limits)
-        self._writers = Queues()  # by name
+        self._writers = KeyedLock()  # by name
         self._clients = (
-            Queues()
+            KeyedLock()
         )  # by address: one who sends many passwords at once has others wait for one of them only
 
     async def _user(self, name: str) -> Record | None:
@@ -53,7 +60,7 @@ class Userpass(AuthMethod):
         """The user."""
         return request.params["username"]
 
-    async def _login(self, request: AuthRequest) -> Answer:
+    async def _login(self, request: AuthRequest) -> Response:
         name, password = request.params["username"], fields.string(request.data, "password")
         if not password:
             raise ApiError(400, "missing password", cause="missing password")
@@ -68,9 +75,9 @@ class Userpass(AuthMethod):
         who = _SETTINGS.authentication(user, request.address, name, {"username": name})
         if who.bound_cidrs and not networks.holds(who.bound_cidrs, request.address):
             raise denied()
-        return LoggedIn(who=who)
+        return LoginResponse(who=who)
 
-    async def renewal(self, token: TokenEntry) -> Lifetime:
+    async def renewal(self, token: TokenEntry) -> TokenLifetime:
         """The times of the user as they are now, unless the token has other policies than a new one would."""
         name = (token.meta or {}).get("username", "")
         user = await self._user(name)
@@ -83,12 +90,12 @@ class Userpass(AuthMethod):
     async def _exists(self, request: AuthRequest) -> bool:
         return await self._user(request.params["username"]) is not None
 
-    async def _list(self, request: AuthRequest) -> Answer:
+    async def _list(self, request: AuthRequest) -> Response:
         return await list_page(self._view, _USERS, request.data)
 
-    async def _read(self, request: AuthRequest) -> Answer | None:
+    async def _read(self, request: AuthRequest) -> Response | None:
         user = await self._user(request.params["username"])
-        return None if user is None else Answer(_SETTINGS.shown(user))
+        return None if user is None else Response(_SETTINGS.shown(user))
 
     async def _delete(self, request: AuthRequest) -> None:
         await self._view.transaction({}, {}, (_USERS + request.params["username"],))

@@ -11,7 +11,7 @@ from holdfast.cli import pairs, stdio
 from holdfast.cli.client import Client, ClientError
 from holdfast.cli.flags import Command, any_format
 from holdfast.cli.options import client_command, format_option
-from holdfast.cli.responses import Nothing, Printer, answer_options
+from holdfast.cli.responses import NotFound, Printer, answer_options
 
 _PAIRS = click.argument("data", nargs=-1, metavar="[KEY=VALUE]...")
 _WRAP, _WRAP_TTL = "sys/wrapping/wrap", "5m"  # it cannot answer without a time
@@ -33,7 +33,7 @@ def read(client: Client, printer: Printer, path: str, data: tuple[str, ...]) -> 
     """Read what is at PATH. Data are parameters of the request."""
     answer = _at(client, path).read(path, pairs.parse(data))
     if answer is None:
-        raise Nothing(f"No value found at {path.strip('/')}")
+        raise NotFound(f"No value found at {path.strip('/')}")
     printer.answer(answer)
 
 

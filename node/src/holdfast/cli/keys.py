@@ -52,7 +52,7 @@ def _show_status(client: Client, form: str) -> None:
     )
 
 
-class _Shares:
+class _KeyType:
     """The shares that a command is about. The older paths need no token, and answer without an envelope."""
 
     def __init__(self, client: Client, target: str, form: str, *, older: bool) -> None:
@@ -220,7 +220,7 @@ def _run(
     backup_delete: bool,
     form: str,
 ) -> None:
-    shares, part = _Shares(client, target, form, older=older), "verify" if verify else "init"
+    shares, part = _KeyType(client, target, form, older=older), "verify" if verify else "init"
     if backup_delete:
         shares.ask("DELETE", "")
         click.echo("Success! Deleted backed up keys (if they existed)")
@@ -242,7 +242,7 @@ def _run(
         _give(shares, key, nonce, form, verify=verify)
 
 
-def _give(shares: _Shares, key: str, nonce: str, form: str, *, verify: bool) -> None:
+def _give(shares: _KeyType, key: str, nonce: str, form: str, *, verify: bool) -> None:
     if sys.stdout is None:
         raise click.ClickException("standard output is closed, so nobody would get the new keys; nothing was changed")
     # With its nonce, the last key of a finished rotation can be given again, to get a response that was lost.

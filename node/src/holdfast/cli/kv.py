@@ -13,11 +13,11 @@ from holdfast.cli import pairs
 from holdfast.cli.client import Client, ClientError
 from holdfast.cli.flags import Group, any_format
 from holdfast.cli.options import client_command
-from holdfast.cli.responses import Nothing, Printer, answer_options, warn, wrapped
+from holdfast.cli.responses import NotFound, Printer, answer_options, warn, wrapped
 
 
 @dataclass(frozen=True, slots=True)
-class Place:
+class KvPath:
     """A key of an engine: `mount` ends in a slash."""
 
     mount: str
@@ -34,7 +34,7 @@ class Place:
             raise click.ClickException(f"{what} needs version 2 of the kv engine, and {self.mount} has version 1")
 
 
-def find(client: Client, path: str, mount: str) -> Place:
+def find(client: Client, path: str, mount: str) -> KvPath:
     """The engine that a path (`secret/app`), or the name of a key below `mount`, belongs to. Raises ClientError."""
     path, mount = path.strip("/"), mount.strip("/")
     if not path and not mount:
@@ -52,10 +52,10 @@ def find(client: Client, path: str, mount: str) -> Place:
             ) from None
         if error.status != 404:  # a server older than this question has version 1
             raise
-        return Place(f"{mount}/" if mount else "", path, 1)
+        return KvPath(f"{mount}/" if mount else "", path, 1)
     version = 2 if (found.get("options") or {}).get("version") == "2" else 1
     key = path if mount else f"{path}/".removeprefix(found["path"]).rstrip("/")
-    return Place(found["path"], key, version)
+    return KvPath(found["path"], key, version)
 
 
 @click.group(cls=Group, short_help="Read and write secrets of the kv engine.")
@@ -97,18 +97,18 @@ def metadata() -> None:
 
 
 @_command("get", "Print a secret.", click.option("--version", type=click.IntRange(min=0), help="An earlier version."))
-def _get(client: Client, printer: Printer, place: Place, version: int | None) -> None:
+def _get(client: Client, printer: Printer, place: KvPath, version: int | None) -> None:
     path = place.path("data")
     answer = client.read(path, {"version": version or None} if place.version == 2 else None)
     if answer is None:
-        raise Nothing(f"No value found at {path}")
+        raise NotFound(f"No value found at {path}")
     data = answer.get("data") or {}
     if wrapped(answer):
         printer.answer(answer)
     elif printer.field:
         values = data if place.version == 1 else data.get("data")
         if values is None:
-            raise Nothing(f"No data found at {path}")
+            raise NotFound(f"No data found at {path}")
         printer.value({"data": data.get("data") if place.version == 2 else data, **values})
     elif printer.form:
         printer.answer(answer)
@@ -123,7 +123,7 @@ def _get(client: Client, printer: Printer, place: Place, version: int | None) ->
 
 
 @_command("put", "Write a secret, whole. KEY=@FILE, KEY=-, @FILE and - read files and standard input.", _DATA, _CAS)
-def _put(client: Client, printer: Printer, place: Place, data: tuple[str, ...], cas: int | None) -> None:
+def _put(client: Client, printer: Printer, place: KvPath, data: tuple[str, ...], cas: int | None) -> None:
     if not data:
         raise click.ClickException("there are no data: give KEY=VALUE")
     _write(client, printer, place, pairs.parse(data), cas)
@@ -144,7 +144,7 @@ def _put(client: Client, printer: Printer, place: Place, data: tuple[str, ...], 
 def _patch(
     client: Client,
     printer: Printer,
-    place: Place,
+    place: KvPath,
     data: tuple[str, ...],
     cas: int | None,
     remove_data: tuple[str, ...],
@@ -164,13 +164,13 @@ def _patch(
     path = place.path("data")
     found = (client.but(wrap_ttl="").read(path) or {}).get("data") or {}
     if found.get("data") is None:
-        raise Nothing(f"No value found at {path}")
+        raise NotFound(f"No value found at {path}")
     values = {name: value for name, value in (found["data"] | changes).items() if value is not None}
     _write(client, printer, place, values, found["metadata"]["version"] if cas is None else cas)
 
 
 @_command("delete", "Delete a secret, or versions of it; version 2 keeps them for undelete.", _VERSIONS)
-def _delete(client: Client, printer: Printer, place: Place, versions: tuple[str, ...]) -> None:
+def _delete(client: Client, printer: Printer, place: KvPath, versions: tuple[str, ...]) -> None:
     path = place.path("data")
     if versions and place.version == 2:
         answer = client.put(place.path("delete"), {"versions": _numbers(versions)}) or {}
@@ -181,7 +181,7 @@ def _delete(client: Client, printer: Printer, place: Place, versions: tuple[str,
 
 def _on_versions(name: str, help_text: str) -> None:
     @_command(name, help_text, _VERSIONS)
-    def run(client: Client, printer: Printer, place: Place, versions: tuple[str, ...]) -> None:
+    def run(client: Client, printer: Printer, place: KvPath, versions: tuple[str, ...]) -> None:
         place.versioned(name)
         if not versions:
             raise click.ClickException(
@@ -200,18 +200,18 @@ _on_versions("destroy", "Remove versions for good.")
     "Write an earlier version again, as the newest.",
     click.option("--version", type=click.IntRange(min=1), required=True, help="The one that comes back."),
 )
-def _rollback(client: Client, printer: Printer, place: Place, version: int) -> None:
+def _rollback(client: Client, printer: Printer, place: KvPath, version: int) -> None:
     place.versioned("rollback")
     path = place.path("data")
     plain = client.but(wrap_ttl="")
     now, then = ((plain.read(path, given) or {}).get("data") or {} for given in ({}, {"version": version}))
     if not now or then.get("data") is None:
-        raise Nothing(f"version {version} of {path} is deleted, destroyed, or was never there")
+        raise NotFound(f"version {version} of {path} is deleted, destroyed, or was never there")
     printer.answer(client.put(path, {"data": then["data"], "options": {"cas": now["metadata"]["version"]}}))
 
 
 @_command("list", "List the keys below a path.")
-def _list_keys(client: Client, printer: Printer, place: Place) -> None:
+def _list_keys(client: Client, printer: Printer, place: KvPath) -> None:
     path = place.path("metadata")
     printer.keys(client.read(path, {"list": "true"}), path)
 
@@ -228,12 +228,12 @@ def enable_versioning(client: Client, mount: str) -> None:
 
 
 @_command("metadata get", "Print the settings of a key, and its versions.")
-def _get_metadata(client: Client, printer: Printer, place: Place) -> None:
+def _get_metadata(client: Client, printer: Printer, place: KvPath) -> None:
     place.versioned("metadata")
     path = place.path("metadata")
     answer = client.read(path)
     if answer is None:
-        raise Nothing(f"No value found at {path}")
+        raise NotFound(f"No value found at {path}")
     if printer.field or printer.form or wrapped(answer):
         printer.answer(answer)
         return
@@ -255,7 +255,7 @@ _SETTINGS = (
 
 
 @_command("metadata put", "Change the settings of a key; it is made when it is not there.", *_SETTINGS)
-def _put_metadata(client: Client, printer: Printer, place: Place, **settings: Any) -> None:
+def _put_metadata(client: Client, printer: Printer, place: KvPath, **settings: Any) -> None:
     _settings(client, printer, place, "PUT", settings)
 
 
@@ -266,20 +266,25 @@ def _put_metadata(client: Client, printer: Printer, place: Place, **settings: An
     click.option("--remove-custom-metadata", multiple=True, metavar="KEY", help="Take this note out."),
 )
 def _patch_metadata(
-    client: Client, printer: Printer, place: Place, remove_custom_metadata: tuple[str, ...], **settings: Any
+    client: Client, printer: Printer, place: KvPath, remove_custom_metadata: tuple[str, ...], **settings: Any
 ) -> None:
     _settings(client, printer, place, "PATCH", settings, remove_custom_metadata)
 
 
 @_command("metadata delete", "Remove a key with all its versions for good.")
-def _delete_metadata(client: Client, printer: Printer, place: Place) -> None:
+def _delete_metadata(client: Client, printer: Printer, place: KvPath) -> None:
     place.versioned("metadata")
     path = place.path("metadata")
     printer.answer(client.send("DELETE", path), f"Success! Data deleted (if it existed) at: {path}")
 
 
 def _settings(
-    client: Client, printer: Printer, place: Place, method: str, settings: dict[str, Any], without: tuple[str, ...] = ()
+    client: Client,
+    printer: Printer,
+    place: KvPath,
+    method: str,
+    settings: dict[str, Any],
+    without: tuple[str, ...] = (),
 ) -> None:
     place.versioned("metadata")
     notes = pairs.parse(settings.pop("custom_metadata")) | dict.fromkeys(without)
@@ -290,7 +295,7 @@ def _settings(
 
 
 def _write(
-    client: Client, printer: Printer, place: Place, values: dict[str, Any], cas: int | None, method: str = "PUT"
+    client: Client, printer: Printer, place: KvPath, values: dict[str, Any], cas: int | None, method: str = "PUT"
 ) -> None:
     path = place.path("data")
     body = values

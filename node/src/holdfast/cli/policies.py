@@ -12,7 +12,7 @@ from holdfast.cli.client import Client
 from holdfast.cli.flags import Group
 from holdfast.cli.options import client_command, format_option
 from holdfast.cli.output import show
-from holdfast.cli.responses import Nothing, warn
+from holdfast.cli.responses import NotFound, warn
 
 
 @click.group(cls=Group, short_help="The ACL policies.")
@@ -48,7 +48,7 @@ def read(client: Client, name: str, form: str) -> None:
     name = name.strip().lower()
     answer = client.read(f"sys/policies/acl/{name}")
     if answer is None:
-        raise Nothing(f"No policy named: {name}")
+        raise NotFound(f"No policy named: {name}")
     text = answer["data"]["policy"]
     if form:
         show({"policy": text}, form)

@@ -72,7 +72,7 @@ class Printer:
         if not found:
             if self.form:
                 click.echo("{}")
-            raise Nothing(f"No value found at {path}")
+            raise NotFound(f"No value found at {path}")
         if self.form:
             show(found, self.form)
         else:
@@ -80,7 +80,7 @@ class Printer:
             click.echo(table(("Keys",), [(key,) for key in sorted(found)]))
 
 
-class Nothing(click.ClickException):
+class NotFound(click.ClickException):
     """What was asked for is not there."""
 
     exit_code = 2

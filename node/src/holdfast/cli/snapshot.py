@@ -49,7 +49,7 @@ def _counted(pieces: Iterator[bytes], length: int | None) -> Iterator[bytes]:
     click.echo("", err=True)
 
 
-class _Reading:
+class _ProgressReader:
     """A file that reports how far it has been read."""
 
     def __init__(self, file: BinaryIO, bar: Any) -> None:
@@ -156,7 +156,7 @@ def restore(client: Client, file: Path, force: bool) -> None:
         if _terminal():
             size = source.seek(0, os.SEEK_END)
             bar = stack.enter_context(click.progressbar(length=size, label="Restoring", file=sys.stderr))
-            upload = _Reading(source, bar)
+            upload = _ProgressReader(source, bar)
         answer = client.upload(path, upload)
     warn(answer)
     click.echo("Success! The snapshot is restored.")

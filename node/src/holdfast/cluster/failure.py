@@ -24,7 +24,7 @@ _UNUSABLE = f"no usable answer (unreachable, not TLS, or its certificate is not 
 
 
 @dataclass(frozen=True, slots=True)
-class Failure:
+class JoinFailure:
     """One attempt. `where`: an address as it was given, or auto_join. `endpoint`: host:port, "" where no server was asked.
 
     `told`: what a caller may read instead of `reason`. `passing`: it may be otherwise in a moment.
@@ -38,20 +38,20 @@ class Failure:
     passing: bool = False
 
     @classmethod
-    def of(cls, client: RemoteClient, error: RemoteError) -> Failure:
+    def of(cls, client: RemoteClient, error: RemoteError) -> JoinFailure:
         """What a call of a server came to."""
         kind = NO_ANSWER if not error.trusted else SEALED if error.status >= 500 else REFUSED
         passing = error.status == 0 or error.status >= 500
         return cls.at(client, str(error), kind, passing=passing, trusted=error.trusted)
 
     @classmethod
-    def at(cls, client: RemoteClient, reason: str, kind: str, *, trusted: bool, passing: bool = False) -> Failure:
+    def at(cls, client: RemoteClient, reason: str, kind: str, *, trusted: bool, passing: bool = False) -> JoinFailure:
         """`trusted`: the certificate of the server was verified; else nothing is told of it."""
         told = reason if trusted else _UNUSABLE
         return cls(client.address, reason, told, kind if trusted else NO_ANSWER, client.endpoint, passing)
 
     @classmethod
-    def searching(cls, shown: str, reason: str) -> Failure:
+    def searching(cls, shown: str, reason: str) -> JoinFailure:
         """A search that failed or found nothing; `shown` is its expression without secrets."""
         return cls(SEARCH, f"{reason} ({shown})", f"no server was found; {_LOG}", passing=True)
 
@@ -59,14 +59,14 @@ class Failure:
 class JoinError(Exception):
     """A join failed. Its text is for the log: the reasons, each after its address; `told` is for the caller."""
 
-    def __init__(self, *failures: Failure) -> None:
+    def __init__(self, *failures: JoinFailure) -> None:
         super().__init__("; ".join(_sentence(failure.where, failure.reason) for failure in failures))
         self.failures = failures
 
     @classmethod
     def plain(cls, reason: str, where: str = "") -> JoinError:
         """One that anybody may read: the request itself, or this server, is the reason."""
-        return cls(Failure(where, reason, reason))
+        return cls(JoinFailure(where, reason, reason))
 
     @property
     def told(self) -> str:
@@ -92,13 +92,13 @@ def shown(address: str) -> str:
     return "".join(char if char.isprintable() else "?" for char in text[:200])
 
 
-class Progress:
+class JoinProgress:
     """How far the join of this server is, for `join-status`."""
 
     def __init__(self) -> None:
         self._since = ""
         self._attempts = 0
-        self._failures: Sequence[Failure] = ()
+        self._failures: Sequence[JoinFailure] = ()
 
     def begin(self) -> None:
         """A join is under way from now on."""

@@ -16,14 +16,14 @@ from collections.abc import Awaitable, Callable, Sequence
 from typing import Any
 
 from holdfast.cluster import binding, challenger
-from holdfast.cluster.failure import MISMATCH, NOT_PENDING, REFUSED, Failure, JoinError, Progress
+from holdfast.cluster.failure import MISMATCH, NOT_PENDING, REFUSED, JoinError, JoinFailure, JoinProgress
 from holdfast.cluster.params import JoinParams
-from holdfast.cluster.probing import Asker, Challenge
+from holdfast.cluster.probing import Challenge, ChallengeClient
 from holdfast.logical.response import ApiError
 from holdfast.remote.client import RemoteError, Target
 from holdfast.seals.types import Seal, SealConfig, SealError
 from holdfast.storage.types import Identity, RaftMembership, Server, StorageError
-from holdfast.telemetry.rate_limit import Rationed
+from holdfast.telemetry.rate_limit import RateLimitedLog
 
 _FAILED = "failed to join raft cluster: failed to get raft challenge"
 _NOT_ANSWERED = "failed to join raft cluster: failed to send answer to raft leader node"
@@ -35,7 +35,7 @@ _MAX_TEXT = 8_000  # characters of reasons in one line of the log; servers write
 _SETTLE = 2.0  # seconds that an answered challenge waits for the cluster's data before its caller is told
 
 
-class NotAnswered(JoinError):
+class AnswerRejected(JoinError):
     """The second phase failed at the leader."""
 
 
@@ -59,13 +59,13 @@ class Joiner:
         logger: logging.Logger,
     ) -> None:
         self._cluster = cluster
-        self._asker = Asker(cluster, kind, logger)
+        self._asker = ChallengeClient(cluster, kind, logger)
         self._free = free
         self._challenged = challenged
         self._arrived = arrived
         self._entered = entered
         self._logger = logger
-        self._failures = Rationed(logger)
+        self._failures = RateLimitedLog(logger)
         self._asking: asyncio.Task[Challenge] | None = None
         self._given_up: dict[asyncio.Task[Challenge], str] = {}  # why a task was cancelled
         self._stanzas: tuple[JoinParams, ...] = ()
@@ -74,7 +74,7 @@ class Joiner:
         self._loop: asyncio.Task[None] | None = None
         self._arrival: asyncio.Task[None] | None = None
         self._entering = False
-        self._progress = Progress()
+        self._progress = JoinProgress()
         self._told = ""  # why the last round failed
         self._closed: Target | None = None  # of the last challenge that did not open: others go first now
         self.challenge: Challenge | None = None
@@ -148,11 +148,11 @@ class Joiner:
         """With a seal that waits for no shares. Raises ApiError."""
         challenge = self.challenge
         assert challenge is not None
-        failure = Failure("", "", "")
+        failure = JoinFailure("", "", "")
         try:
             used = await self._challenged()
             if used is not None:
-                failure = Failure.at(challenge.client, "", MISMATCH, trusted=challenge.client.verifies)
+                failure = JoinFailure.at(challenge.client, "", MISMATCH, trusted=challenge.client.verifies)
                 await self.answer(used, kept=False)
         except asyncio.CancelledError:
             if not self.begun:
@@ -236,7 +236,7 @@ class Joiner:
                 try:
                     await self._try_all()
                 except Exception as error:  # such as no room for another thread: the next round may be better
-                    self._missed(JoinError(Failure("", f"the attempt broke off: {error}", passing=True)))
+                    self._missed(JoinError(JoinFailure("", f"the attempt broke off: {error}", passing=True)))
             await asyncio.sleep(_RETRY_PAUSE)
 
     def _wanting(self) -> bool:
@@ -286,7 +286,9 @@ class Joiner:
             failure = None if task.cancelled() else task.exception()
             if isinstance(failure, JoinError):
                 text = str(failure) if kept else failure.told  # who has given the shares may know the reason
-                raise ApiError(500, f"{_NOT_ANSWERED if isinstance(failure, NotAnswered) else _NOT_COMPLETED}: {text}")
+                raise ApiError(
+                    500, f"{_NOT_ANSWERED if isinstance(failure, AnswerRejected) else _NOT_COMPLETED}: {text}"
+                )
             if failure is not None:
                 raise failure
 
@@ -304,7 +306,7 @@ class Joiner:
         try:
             return await self._open(challenge, used)
         except SealError as error:
-            raise JoinError(Failure.at(client, str(error), MISMATCH, trusted=client.verifies)) from None
+            raise JoinError(JoinFailure.at(client, str(error), MISMATCH, trusted=client.verifies)) from None
 
     def _ended(self, kept: bool, task: asyncio.Task[None]) -> None:
         error = None if task.cancelled() else task.exception()
@@ -356,7 +358,7 @@ class Joiner:
                 data = await self._send(pending, secret)
             except RemoteError as error:
                 if challenger.REFUSED not in str(error):
-                    raise NotAnswered(Failure.of(pending.client, error)) from None
+                    raise AnswerRejected(JoinFailure.of(pending.client, error)) from None
         if data is None:  # the challenge is too old, or the leader changed or restarted since: its key is another
             pending = await self._asker.ask(pending.client, pending.non_voter)
             secret = await self._open_later(pending, used)
@@ -364,7 +366,7 @@ class Joiner:
             try:
                 data = await self._send(pending, secret)
             except RemoteError as again:
-                raise NotAnswered(Failure.of(pending.client, again)) from None
+                raise AnswerRejected(JoinFailure.of(pending.client, again)) from None
         identity, servers = self._parse(data, secret, pending)
         self._entering = True
         try:
@@ -392,7 +394,7 @@ class Joiner:
     def _parse(self, data: dict[str, Any], secret: bytes, challenge: Challenge) -> tuple[Identity, list[Server]]:
         client = challenge.client
         if not binding.proves(secret, binding.PROOF, data):
-            raise JoinError(Failure.at(client, _FORGED, REFUSED, trusted=client.verifies))
+            raise JoinError(JoinFailure.at(client, _FORGED, REFUSED, trusted=client.verifies))
         try:
             about = data["cluster"]
             identity = Identity(
@@ -413,7 +415,7 @@ class Joiner:
             ]
         except (LookupError, TypeError, AttributeError):
             reason = "the leader's answer has an unknown form"
-            raise JoinError(Failure.at(client, reason, REFUSED, trusted=client.verifies)) from None
+            raise JoinError(JoinFailure.at(client, reason, REFUSED, trusted=client.verifies)) from None
         return identity, servers
 
     # -- the end

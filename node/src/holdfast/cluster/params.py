@@ -7,7 +7,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
-from holdfast.cluster.failure import SEARCH, Failure, JoinError, shown
+from holdfast.cluster.failure import SEARCH, JoinError, JoinFailure, shown
 from holdfast.discovery.registry import Search, search
 from holdfast.discovery.types import DiscoveryError, configured
 from holdfast.logical.response import ApiError
@@ -61,7 +61,7 @@ class JoinParams:
         finally:
             configured.reset(before)
         if not hosts:
-            raise JoinError(Failure.searching(searching.shown, reason))
+            raise JoinError(JoinFailure.searching(searching.shown, reason))
         return [await self._client(f"{self.scheme}://{_with_port(host, self.port)}") for host in hosts]
 
     async def search(self) -> Search:

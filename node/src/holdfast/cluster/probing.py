@@ -13,7 +13,7 @@ from typing import Any
 
 from holdfast.cluster import binding
 from holdfast.cluster.ca import new_request, public_bytes
-from holdfast.cluster.failure import MISMATCH, NO_ANSWER, REFUSED, SEARCH, Failure, JoinError
+from holdfast.cluster.failure import MISMATCH, NO_ANSWER, REFUSED, SEARCH, JoinError, JoinFailure
 from holdfast.cluster.params import JoinParams
 from holdfast.eventloop import clock
 from holdfast.logical.response import ApiError
@@ -57,7 +57,7 @@ class Challenge:
         return bytes(secret)
 
 
-class Asker:
+class ChallengeClient:
     """Asks for challenges on behalf of the server `cluster`, whose seal is of `kind`."""
 
     def __init__(self, cluster: RaftMembership, kind: str, logger: logging.Logger) -> None:
@@ -85,16 +85,16 @@ class Asker:
         try:
             data = await client.post("sys/storage/raft/bootstrap/challenge", body)
         except RemoteError as error:
-            raise JoinError(Failure.of(client, error)) from None
+            raise JoinError(JoinFailure.of(client, error)) from None
         try:
             blob = base64.b64decode(data["challenge"], validate=True)
             config = SealConfig.from_dict(data.get("seal_config"))
         except (LookupError, TypeError, AttributeError, binascii.Error, ValueError):
             reason = "the challenge has an unknown form"
-            raise JoinError(Failure.at(client, reason, NO_ANSWER, trusted=False)) from None
+            raise JoinError(JoinFailure.at(client, reason, NO_ANSWER, trusted=False)) from None
         if config.type != self._kind:
             reason = f"mismatching seal types between raft leader ({config.type}) and follower ({self._kind})"
-            raise JoinError(Failure.at(client, reason, MISMATCH, trusted=client.verifies))
+            raise JoinError(JoinFailure.at(client, reason, MISMATCH, trusted=client.verifies))
         try:
             ticket, about = str(data["ticket"]), data["cluster"]
             aad = binding.challenge_aad(str(about["cluster_id"]), node_id, public_key, str(about["ca_pem"]))
@@ -103,21 +103,21 @@ class Asker:
         except (LookupError, TypeError, binascii.Error, ValueError):
             same = False
         if not same:
-            raise JoinError(Failure.at(client, _CHANGED, REFUSED, trusted=client.verifies))
+            raise JoinError(JoinFailure.at(client, _CHANGED, REFUSED, trusted=client.verifies))
         return Challenge(client, blob, aad, ticket, config, non_voter, csr, key_pem, asked)
 
 
 class _Round:
     """One round. A server that is named or found more than once is asked once."""
 
-    def __init__(self, asker: Asker, candidates: Sequence[JoinParams], last: Target | None) -> None:
+    def __init__(self, asker: ChallengeClient, candidates: Sequence[JoinParams], last: Target | None) -> None:
         self._asker = asker
         self._candidates = candidates
         self._last = last
         self._tasks: set[asyncio.Task[Challenge | None]] = set()
         self._searches: list[asyncio.Task[Challenge | None]] = []
         self._targets: set[tuple[object, ...]] = set()
-        self._failures: list[Failure] = []
+        self._failures: list[JoinFailure] = []
 
     async def run(self) -> Challenge:
         """Ends as soon as one challenge is here, or nobody is left to be asked."""
@@ -152,7 +152,7 @@ class _Round:
         for task in done:
             self._result(task)
 
-    def vain(self) -> list[Failure]:
+    def vain(self) -> list[JoinFailure]:
         """The searches that were of no use."""
         return [failure for failure in self._failures if failure.where == SEARCH]
 
@@ -180,7 +180,7 @@ class _Round:
             self._ask(client, params)
         if left_out := len(clients[MOST:]):
             reason = f"{left_out} more servers were found: only {MOST} are asked at once, so make the search narrower"
-            self._failures.append(Failure(SEARCH, reason, reason))
+            self._failures.append(JoinFailure(SEARCH, reason, reason))
 
     def _ask(self, client: RemoteClient, params: JoinParams) -> None:
         if client.target not in self._targets:

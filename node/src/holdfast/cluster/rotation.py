@@ -18,7 +18,7 @@ from cryptography import x509
 from cryptography.hazmat.primitives import hashes
 
 from holdfast.cluster.ca import CertificateError, ClusterCa
-from holdfast.storage.types import Holding, RaftMembership
+from holdfast.storage.types import CertificateFingerprints, RaftMembership
 
 _PAUSE = 0.2  # seconds between two looks while a rotation is under way
 _REST = 3600.0  # seconds between two looks at the age of the CA
@@ -30,7 +30,9 @@ def fingerprint(pem: str) -> str:
     return x509.load_pem_x509_certificate(pem.encode()).fingerprint(hashes.SHA256()).hex()
 
 
-def missing(mark: str, servers: set[str], holdings: Mapping[str, Holding], *, signed: bool) -> list[str]:
+def missing(
+    mark: str, servers: set[str], holdings: Mapping[str, CertificateFingerprints], *, signed: bool
+) -> list[str]:
     """The servers that do not say that they trust the CA `mark` (fingerprint), or that it has signed their certificate."""
     return sorted(
         server
@@ -39,7 +41,7 @@ def missing(mark: str, servers: set[str], holdings: Mapping[str, Holding], *, si
     )
 
 
-class Rotation:
+class CaRotation:
     """The leader's part. `ca()`: the CA with its key, as `read()` has found it last; `store(ca)`: put another in its place;
     `hand_over(to)`: have another server lead.
     """
@@ -126,7 +128,7 @@ class Rotation:
                 await self._hand_over(heir)
         return True
 
-    def _known_to_all(self, mark: str, holdings: Mapping[str, Holding]) -> str:
+    def _known_to_all(self, mark: str, holdings: Mapping[str, CertificateFingerprints]) -> str:
         """Who has to lead instead of this server; "" when it may go on.
 
         One that has joined during the rotation has a certificate of the new CA, of which a server that was away has not heard yet. It

@@ -6,7 +6,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from holdfast.audit.registry import DEVICES
-from holdfast.audit.types import OPTIONS, AuditSettings, Device
+from holdfast.audit.types import OPTIONS, AuditSettings, DeviceConfig
 from holdfast.hcl import values as v
 from holdfast.hcl.block import Block, as_blocks, labelled
 from holdfast.hcl.errors import ConfigError
@@ -20,7 +20,7 @@ SETTINGS: dict[str, Reader] = {"type": v.string, "path": v.string, "description"
 def parse(raw: Block, warnings: list[str], *, by_api: bool, prefixing: bool) -> AuditSettings:
     """The devices of a configuration. Raises ConfigError: what protects is not left out."""
     kinds = AuditSettings(kinds=DEVICES)
-    found: dict[str, Device] = {}
+    found: dict[str, DeviceConfig] = {}
     for label, name, block in _blocks(raw):
         device = _device(label, name, block, warnings)
         where = f"{block.where()}: the audit device {device.path}"
@@ -48,7 +48,7 @@ def _blocks(raw: Block) -> Iterator[tuple[str, str, Block]]:
             yield from ((label, name, block) for name in outer for block in as_blocks(outer, name))
 
 
-def _device(label: str, name: str, block: Block, warnings: list[str]) -> Device:
+def _device(label: str, name: str, block: Block, warnings: list[str]) -> DeviceConfig:
     block.fold([*SETTINGS, "options"])
     given = scalars(block, SETTINGS)
     label, name = given.get("type") or label, (given.get("path") or name).strip("/")
@@ -63,7 +63,7 @@ def _device(label: str, name: str, block: Block, warnings: list[str]) -> Device:
     for inner in as_blocks(block, "options"):
         unknown(inner, (*OPTIONS, *kind.options), "the options of audit", warnings)
         options |= {key: _option(inner, key) for key in inner}
-    return Device(f"{name}/", label, given.get("description", ""), options, given.get("local", False))
+    return DeviceConfig(f"{name}/", label, given.get("description", ""), options, given.get("local", False))
 
 
 def _option(block: Block, key: str) -> str:

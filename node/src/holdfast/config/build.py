@@ -13,8 +13,8 @@ from holdfast.hcl import values as v
 from holdfast.hcl.block import Block, labelled
 from holdfast.hcl.errors import ConfigError
 from holdfast.hcl.read import Reader, leniently, scalars
-from holdfast.logical.ttl import Limits
-from holdfast.seals.registry import AUTO, SHARED, check_shared
+from holdfast.logical.ttl import TtlLimits
+from holdfast.seals.registry import AUTO, SHAMIR, check_shared
 from holdfast.seals.types import AutoSeal
 from holdfast.storage import registry
 from holdfast.storage.member import StorageConfig
@@ -86,7 +86,7 @@ def build(raw: Block, environ: Mapping[str, str]) -> Config:
     devices = audit.parse(raw, warnings, by_api=top.pop(audit.BY_API, False), prefixing=top.pop(audit.PREFIXING, False))
     top = {key: value for key, value in top.items() if value or not key.endswith("_lease_ttl")}  # 0: the default
     if "max_lease_ttl" in top:
-        top.setdefault("default_lease_ttl", min(Limits().default, top["max_lease_ttl"]))
+        top.setdefault("default_lease_ttl", min(TtlLimits().default, top["max_lease_ttl"]))
     return Config(
         storage=storage,
         listeners=listeners,
@@ -117,7 +117,7 @@ def _seals(raw: Block, environ: Mapping[str, str], warnings: list[str]) -> tuple
     ):
         if len(found) > 1:
             raise ConfigError(f"{found[1][1].where()}: there are {len(found)} {what}")
-    label, block = wanted[0] if wanted else (SHARED, Block(raw.source))
+    label, block = wanted[0] if wanted else (SHAMIR, Block(raw.source))
     where = block.where()
     if named := environment.lookup(environ, "SEAL_TYPE"):
         where, label = f"environment variable {named[0]}", named[1].lower()
@@ -125,7 +125,7 @@ def _seals(raw: Block, environ: Mapping[str, str], warnings: list[str]) -> tuple
     for label, block in old:
         seals.append(_seal(label, block, block.where(), environ, warnings))
         if seals[1] is None:
-            raise ConfigError(f"{block.where()}: the seal {SHARED} cannot be disabled; remove the block")
+            raise ConfigError(f"{block.where()}: the seal {SHAMIR} cannot be disabled; remove the block")
         if seals[0] is not None and seals[0].kind == label:
             raise ConfigError(
                 f'{block.where()}: two blocks seal "{label}" are not possible: change the key of one, or have another kind in between'
@@ -134,12 +134,12 @@ def _seals(raw: Block, environ: Mapping[str, str], warnings: list[str]) -> tuple
 
 
 def _seal(label: str, block: Block, where: str, environ: Mapping[str, str], warnings: list[str]) -> AutoSeal | None:
-    if label == SHARED:
+    if label == SHAMIR:
         check_shared(block)
         return None
     parse = AUTO.get(label)
     if parse is None:
-        raise ConfigError(f'{where}: seal "{label}" is not supported, use one of {", ".join(sorted((SHARED, *AUTO)))}')
+        raise ConfigError(f'{where}: seal "{label}" is not supported, use one of {", ".join(sorted((SHAMIR, *AUTO)))}')
     return parse(block, environ, warnings)
 
 

@@ -7,7 +7,7 @@ from collections.abc import Mapping
 from dataclasses import replace
 from typing import Any
 
-from holdfast.auth.lockout import Lockouts, Rule
+from holdfast.auth.lockout import LockoutConfig, LockoutRule
 from holdfast.hcl import environment
 from holdfast.hcl import values as v
 from holdfast.hcl.block import Block, labelled
@@ -23,7 +23,7 @@ KEYS: dict[str, Reader] = {
 _LABELS = ("all", "approle", "userpass")
 
 
-def parse(raw: Block, environ: Mapping[str, str], warnings: list[str]) -> Lockouts:
+def parse(raw: Block, environ: Mapping[str, str], warnings: list[str]) -> LockoutConfig:
     """The rule of each label; what its block leaves out is as in that of "all"."""
     found: dict[str, dict[str, Any]] = {}
     try:
@@ -39,7 +39,7 @@ def parse(raw: Block, environ: Mapping[str, str], warnings: list[str]) -> Lockou
         unknown(block, KEYS, "user_lockout", warnings)
         for key, reader in KEYS.items():
             found.setdefault(label, {}).update(leniently(block, key, reader, warnings))
-    common = replace(Rule(), **found.get("all", {}))
+    common = replace(LockoutRule(), **found.get("all", {}))
     named = environment.lookup(environ, "DISABLE_USER_LOCKOUT")
     disabled = leniently(Block(""), "disable_lockout", v.boolean, warnings, named).get("disable_lockout")
-    return Lockouts({label: replace(common, **own) for label, own in found.items()}, disabled)
+    return LockoutConfig({label: replace(common, **own) for label, own in found.items()}, disabled)

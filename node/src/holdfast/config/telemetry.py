@@ -11,7 +11,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from holdfast.config import unsupported
-from holdfast.config.unsupported import Missing
+from holdfast.config.unsupported import UnsupportedSetting
 from holdfast.hcl import values as v
 from holdfast.hcl.block import Block, as_blocks
 from holdfast.hcl.errors import ConfigError
@@ -48,15 +48,15 @@ _SINKS = (
 )
 _YES = (None, "", True, "true", "1")
 _UNFILTERED = "all series are served; drop some where they are scraped"
-_MISSING: Mapping[str, Missing] = {
-    **dict.fromkeys(_SINKS.split(), Missing(False, "metrics are sent nowhere; scrape sys/metrics")),
-    "disable_hostname": Missing(False, "the name of the host is never part of a metric's name", _YES),
-    "filter_default": Missing(False, _UNFILTERED, _YES),
-    "prefix_filter": Missing(False, _UNFILTERED),
-    "maximum_gauge_cardinality": Missing(False),
-    "lease_metrics_epsilon": Missing(False),
-    "num_lease_metrics_buckets": Missing(False),
-    "add_lease_metrics_namespace_labels": Missing(False),
+_MISSING: Mapping[str, UnsupportedSetting] = {
+    **dict.fromkeys(_SINKS.split(), UnsupportedSetting(False, "metrics are sent nowhere; scrape sys/metrics")),
+    "disable_hostname": UnsupportedSetting(False, "the name of the host is never part of a metric's name", _YES),
+    "filter_default": UnsupportedSetting(False, _UNFILTERED, _YES),
+    "prefix_filter": UnsupportedSetting(False, _UNFILTERED),
+    "maximum_gauge_cardinality": UnsupportedSetting(False),
+    "lease_metrics_epsilon": UnsupportedSetting(False),
+    "num_lease_metrics_buckets": UnsupportedSetting(False),
+    "add_lease_metrics_namespace_labels": UnsupportedSetting(False),
 }
 
 
@@ -80,7 +80,7 @@ def of_listener(listener: Block, warnings: list[str]) -> dict[str, Any]:
 
 
 def _read(
-    blocks: list[Block], readers: Mapping[str, Reader], others: Mapping[str, Missing], warnings: list[str]
+    blocks: list[Block], readers: Mapping[str, Reader], others: Mapping[str, UnsupportedSetting], warnings: list[str]
 ) -> dict[str, Any]:
     found: dict[str, Any] = {}
     for block in blocks:

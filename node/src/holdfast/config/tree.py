@@ -6,7 +6,7 @@ from __future__ import annotations
 from dataclasses import dataclass, field, fields
 
 from holdfast.audit.types import AuditSettings
-from holdfast.auth.lockout import Lockouts
+from holdfast.auth.lockout import LockoutConfig
 from holdfast.http.listener import Listener
 from holdfast.seals.types import AutoSeal
 from holdfast.storage.member import StorageConfig
@@ -22,7 +22,7 @@ class Config:
     seal: AutoSeal | None = None  # None: unseal shares
     old_seal: AutoSeal | None = None  # `disabled`: the one that the cluster is to leave
     audit: AuditSettings = field(default_factory=AuditSettings)
-    user_lockout: Lockouts = field(default_factory=Lockouts)
+    user_lockout: LockoutConfig = field(default_factory=LockoutConfig)
     telemetry: Telemetry = field(default_factory=Telemetry)
     api_addr: str = ""
     cluster_addr: str = ""

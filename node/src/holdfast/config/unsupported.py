@@ -17,7 +17,7 @@ _OFF: tuple[Any, ...] = (None, False, "false", 0, "0", "", [])
 
 
 @dataclass(frozen=True, slots=True)
-class Missing:
+class UnsupportedSetting:
     """A setting without an effect. `why`: the end of a sentence. `off`: values that ask for nothing."""
 
     refused: bool
@@ -25,18 +25,20 @@ class Missing:
     off: tuple[Any, ...] = _OFF
 
 
-def _warned(why: str = "", *off: Any) -> Missing:
-    return Missing(False, why, (*_OFF, *off))
+def _warned(why: str = "", *off: Any) -> UnsupportedSetting:
+    return UnsupportedSetting(False, why, (*_OFF, *off))
 
 
-def _refused(why: str, *off: Any) -> Missing:
-    return Missing(True, why, (*_OFF, *off))
+def _refused(why: str, *off: Any) -> UnsupportedSetting:
+    return UnsupportedSetting(True, why, (*_OFF, *off))
 
 
 _PLAIN = _warned()
-_ANYWAY = Missing(False, off=())  # it is so whatever the setting says, or has no meaning here: nothing is told
+_ANYWAY = UnsupportedSetting(
+    False, off=()
+)  # it is so whatever the setting says, or has no meaning here: nothing is told
 
-TOP: Mapping[str, Missing] = {
+TOP: Mapping[str, UnsupportedSetting] = {
     "initialize": _refused("a server cannot initialise itself; use sys/init"),
     "hsm": _refused("write a seal block"),
     "kms": _refused("write a seal block"),
@@ -74,7 +76,7 @@ TOP: Mapping[str, Missing] = {
     "disable_sentinel_trace": _ANYWAY,
     "imprecise_lease_role_tracking": _ANYWAY,
 }
-LISTENER: Mapping[str, Missing] = {
+LISTENER: Mapping[str, UnsupportedSetting] = {
     "proxy_protocol_behavior": _refused("the PROXY protocol is not supported; x_forwarded_for_authorized_addrs is"),
     "proxy_protocol_authorized_addrs": _refused("the PROXY protocol is not supported"),
     "tls_key_exchange_preferences": _refused("key exchanges are OpenSSL's choice"),
@@ -110,13 +112,15 @@ LISTENER: Mapping[str, Missing] = {
     "socket_user": _PLAIN,
     "socket_group": _PLAIN,
 }
-LISTENER_TELEMETRY: Mapping[str, Missing] = {
+LISTENER_TELEMETRY: Mapping[str, UnsupportedSetting] = {
     "metrics_only": _refused("the listener would serve the whole API"),
     "metrics_path": _PLAIN,
 }
 
 
-def check(block: Block, known: Container[str], missing: Mapping[str, Missing], name: str, warnings: list[str]) -> None:
+def check(
+    block: Block, known: Container[str], missing: Mapping[str, UnsupportedSetting], name: str, warnings: list[str]
+) -> None:
     """Warn of every key of `block` that is not `known`. Raises ConfigError for what asks for a protection."""
     where = f" in {name}" if name else ""
     for key, value in block.items():

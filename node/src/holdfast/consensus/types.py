@@ -38,15 +38,15 @@ class RefusedError(ConsensusError):
         self.passing = passing
 
 
-class NoRoomError(ConsensusError):
+class NoSpaceError(ConsensusError):
     """Too many servers have no room on their disks; nothing was changed. The text names them."""
 
 
-class JournalError(ConsensusError):
+class WalError(ConsensusError):
     """The journal or a snapshot on disk cannot be trusted. The text names the file, the offset and what to do."""
 
 
-class NewerFormatError(JournalError):
+class NewerFormatError(WalError):
     """The data are in a format that this version does not read. Nothing was changed."""
 
     def __init__(self, format: int, reads: int) -> None:
@@ -56,7 +56,7 @@ class NewerFormatError(JournalError):
         )
 
 
-class DamageError(ConsensusError):
+class CorruptionError(ConsensusError):
     """Data on disk are lost or damaged. The text names file and offset; what to do is added where the members are known."""
 
 

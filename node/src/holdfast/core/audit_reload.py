@@ -7,7 +7,7 @@ import asyncio
 import logging
 from collections.abc import Sequence
 
-from holdfast.audit.types import AuditSettings, Device
+from holdfast.audit.types import AuditSettings, DeviceConfig
 from holdfast.core.audit.table import check_format
 from holdfast.core.core import HoldfastCore
 from holdfast.logical.response import ApiError
@@ -26,7 +26,7 @@ async def check_start(settings: AuditSettings) -> str:
     return ""
 
 
-class Reloading:
+class AuditReloader:
     """Of one server. Of two reloads the later one counts."""
 
     def __init__(self) -> None:
@@ -51,11 +51,11 @@ async def _take_up(core: HoldfastCore, settings: AuditSettings) -> None:
         _LOGGER.error("audit blocks not reloaded", extra={"fields": {"error": faults[0]}})
         return
     core.audit.settings = settings
-    if core.opened is not None:
-        core.opened.audit.look()
+    if core.unsealed_state is not None:
+        core.unsealed_state.audit.look()
 
 
-async def _unusable(settings: AuditSettings, devices: Sequence[Device]) -> list[str]:
+async def _unusable(settings: AuditSettings, devices: Sequence[DeviceConfig]) -> list[str]:
     """A sentence for each device that cannot be opened."""
     sinks = [settings.parts(device)[0] for device in devices]
     openings = [sink.open() for sink in sinks]

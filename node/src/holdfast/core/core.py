@@ -11,7 +11,7 @@ from collections.abc import Sequence
 from typing import Any
 
 from holdfast.audit.types import AuditSettings
-from holdfast.auth.lockout import Lockouts
+from holdfast.auth.lockout import LockoutConfig
 from holdfast.barrier.key_upgrades import KeysReplaced
 from holdfast.barrier.keyring import BarrierError
 from holdfast.barrier.memory import Key
@@ -24,17 +24,17 @@ from holdfast.core.audit.table import check_format
 from holdfast.core.errors import removed, sealed, translate
 from holdfast.core.lifecycle import ha_storage, initialize
 from holdfast.core.lifecycle.loader import Loader
-from holdfast.core.lifecycle.serving import TAKEOVER, Serving
-from holdfast.core.lifecycle.unsealed import Unsealed
+from holdfast.core.lifecycle.serving import TAKEOVER, ServingState
+from holdfast.core.lifecycle.unsealed import UnsealedState
 from holdfast.core.metrics import Metrics
 from holdfast.core.paths import Paths
-from holdfast.core.seal.config_cache import Known
-from holdfast.core.seal.configured import OwnSeals
+from holdfast.core.seal.config_cache import SealConfigCache
+from holdfast.core.seal.configured import ConfiguredSeals
 from holdfast.core.seal.health import SealHealth
 from holdfast.core.seal.shares import check_length, parse_share
-from holdfast.core.seal.unseal import POLL, Opener, leader_known, open_arriving, open_keyring
+from holdfast.core.seal.unseal import POLL, Unsealer, leader_known, open_arriving, open_keyring
 from holdfast.logical.response import ApiError
-from holdfast.logical.ttl import Limits
+from holdfast.logical.ttl import TtlLimits
 from holdfast.remote import client as remote_client
 from holdfast.seals.types import Seal, SealConfig, SealError
 from holdfast.snapshot.restore import Restorer
@@ -43,7 +43,7 @@ from holdfast.storage.types import Backend, Event, StorageError, TakenOver
 _TRANSFER = 3.0  # seconds that sealing a leader, and with it an unseal, waits for the handover
 
 
-class HoldfastCore(Serving):
+class HoldfastCore(ServingState):
     """The state of one server on a storage backend."""
 
     def __init__(
@@ -55,16 +55,16 @@ class HoldfastCore(Serving):
         api_addr: str,
         logger: logging.Logger,
         paths: Paths,
-        seals: OwnSeals | None = None,
-        limits: Limits | None = None,
-        lockouts: Lockouts | None = None,
+        seals: ConfiguredSeals | None = None,
+        limits: TtlLimits | None = None,
+        lockouts: LockoutConfig | None = None,
         audit: AuditSettings | None = None,
     ) -> None:
         super().__init__(storage)
         self.audit = Devices(audit)
-        self._limits = limits or Limits()
+        self._limits = limits or TtlLimits()
         self._lockouts = lockouts
-        self.seals = seals or OwnSeals()
+        self.seals = seals or ConfiguredSeals()
         self._paths = paths
         self._unsealing: asyncio.Task[None] | None = None
         cluster = self.cluster
@@ -76,8 +76,8 @@ class HoldfastCore(Serving):
         self._cluster_name = cluster_name
         self.api_addr = api_addr
         self._logger = logger
-        self.known = Known(storage, logger)
-        self.opener = Opener(storage, self.seals, self.known, logger)
+        self.known = SealConfigCache(storage, logger)
+        self.opener = Unsealer(storage, self.seals, self.known, logger)
         self._kept_ca: ClusterCa | None = None
         self._one_at_a_time = asyncio.Lock()  # init, unseal, seal and join exclude each other
         self._changed = asyncio.Event()
@@ -108,20 +108,20 @@ class HoldfastCore(Serving):
     def change_limits(self, default: float, longest: float) -> None:
         """Other lease times (seconds) count from now on."""
         self._limits.default, self._limits.longest = default, longest
-        if self._opened is not None:
-            self._opened.mounts.renew_leases()
+        if self._unsealed_state is not None:
+            self._unsealed_state.mounts.renew_leases()
 
     def translate(self, error: Exception) -> Exception:
         """The client's view of an error: ApiError or StandbyError; what nobody expected comes back unchanged."""
         if isinstance(error, BarrierError):
             return self._broken(error)
-        if isinstance(error, TakenOver) and self._opened is not None:
+        if isinstance(error, TakenOver) and self._unsealed_state is not None:
             self._logger.error("sealing: %s", error)
             self._close()
         return translate(error)
 
     def _broken(self, error: BarrierError) -> ApiError:
-        if self._opened is None:  # sealed while the request was under way
+        if self._unsealed_state is None:  # sealed while the request was under way
             return sealed()
         if self._loader is not None and not self._loader.current():
             return ApiError(503, "the data was replaced by a restore while the request was under way; try again")
@@ -192,7 +192,7 @@ class HoldfastCore(Serving):
                 with contextlib.suppress(ApiError, SealError):  # it is tried again, and its caller must have the keys
                     await self._open(await self.seals.usable(config.type))
         if self.ha is not None:
-            await leader_known(self.ha, self._changed, lambda: self._opened is not None)
+            await leader_known(self.ha, self._changed, lambda: self._unsealed_state is not None)
         return answer
 
     # -- unseal and seal
@@ -201,11 +201,11 @@ class HoldfastCore(Serving):
         """With auto-unseal: as soon as there is something to unseal, and the seal can be used."""
 
         async def attempt() -> bool:
-            if self._opened is None and self.known.stored and not self._removed:
+            if self._unsealed_state is None and self.known.stored and not self._removed:
                 async with self._one_at_a_time:
-                    if self._opened is None and (used := await self.opener.by_itself()) is not None:
+                    if self._unsealed_state is None and (used := await self.opener.by_itself()) is not None:
                         await self._open(used)
-            return self._opened is not None
+            return self._unsealed_state is not None
 
         if self.seals.wanted is not None and (self._unsealing is None or self._unsealing.done()):
             self._unsealing = asyncio.get_running_loop().create_task(self.opener.keep_trying(attempt))
@@ -218,18 +218,18 @@ class HoldfastCore(Serving):
             self._joiner.interrupt("this server is being unsealed")
         async with self._one_at_a_time:
             if share is None:
-                if self._opened is not None:
+                if self._unsealed_state is not None:
                     raise ApiError(400, "vault is unsealed")
                 self.opener.shares.reset()
                 if self._joiner is not None:
                     self._joiner.drop()
                 return
-            if self._opened is not None:
+            if self._unsealed_state is not None:
                 return
             await self.known.load()
             await self._add_share(share, migrate)
         if self.ha is not None:
-            await leader_known(self.ha, self._changed, lambda: self._opened is not None)
+            await leader_known(self.ha, self._changed, lambda: self._unsealed_state is not None)
 
     async def _add_share(self, share: Key, migrate: bool) -> None:
         if not self.initialized():
@@ -259,7 +259,7 @@ class HoldfastCore(Serving):
         self._trouble = ""
         check_format(self.cluster, self.audit.settings)
         keyring = await open_keyring(self.storage, used)
-        opened = Unsealed(
+        state = UnsealedState(
             self.storage,
             self.cluster,
             keyring,
@@ -274,12 +274,12 @@ class HoldfastCore(Serving):
             ha=self.ha,
             migrate=migrate,
         )
-        opened.ca, self._kept_ca = self._kept_ca, None
-        self._opened = opened
-        self._loader = loader = Loader(opened, self.ha, self._not_loaded)
+        state.ca, self._kept_ca = self._kept_ca, None
+        self._unsealed_state = state
+        self._loader = loader = Loader(state, self.ha, self._not_loaded)
         loader.demand()
         loaded = await loader.wait(TAKEOVER)
-        if self._opened is not opened:
+        if self._unsealed_state is not state:
             raise ApiError(500, f"the stored state cannot be loaded: {self._trouble}") if self._trouble else sealed()
         if not loaded:
             self._close()
@@ -295,7 +295,7 @@ class HoldfastCore(Serving):
         """Whether this server has neither data nor an init under way."""
         joined = self.cluster is None or self.cluster.has_state()
         if self.ha_only:
-            return self._opened is not None and not (self._removed or joined)
+            return self._unsealed_state is not None and not (self._removed or joined)
         return not (self._one_at_a_time.locked() or self._removed or self.known.stored or joined)
 
     async def join(self, params: dict[str, Any]) -> dict[str, Any]:
@@ -318,7 +318,7 @@ class HoldfastCore(Serving):
             if cluster.has_state() or (self.known.stored and not self.ha_only):
                 return {"joined": True}
             if self.ha_only:
-                parsed = await ha_storage.with_leader(self._opened, parsed, stored=self.known.stored)
+                parsed = await ha_storage.with_leader(self._unsealed_state, parsed, stored=self.known.stored)
         # From here on without the lock: whatever is at the address, init, unseal and seal do not wait for it.
         return {"joined": await joiner.join(parsed)}
 
@@ -327,7 +327,7 @@ class HoldfastCore(Serving):
         if self.cluster is None:
             raise ApiError(500, "raft backend not in use")
         async with self._one_at_a_time:
-            await ha_storage.bootstrap(self.storage, self._opened)
+            await ha_storage.bootstrap(self.storage, self._unsealed_state)
 
     def join_status(self) -> dict[str, Any]:
         """`sys/storage/raft/join-status`: what may be told to anybody of a join that is under way."""
@@ -340,9 +340,9 @@ class HoldfastCore(Serving):
 
     async def _challenged(self) -> Seal | None:
         """A challenge is here: what answers it at once, None when that waits for shares. Raises SealError."""
-        if self.ha_only and self._opened is not None:
+        if self.ha_only and self._unsealed_state is not None:
             try:
-                return await self._opened.seal()
+                return await self._unsealed_state.seal()
             except (StorageError, BarrierError) as error:
                 raise SealError(str(error)) from None
         return None if self.seals.wanted is None else await self.seals.usable(self.seals.kind)
@@ -352,10 +352,10 @@ class HoldfastCore(Serving):
         self.known.expect()
         while not self.known.stored:  # applied entries are no event, so look now and then
             await asyncio.sleep(POLL)
-        await open_arriving(self.storage, self.cluster, lambda: self._opened is None, lambda: self._open(used))
+        await open_arriving(self.storage, self.cluster, lambda: self._unsealed_state is None, lambda: self._open(used))
 
     def _not_loaded(self, reason: str, replaced: bool) -> None:
-        opened = self._opened
+        state = self._unsealed_state
         self._trouble = reason
         if replaced:
             self._logger.warning(
@@ -365,8 +365,8 @@ class HoldfastCore(Serving):
                 if self.seals.wanted is None
                 else "what it was sealed with opens it",
             )
-            if opened is not None:
-                self._kept_ca = opened.ca  # the restored state holds another cluster's; ours must survive
+            if state is not None:
+                self._kept_ca = state.ca  # the restored state holds another cluster's; ours must survive
             self._keep_unsealing()
         else:
             self._logger.error("cannot load the cluster's state, sealing: %s", reason)
@@ -375,7 +375,7 @@ class HoldfastCore(Serving):
     async def seal(self) -> None:
         """`sys/seal`: a leader hands leadership over first. Nothing happens when it is sealed already."""
         async with self._one_at_a_time:
-            if self._opened is None:
+            if self._unsealed_state is None:
                 return
             active = self.is_active()
             alone = self.cluster is not None and len(self.cluster.servers()) == 1
@@ -401,7 +401,7 @@ class HoldfastCore(Serving):
         await self.seals.close()
 
     def _close(self) -> None:
-        opened, self._opened = self._opened, None
+        state, self._unsealed_state = self._unsealed_state, None
         loader, self._loader = self._loader, None
         if loader is not None:
             loader.end()
@@ -409,8 +409,8 @@ class HoldfastCore(Serving):
         self.opener.shares.reset()
         if self.ha is not None:
             self.ha.set_eligible(False)
-        if opened is not None:
-            opened.close()
+        if state is not None:
+            state.close()
             self._logger.info("sealed")
         self._changed.set()
 

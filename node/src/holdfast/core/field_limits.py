@@ -6,9 +6,9 @@ from __future__ import annotations
 
 from typing import Any
 
-from holdfast.eventloop.time_slice import Turns
+from holdfast.eventloop.time_slice import TimeSlicer
 from holdfast.logical.numbers import Number
-from holdfast.logical.path_spec import STORED, TEXT, TOGETHER, Parameter, Row
+from holdfast.logical.path_spec import MAX_COLLECTION_CHARS, MAX_STRING_CHARS, STORAGE_LIMIT, Parameter, PathSpec
 from holdfast.logical.response import ApiError
 from holdfast.storage.types import EntryTooLarge
 
@@ -17,16 +17,16 @@ _LOOKS = 10_000  # values between two rests
 _LONG = frozenset({str, Number, dict, list})  # what may be longer than a few characters
 
 
-async def check(route: Row[Any], data: dict[str, Any], value_limit: int) -> None:
+async def check(route: PathSpec[Any], data: dict[str, Any], value_limit: int) -> None:
     """`data` of a request for `route`; there is no need to ask where its body has no more than TEXT bytes.
 
     `value_limit`: of the storage. Raises ApiError 400 that names the field, and EntryTooLarge for what an engine cannot store.
     """
-    if any(len(name) > TEXT for name in data):
-        raise ApiError(400, f"the name of a field is too long: it may have {TEXT} characters")
+    if any(len(name) > MAX_STRING_CHARS for name in data):
+        raise ApiError(400, f"the name of a field is too long: it may have {MAX_STRING_CHARS} characters")
     if route.stores:
         # Encoded it is as long at least, and beside the value there are a few options.
-        if value_limit and await exceeds(data, value_limit + TEXT):
+        if value_limit and await exceeds(data, value_limit + MAX_STRING_CHARS):
             raise EntryTooLarge(f"put failed due to value being too large; max: {value_limit} bytes")
         return
     others = dict(data)
@@ -35,17 +35,19 @@ async def check(route: Row[Any], data: dict[str, Any], value_limit: int) -> None
             longest = _longest(item, value_limit)
             if await exceeds(others.pop(item.name), longest):
                 raise ApiError(400, f"{item.name} is too long: it may have {longest} characters")
-    if others and await exceeds(others, TOGETHER):
+    if others and await exceeds(others, MAX_COLLECTION_CHARS):
         raise ApiError(
             400,
-            f"the fields that this endpoint does not know are too long: they may have {TOGETHER} characters together",
+            f"the fields that this endpoint does not know are too long: they may have {MAX_COLLECTION_CHARS} characters together",
         )
 
 
 def _longest(item: Parameter, value_limit: int) -> int:
-    if item.longest == STORED:
+    if item.longest == STORAGE_LIMIT:
         return 2 * (value_limit or _VALUE)  # in base64 with line breaks it has up to half as much again
-    return item.longest or (TOGETHER if item.kind == "map" or item.kind.startswith("[]") else TEXT)
+    return item.longest or (
+        MAX_COLLECTION_CHARS if item.kind == "map" or item.kind.startswith("[]") else MAX_STRING_CHARS
+    )
 
 
 async def exceeds(value: Any, most: int) -> bool:
@@ -55,7 +57,7 @@ async def exceeds(value: Any, most: int) -> bool:
     """
     waiting: list[Any] = [[value]]
     most += 1  # for the list around it
-    with Turns() as rest:
+    with TimeSlicer() as rest:
         while waiting:
             inside = waiting.pop()
             most -= len(inside)

@@ -19,8 +19,8 @@ from cryptography import x509
 
 from holdfast.auth.token.records import ID_PREFIX
 from holdfast.barrier.keyring import BarrierError
-from holdfast.core.lifecycle.serving import Serving
-from holdfast.core.lifecycle.unsealed import Unsealed
+from holdfast.core.lifecycle.serving import ServingState
+from holdfast.core.lifecycle.unsealed import UnsealedState
 from holdfast.core.seal.health import SealHealth
 from holdfast.logical.response import ApiError
 from holdfast.storage.types import AutopilotState, Event, RaftMembership, StorageError
@@ -44,7 +44,7 @@ class Metrics:
 
     def __init__(
         self,
-        core: Serving,
+        core: ServingState,
         seal_health: SealHealth,
         initialized: Callable[[], bool],
         version: str,
@@ -93,8 +93,8 @@ class Metrics:
     async def scrape(self) -> Scrape:
         """All figures. A sealed server has only those that `sys/health` tells anybody."""
         core, settings = self._core, self.settings
-        stored = [] if core.opened is None else [family async for family in self._stored(core.opened)]
-        opened = core.opened
+        stored = [] if core.unsealed_state is None else [family async for family in self._stored(core.unsealed_state)]
+        opened = core.unsealed_state
         if opened is None:
             return Scrape(list(self._health("")), settings.metrics_prefix, {}, process=False)
         own = [*self._health(opened.name), *self._seal(), *self._leadership(), *self._storage(opened.name), *stored]
@@ -140,7 +140,7 @@ class Metrics:
                 text = "Room on the disk of the data, less its reserve."
                 yield gauge("holdfast.storage.free_bytes", text, max(storage.snapshots.spare(), 0))
 
-    async def _stored(self, opened: Unsealed) -> AsyncIterator[Family]:
+    async def _stored(self, opened: UnsealedState) -> AsyncIterator[Family]:
         """What has to be read. What cannot be read now is left out."""
         if self._core.storage.snapshots is not None:
             with contextlib.suppress(BarrierError, StorageError, ValueError, LookupError, TypeError):

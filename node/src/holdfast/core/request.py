@@ -9,30 +9,30 @@ from enum import Enum
 from typing import Any, Generic, Protocol, TypeVar
 from urllib.parse import parse_qsl, quote
 
-from holdfast.audit.types import Written
+from holdfast.audit.types import PendingWrite
 from holdfast.auth.token.entry import Client
 from holdfast.core.mounts.table import Mount
 from holdfast.core.policy.acl import Acl
 from holdfast.framework.routes import MountRoute
-from holdfast.logical.path_spec import Row
-from holdfast.logical.response import Answer, ApiError, Operation
+from holdfast.logical.path_spec import PathSpec
+from holdfast.logical.response import ApiError, Operation, Response
 
 PREFIX = "/v1/"
-MOST_FIELDS = 1000  # of a query or a form
+MAX_FIELDS = 1000  # of a query or a form
 _NO_HEADERS: Mapping[bytes, bytes] = {}
 
 
 C = TypeVar("C")
 
 
-class Where(Enum):
+class ServedBy(Enum):
     """Which server answers."""
 
     LEADER = "leader"  # standbys carry the request to it
     HERE = "here"  # the server that is asked, whatever its state
 
 
-class Token(Enum):
+class AuthRequirement(Enum):
     """What a route asks of the token."""
 
     REQUIRED = "required"  # a valid one whose policies permit the request
@@ -49,7 +49,7 @@ class Namespaces(Enum):
     IGNORED = "ignored"
 
 
-class Form(Enum):
+class BodyFormat(Enum):
     """How bodies travel."""
 
     ENVELOPE = "envelope"  # JSON; the answer in the envelope of logical responses
@@ -84,16 +84,16 @@ class Request:
     wrap_ttl: float = 0.0  # seconds, 0 where the answer is not to be wrapped
 
     route: BaseRoute[Any] | None = None
-    asks: Token | None = None  # what the route asks of the token
+    auth_requirement: AuthRequirement | None = None  # what the route asks of the token
     params: Mapping[str, str] = field(default_factory=lambda: _NO_PARAMS)
     mount: Mount | None = None  # where the path lies in one, on the server that answers
-    inner: MountRoute | None = None  # its row there, which `params` are of then
+    mount_route: MountRoute | None = None  # its row there, which `params` are of then
     client: Client | None = None
     acl: Acl | None = None
     audited: Sequence[AuditDevice] = ()  # the devices that were told of it before its handler
     creates: bool = False  # an update meets nothing; known only where it is audited
     exists: bool | None = None  # whether the target existed, if the policies allowed the write because of that
-    login: Answer | None = None  # the response to a successful login, before it is wrapped
+    login: Response | None = None  # the response to a successful login, before it is wrapped
     abandoned: bool = False  # the client has closed its connection
     on_abandon: Callable[[], None] | None = None
     _query: dict[str, list[str]] | None = field(default=None, repr=False)
@@ -114,7 +114,7 @@ class Request:
             raise ApiError(403, "permission denied")
         return self.client
 
-    def rights(self) -> Acl:
+    def permissions(self) -> Acl:
         """The caller's permissions. Raises ApiError 403 where there is no caller."""
         if self.acl is None:
             raise ApiError(403, "permission denied")
@@ -126,9 +126,9 @@ class Request:
             self._query = {}
             if self.query:
                 try:
-                    pairs = parse_qsl(self.query.decode("latin-1"), keep_blank_values=True, max_num_fields=MOST_FIELDS)
+                    pairs = parse_qsl(self.query.decode("latin-1"), keep_blank_values=True, max_num_fields=MAX_FIELDS)
                 except ValueError:
-                    raise ApiError(400, f"the query has more than {MOST_FIELDS} fields") from None
+                    raise ApiError(400, f"the query has more than {MAX_FIELDS} fields") from None
                 for name, value in pairs:
                     self._query.setdefault(name, []).append(value)
         return self._query
@@ -141,33 +141,34 @@ class Request:
 
 
 @dataclass(frozen=True, kw_only=True)  # With slots, Python 3.11 cannot instantiate a subscripted generic dataclass.
-class BaseRoute(Row[Callable[[C, Request], Awaitable[Answer | None]]], Generic[C]):
+class BaseRoute(PathSpec[Callable[[C, Request], Awaitable[Response | None]]], Generic[C]):
     """One path below /v1/. `C` is the type of the core that its handlers get.
 
     `limit`: the largest body in bytes, 0 for that of the listener. `struct`: the Go type that refusals of a bare body name; its
     parameters' types are checked then. `open`: whether a request needs no token, where the path decides; its body may have
-    `open_limit` bytes. `decides`: what is asked of the token, where only the body tells; until then none is.
+    `open_limit` bytes. `resolve_auth`: what is asked of the token, where only the body tells; until then none is.
     `commits`: a write ends in a commit, or in a read barrier of its handler's own.
-    `follows`: whether a server that does not lead may answer a read, after asking the leader how far it is.
-    `unless`: the setting that takes the path off a listener, which answers `closed` then; `token_unless`: the one with which
+    `standby_readable`: whether a server that does not lead may answer a read, after asking the leader how far it is.
+    `disabled_by`: the setting that takes the path off a listener, which answers `closed` then; `unauthenticated_by`:
+    the one with which
     it asks for no token (Where.HERE only). `mounted`: the path lies in a mount, whose own routes say the rest.
     `after_failure`: the next step, which is added to the errors of every 5xx response.
     """
 
-    where: Where = Where.LEADER
-    token: Token = Token.REQUIRED
+    served_by: ServedBy = ServedBy.LEADER
+    token: AuthRequirement = AuthRequirement.REQUIRED
     namespaces: Namespaces = Namespaces.UNSUPPORTED
-    form: Form = Form.ENVELOPE
+    form: BodyFormat = BodyFormat.ENVELOPE
     limit: int = 0
     struct: str = ""
     open: Callable[[C, Request], bool] | None = None
     open_limit: int = 0
-    decides: Callable[[C, Request], Awaitable[Token]] | None = None
+    resolve_auth: Callable[[C, Request], Awaitable[AuthRequirement]] | None = None
     commits: bool = False
-    follows: Callable[[C, Request], bool] | None = None
-    unless: str = ""
+    standby_readable: Callable[[C, Request], bool] | None = None
+    disabled_by: str = ""
     closed: tuple[int, str] = (405, "unsupported operation")
-    token_unless: str = ""
+    unauthenticated_by: str = ""
     mounted: bool = False
     after_failure: str = ""
 
@@ -178,7 +179,7 @@ class Outcome:
 
     status: int
     errors: tuple[str, ...] = ()
-    answer: Answer | None = None
+    answer: Response | None = None
     cause: str = ""
 
 
@@ -188,10 +189,10 @@ class AuditDevice(Protocol):
     An entry must not keep the request: its body and token are secrets, and memory.
     """
 
-    async def request(self, request: Request) -> Written | None:
+    async def request(self, request: Request) -> PendingWrite | None:
         """A request that its token and the policies permit, before its handler runs."""
 
-    async def response(self, request: Request, outcome: Outcome) -> Written | None:
+    async def response(self, request: Request, outcome: Outcome) -> PendingWrite | None:
         """A request and how it ends, before the answer leaves. `request.client` is None when nobody was authenticated."""
 
 

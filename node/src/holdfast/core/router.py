@@ -12,11 +12,11 @@ from dataclasses import dataclass, field
 
 from holdfast.core.core import HoldfastCore
 from holdfast.core.paths import Paths
-from holdfast.core.request import BaseRoute, Form, Request
-from holdfast.logical.response import Answer
+from holdfast.core.request import BaseRoute, BodyFormat, Request
+from holdfast.logical.response import Response
 
 Route = BaseRoute[HoldfastCore]
-Handler = Callable[[HoldfastCore, Request], Awaitable[Answer | None]]
+Handler = Callable[[HoldfastCore, Request], Awaitable[Response | None]]
 
 SMALL = 65_536  # bytes: the largest body where nobody has shown a token, and where little is to be said
 
@@ -56,7 +56,9 @@ class Router:
         ]
         self.paths = Paths(tuple(sorted(built_in)), tuple(caseless))
         # Beginnings of the paths whose bodies travel piece by piece.
-        self.streams = tuple(re.split(r"[:*]", route.path)[0] for route in self.routes if route.form is Form.STREAM)
+        self.streams = tuple(
+            re.split(r"[:*]", route.path)[0] for route in self.routes if route.form is BodyFormat.STREAM
+        )
 
     def find(self, path: str) -> tuple[Route, Mapping[str, str]]:
         """The row of `path` and what its parameters stand for."""

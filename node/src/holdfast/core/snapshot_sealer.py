@@ -9,18 +9,18 @@ from holdfast.barrier.keyring import BarrierError
 from holdfast.barrier.memory import Key, wipe
 from holdfast.core.core import HoldfastCore
 from holdfast.core.errors import sealed, translate
-from holdfast.core.seal.key_holders import Keyholders
+from holdfast.core.seal.key_holders import KeyHolders
 from holdfast.logical.response import ApiError
-from holdfast.seals.registry import SHARED
+from holdfast.seals.registry import SHAMIR
 from holdfast.seals.types import (
     RECOVERY_KEY_KEY,
     SEAL_CONFIG_KEY,
     SEAL_KEY_KEY,
     UNSEAL_KEYS_KEY,
     Seal,
-    SealAway,
     SealConfig,
     SealError,
+    SealUnavailable,
 )
 from holdfast.snapshot.sealer import Check
 from holdfast.storage.types import StorageError
@@ -54,7 +54,7 @@ class CurrentSeal:
         """The plaintext of a blob of `seal_wrap`. Raises ValueError when another seal made it, ApiError 503 when nobody can tell."""
         try:
             return bytes(await (await self._current()).unwrap(blob))
-        except SealAway as error:
+        except SealUnavailable as error:
             raise translate(error) from None
 
     async def watch_keys(self) -> Check:
@@ -62,11 +62,11 @@ class CurrentSeal:
         return await watch(self._core)
 
     async def _current(self) -> Seal:
-        opened = self._core.opened
-        if opened is None:
+        state = self._core.unsealed_state
+        if state is None:
             raise sealed()
         try:
-            return await opened.seal()
+            return await state.seal()
         except BarrierError as error:
             raise self._core.translate(error) from None
 
@@ -91,15 +91,15 @@ async def _kind(core: HoldfastCore) -> str:
     return SealConfig.from_bytes(item.value if item else b"").type
 
 
-def _holders(core: HoldfastCore, kind: str) -> Keyholders:
+def _holders(core: HoldfastCore, kind: str) -> KeyHolders:
     """Return key holders that need no open barrier, since the restore may seal this server."""
-    return Keyholders(core.storage, lambda: core.seals.usable(kind))
+    return KeyHolders(core.storage, lambda: core.seals.usable(kind))
 
 
 async def _present(core: HoldfastCore) -> tuple[str, Key | None]:
     """Return the kind of seal, and the key that its holders share. Auto-unseal may have no such key."""
     kind = await _kind(core)
-    if kind == SHARED:
+    if kind == SHAMIR:
         return kind, await core.unsealed().barrier.secret(SEAL_KEY_KEY)
     if await core.storage.get(RECOVERY_KEY_KEY) is None:
         return kind, None
@@ -113,12 +113,12 @@ async def _changes(core: HoldfastCore, kind_before: str, key: Key | None) -> lis
             f"the snapshot has the seal {kind}, not {kind_before}, and the keys that the cluster had when it was saved. "
             "Check sys/seal-status before any restart: the seal migration may have to be repeated"
         ]
-    if key is None and kind == SHARED:
+    if key is None and kind == SHAMIR:
         return [_UNKNOWN]
-    warnings = [] if kind == SHARED else await _seal_key_warnings(core, kind)
+    warnings = [] if kind == SHAMIR else await _seal_key_warnings(core, kind)
     if _MISSING_SEAL_KEY in warnings or await _still_valid(core, kind, key):
         return warnings
-    name = "unseal keys" if kind == SHARED else "recovery keys"
+    name = "unseal keys" if kind == SHAMIR else "recovery keys"
     changed = (
         f"the restore has changed the {name}: only those that were valid when the snapshot was saved work now. "
         "If they were retired, run a rekey with them"
@@ -131,7 +131,7 @@ async def _seal_key_warnings(core: HoldfastCore, kind: str) -> list[str]:
     blob = item.value if item is not None else b""
     try:
         wipe(await seal.unwrap(blob))
-    except SealAway:
+    except SealUnavailable:
         raise
     except SealError:
         return [_MISSING_SEAL_KEY]

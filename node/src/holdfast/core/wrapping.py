@@ -18,7 +18,7 @@ from holdfast.core.field_limits import exceeds
 from holdfast.core.mounts.table import MountTable
 from holdfast.core.request import Request
 from holdfast.logical import fields, numbers
-from holdfast.logical.response import Answer, ApiError
+from holdfast.logical.response import ApiError, Response
 from holdfast.storage.space_freeing import makes_room
 from holdfast.storage.types import EntryTooLarge
 
@@ -35,7 +35,7 @@ class Wrapping:
         self._tokens = tokens
         self._mounts = mounts
 
-    async def wrap(self, answer: Answer, request: Request) -> Answer:
+    async def wrap(self, answer: Response, request: Request) -> Response:
         """The answer that stands for `answer`."""
         most = self._barrier.value_limit or _MOST
         too_large = EntryTooLarge(f"the answer is too large to be wrapped: as a text in JSON it may have {most} bytes")
@@ -53,7 +53,7 @@ class Wrapping:
             raise too_large from None
         if accessor := (answer.auth or {}).get("accessor") or answer.accessor:
             info["wrapped_accessor"] = accessor
-        return Answer(wrap_info=info)
+        return Response(wrap_info=info)
 
     async def holder(self, token: str) -> Client:
         """The wrapping token as a caller; no use is counted. Raises ApiError 400 for any other."""
@@ -68,7 +68,7 @@ class Wrapping:
         return {**info, "creation_ttl": info["creation_ttl"] // SECOND}
 
     @makes_room
-    async def unwrap(self, token: str) -> Answer:
+    async def unwrap(self, token: str) -> Response:
         """The answer that the token stands for, once. Raises ApiError 400."""
         client = await self.holder(token)
         stored = numbers.decode_stored(await self._read(client, _RESPONSE))
@@ -76,13 +76,13 @@ class Wrapping:
             client.salted, lambda expected, gone: self._barrier.transaction(expected, {}, gone)
         ):
             raise _invalid()
-        return Answer(
+        return Response(
             **numbers.decode_stored(stored[_RESPONSE].encode()),
             status=stored.get(_STATUS),
             origin=_origin(client.entry),
         )
 
-    async def rewrap(self, token: str) -> Answer:
+    async def rewrap(self, token: str) -> Response:
         """A new token for the same answer, for as long again, in the place of this one. Raises ApiError 400."""
         client = await self.holder(token)
         response, old = await self._read(client, _RESPONSE), numbers.decode_stored(await self._read(client, _INFO))
@@ -93,7 +93,7 @@ class Wrapping:
             client.salted, lambda expected, gone: self._tokens.add(new, entry, expected, values, gone)
         ):
             raise _invalid()
-        return Answer(wrap_info=info)
+        return Response(wrap_info=info)
 
     async def _read(self, client: Client, name: str) -> bytes:
         item = await self._barrier.get(self._mounts.cubbyhole(client.entry.cubbyhole_id) + name)

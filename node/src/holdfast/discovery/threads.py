@@ -19,7 +19,7 @@ SECONDS = 10.0  # for one search
 _FREE = {True: threading.BoundedSemaphore(8), False: threading.BoundedSemaphore(4)}
 
 
-class Ended(Exception):
+class SearchCancelled(Exception):
     """The search was cancelled or has taken too long; its thread ends with this."""
 
 
@@ -40,7 +40,7 @@ async def in_thread(call: Callable[[Check], T], subject: str) -> T:
 
     def check() -> None:
         if ended.is_set():
-            raise Ended
+            raise SearchCancelled
 
     def settle(result: T | None, error: Exception | None) -> None:
         if future.done():

@@ -6,14 +6,14 @@ from __future__ import annotations
 from dataclasses import replace
 
 from holdfast.engines.kv1 import Kv1
-from holdfast.framework.backend import MountKind
+from holdfast.framework.backend import BackendType
 from holdfast.framework.routes import MountRequest, Routes
-from holdfast.logical.response import Answer
+from holdfast.logical.response import Response
 
 (_SECRET,) = Kv1.routes.rows
 
 
-class Cubbyhole(MountKind):
+class Cubbyhole(BackendType):
     """The one mount `cubbyhole/`, which is there from the start: KV version 1 below the caller's own prefix, without leases."""
 
     kind = "cubbyhole"
@@ -22,7 +22,7 @@ class Cubbyhole(MountKind):
     async def _exists(self, request: MountRequest) -> bool:
         return await self._view.get(f"{request.owner}/{request.path}") is not None
 
-    async def _own(self, request: MountRequest) -> Answer | None:
+    async def _own(self, request: MountRequest) -> Response | None:
         answer = await _SECRET.handlers[request.operation](Kv1(self._view.view(request.owner + "/")), request)
         if answer is not None:
             answer.lease_duration = 0

@@ -6,34 +6,34 @@ from __future__ import annotations
 from typing import Any
 
 from holdfast.engines import stored
-from holdfast.eventloop.keyed_lock import Queues
-from holdfast.framework.backend import MountKind
+from holdfast.eventloop.keyed_lock import KeyedLock
+from holdfast.framework.backend import BackendType
 from holdfast.framework.pagination import list_page, scan_page
 from holdfast.framework.routes import DELETE, LIST, READ, SCAN, UPDATE, MountRequest, MountRoute, Routes
 from holdfast.framework.view import View, repeated
 from holdfast.logical.fields import parse_duration
-from holdfast.logical.response import Answer, ApiError
-from holdfast.logical.ttl import Limits
+from holdfast.logical.response import ApiError, Response
+from holdfast.logical.ttl import TtlLimits
 from holdfast.storage.types import ABSENT
 
 
-class Kv1(MountKind):
+class Kv1(BackendType):
     """A `kv` mount without versions. Keys are stored under their own path. The last write counts."""
 
-    def __init__(self, view: View, limits: Limits | None = None) -> None:
+    def __init__(self, view: View, limits: TtlLimits | None = None) -> None:
         super().__init__(view, limits)
-        self._writers = Queues()  # by path; a token with both create and update only joins a queue that exists
+        self._writers = KeyedLock()  # by path; a token with both create and update only joins a queue that exists
 
     async def _exists(self, request: MountRequest) -> bool:
         return await self._view.get(request.path) is not None
 
-    async def _read(self, request: MountRequest) -> Answer | None:
+    async def _read(self, request: MountRequest) -> Response | None:
         item = await self._view.get(request.path) if request.path else None
         if item is None:
             return None
         data: dict[str, Any] = stored.decode(item.value)
         lease = _lease(data)
-        return Answer(data, lease_duration=int(self.limits.default) if lease is None else lease)
+        return Response(data, lease_duration=int(self.limits.default) if lease is None else lease)
 
     async def _write(self, request: MountRequest) -> None:
         if not request.path:
@@ -57,10 +57,10 @@ class Kv1(MountKind):
         if request.path:
             await self._view.transaction({}, {}, (request.path,))
 
-    async def _list(self, request: MountRequest) -> Answer:
+    async def _list(self, request: MountRequest) -> Response:
         return await list_page(self._view, request.path, request.data)
 
-    async def _scan(self, request: MountRequest) -> Answer:
+    async def _scan(self, request: MountRequest) -> Response:
         return await scan_page(self._view, request.path, request.data)
 
     routes = Routes(

@@ -28,15 +28,15 @@ from holdfast.engines.kv2_model import (
     strip_values,
     timestamp,
 )
-from holdfast.eventloop.keyed_lock import Queues
-from holdfast.framework.backend import MountKind
+from holdfast.eventloop.keyed_lock import KeyedLock
+from holdfast.framework.backend import BackendType
 from holdfast.framework.pagination import PAGE, list_page, scan_page
 from holdfast.framework.routes import DELETE, LIST, PATCH, READ, SCAN, UPDATE, MountRequest, MountRoute, Routes
 from holdfast.framework.view import View, repeated
 from holdfast.logical import fields
 from holdfast.logical.path_spec import Parameter
-from holdfast.logical.response import Answer, ApiError, unsupported_operation
-from holdfast.logical.ttl import Limits
+from holdfast.logical.response import ApiError, Response, unsupported_operation
+from holdfast.logical.ttl import TtlLimits
 from holdfast.storage.space_freeing import makes_room
 from holdfast.storage.types import ABSENT, PreconditionFailed, Version
 
@@ -64,27 +64,27 @@ class Outcome:
     puts: dict[str, bytes]
     deletes: list[str] = field(default_factory=list)
     preconditions: dict[str, Version] = field(default_factory=dict)
-    answer: Answer | None = None
+    answer: Response | None = None
 
 
 Change = Callable[[Metadata | None], Awaitable[Outcome | None]]
 
 
-class Kv2(MountKind):
+class Kv2(BackendType):
     """A `kv` mount with `options.version` "2"."""
 
-    def __init__(self, view: View, limits: Limits | None = None) -> None:
+    def __init__(self, view: View, limits: TtlLimits | None = None) -> None:
         super().__init__(view, limits)
-        self._queues = Queues()  # by path
+        self._queues = KeyedLock()  # by path
 
-    def unknown(self, request: MountRequest) -> Answer | None:
+    def unknown(self, request: MountRequest) -> Response | None:
         """Most who ask for such a path take the mount for one of version 1, or have left the name of the secret out."""
         route = self.routes.find(request.path.partition("/")[0] + "/secret")[0]
         if route is None:
-            return Answer(status=404, warnings=[_INVALID_PATH.format(_COMMANDS[request.operation])])
+            return Response(status=404, warnings=[_INVALID_PATH.format(_COMMANDS[request.operation])])
         if request.operation not in route.handlers:
             raise unsupported_operation()
-        return None if request.path.endswith("/") else Answer(status=404, warnings=[_ROOT])
+        return None if request.path.endswith("/") else Response(status=404, warnings=[_ROOT])
 
     async def _exists(self, request: MountRequest) -> bool:
         return await self._view.get("metadata/" + request.params["path"]) is not None
@@ -122,42 +122,42 @@ class Kv2(MountKind):
                 return found, None if stored_secret is None else stored.decode(stored_secret.value)
         raise ApiError(503, "the secret kept changing while it was being read; try again")
 
-    async def _read(self, request: MountRequest) -> Answer | None:
+    async def _read(self, request: MountRequest) -> Response | None:
         looked = await self._lookup(request.params["path"], request.data)
         if looked is None:
             return None
         found, secret = looked
         status = 404 if found.version.gone() else None
-        return Answer({"data": None if status else secret, "metadata": found.about()}, status=status)
+        return Response({"data": None if status else secret, "metadata": found.about()}, status=status)
 
-    async def _subkeys(self, request: MountRequest) -> Answer | None:
+    async def _subkeys(self, request: MountRequest) -> Response | None:
         path, data = request.params["path"], request.data
         looked = await self._lookup(path, data)
         if looked is None:
             return None
         found, secret = looked
         if found.version.gone():
-            return Answer({"subkeys": None, "metadata": found.about()}, status=404)
+            return Response({"subkeys": None, "metadata": found.about()}, status=404)
         keys = strip_values(secret or {}, max(0, fields.integer(data, "depth")))
-        return Answer({"subkeys": keys, "metadata": found.about()})
+        return Response({"subkeys": keys, "metadata": found.about()})
 
-    async def _read_metadata(self, request: MountRequest) -> Answer | None:
+    async def _read_metadata(self, request: MountRequest) -> Response | None:
         metadata, _version = await self._metadata(request.params["path"])
-        return None if metadata is None else Answer(metadata.as_dict())
+        return None if metadata is None else Response(metadata.as_dict())
 
-    async def _list(self, request: MountRequest) -> Answer:
+    async def _list(self, request: MountRequest) -> Response:
         return await list_page(self._view, "metadata/" + request.params["path"], request.data)
 
-    async def _scan(self, request: MountRequest) -> Answer:
+    async def _scan(self, request: MountRequest) -> Response:
         return await scan_page(self._view, "metadata/" + request.params["path"], request.data)
 
-    async def _list_detailed(self, request: MountRequest) -> Answer:
+    async def _list_detailed(self, request: MountRequest) -> Response:
         return await self._detailed(request.params["path"], await self._list(request))
 
-    async def _scan_detailed(self, request: MountRequest) -> Answer:
+    async def _scan_detailed(self, request: MountRequest) -> Response:
         return await self._detailed(request.params["path"], await self._scan(request))
 
-    async def _detailed(self, path: str, listed: Answer) -> Answer:
+    async def _detailed(self, path: str, listed: Response) -> Response:
         """A listing with the metadata of each key; a folder has none."""
         keys = (listed.data or {}).get("keys", [])
         about = {}
@@ -166,11 +166,11 @@ class Kv2(MountKind):
             about[key] = metadata.as_dict() if metadata else {}
             if index % 200 == 199:
                 await asyncio.sleep(0)
-        return Answer({"keys": keys, "key_info": about}) if keys else listed
+        return Response({"keys": keys, "key_info": about}) if keys else listed
 
-    async def _read_config(self, _: MountRequest) -> Answer:
+    async def _read_config(self, _: MountRequest) -> Response:
         config, _version = await self._config()
-        return Answer(
+        return Response(
             {
                 "cas_required": config.cas_required,
                 "delete_version_after": fields.format_duration(config.delete_version_after),
@@ -181,7 +181,7 @@ class Kv2(MountKind):
 
     # -- writing
 
-    async def _change(self, path: str, change: Change) -> Answer | None:
+    async def _change(self, path: str, change: Change) -> Response | None:
         """Read the metadata, let `change` decide what to store, store it on condition that nothing moved meanwhile.
 
         `change` returns None for "nothing to do"; it is asked again, and so checks a cas again, when we were overtaken. It is
@@ -222,10 +222,10 @@ class Kv2(MountKind):
             {"metadata/" + path: metadata.to_bytes(), f"versions/{path}/{number}": stored.encode(secret)},
             [f"versions/{path}/{gone}" for gone in old],
             {"config": version},
-            Answer(metadata.version_dict(number)),
+            Response(metadata.version_dict(number)),
         )
 
-    async def _write(self, request: MountRequest) -> Answer | None:
+    async def _write(self, request: MountRequest) -> Response | None:
         path, data = request.params["path"], request.data
         secret = fields.mapping(data, "data")
         if secret is None and "data" not in data:
@@ -238,23 +238,23 @@ class Kv2(MountKind):
 
         return await self._change(path, change)
 
-    async def _patch(self, request: MountRequest) -> Answer | None:
+    async def _patch(self, request: MountRequest) -> Response | None:
         path, data = request.params["path"], request.data
         patch = fields.mapping(data, "data")
         if patch is None and "data" not in data:
             raise ApiError(400, "no data provided")
         cas = _cas(data)
-        gone: list[Answer] = []
+        gone: list[Response] = []
 
         async def change(metadata: Metadata | None) -> Outcome | None:
             gone.clear()
             number = metadata.current_version if metadata else 0
             if metadata is None or number not in metadata.versions:
-                gone.append(Answer(status=404, bare=True))
+                gone.append(Response(status=404, bare=True))
                 return None
             if metadata.versions[number].gone():
                 metadata.check_cas((await self._config())[0], cas)
-                gone.append(Answer(metadata.version_dict(number), status=404))
+                gone.append(Response(metadata.version_dict(number), status=404))
                 return None
             merged = merge_patch(await self._secret(path, number), patch or {})
             return await self._store(path, merged, metadata, cas)
@@ -314,13 +314,13 @@ class Kv2(MountKind):
 
         await self._change(path, change)
 
-    async def _write_metadata(self, request: MountRequest) -> Answer | None:
+    async def _write_metadata(self, request: MountRequest) -> Response | None:
         return await self._set_metadata(request, patch=False)
 
-    async def _patch_metadata(self, request: MountRequest) -> Answer | None:
+    async def _patch_metadata(self, request: MountRequest) -> Response | None:
         return await self._set_metadata(request, patch=True)
 
-    async def _set_metadata(self, request: MountRequest, *, patch: bool) -> Answer | None:
+    async def _set_metadata(self, request: MountRequest, *, patch: bool) -> Response | None:
         """`patch`: there has to be metadata, and `custom_metadata` is laid over what is there (RFC 7396)."""
         path, data = request.params["path"], request.data
         if not any(name in data for name in SETTINGS):
@@ -328,13 +328,13 @@ class Kv2(MountKind):
         custom = fields.mapping(data, "custom_metadata")
         without_nulls = {name: value for name, value in (custom or {}).items() if not patch or value is not None}
         Metadata.new(datetime.now(UTC)).apply({**data, "custom_metadata": without_nulls})  # refuses bad fields at once
-        missing: list[Answer] = []
+        missing: list[Response] = []
 
         async def change(metadata: Metadata | None) -> Outcome | None:
             missing.clear()
             request.check_exists(metadata is not None)
             if metadata is None and patch:
-                missing.append(Answer(status=404, bare=True))
+                missing.append(Response(status=404, bare=True))
                 return None
             config, version = await self._config()
             check_metadata_cas(config, metadata, data)
@@ -344,7 +344,7 @@ class Kv2(MountKind):
                 changed["custom_metadata"] = merge_patch(metadata.custom_metadata, custom) if custom else {}
             metadata.apply(changed)
             warnings = config.overrides(data)
-            answer = Answer(warnings=warnings) if warnings else None
+            answer = Response(warnings=warnings) if warnings else None
             return Outcome({"metadata/" + path: metadata.to_bytes()}, [], {"config": version}, answer)
 
         answer = await self._change(path, change)

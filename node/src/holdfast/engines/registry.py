@@ -5,9 +5,9 @@ from __future__ import annotations
 
 from holdfast.engines.cubbyhole import Cubbyhole
 from holdfast.engines.kv import Kv
-from holdfast.framework.backend import MountKind
+from holdfast.framework.backend import BackendType
 
-ENGINES: dict[str, type[MountKind]] = {
+ENGINES: dict[str, type[BackendType]] = {
     "kv": Kv,
     "kv-v1": Kv,
     "kv-v2": Kv,

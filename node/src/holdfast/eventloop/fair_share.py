@@ -14,7 +14,7 @@ _EACH = 4  # requests or handshakes of strangers in one round of the loop, each 
 _Waiting = dict[str, deque[asyncio.Future[None]]]  # by address; the next in turn comes first
 
 
-class Rounds:
+class FairScheduler:
     """Shared by all listeners. Used on the event loop only."""
 
     def __init__(self) -> None:

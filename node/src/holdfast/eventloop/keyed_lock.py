@@ -7,7 +7,7 @@ import asyncio
 from types import TracebackType
 
 
-class Queues:
+class KeyedLock:
     """`async with queues.turn(name):` waits for those that came before under the same name. A name nobody uses costs nothing."""
 
     def __init__(self) -> None:
@@ -20,13 +20,13 @@ class Queues:
     def __contains__(self, name: str) -> bool:
         return name in self._locks
 
-    def turn(self, name: str) -> Turn:
+    def turn(self, name: str) -> KeyedLockHold:
         """One's place in the queue."""
-        return Turn(self._locks, name)
+        return KeyedLockHold(self._locks, name)
 
 
-class Turn:
-    """See `Queues`."""
+class KeyedLockHold:
+    """See `KeyedLock`."""
 
     __slots__ = ("_lock", "_locks", "_name")
 

@@ -15,7 +15,7 @@ _TURN = 0.004  # seconds that all long work together takes between two looks at 
 _RUN = 1000  # items that are sorted or freed in one piece
 
 
-class Turns:
+class TimeSlicer:
     """`with Turns() as rest:` around long work, and `await rest()` between its pieces, each well below a millisecond."""
 
     _working = 0  # how much long work is under way
@@ -23,20 +23,20 @@ class Turns:
     def __init__(self) -> None:
         self._until = 0.0
 
-    def __enter__(self) -> Turns:
-        Turns._working += 1
-        self._until = time.perf_counter() + _TURN / Turns._working
+    def __enter__(self) -> TimeSlicer:
+        TimeSlicer._working += 1
+        self._until = time.perf_counter() + _TURN / TimeSlicer._working
         return self
 
     def __exit__(
         self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
     ) -> None:
-        Turns._working -= 1
+        TimeSlicer._working -= 1
 
     async def __call__(self) -> None:
         if time.perf_counter() >= self._until:
             await asyncio.sleep(0)
-            self._until = time.perf_counter() + _TURN / Turns._working
+            self._until = time.perf_counter() + _TURN / TimeSlicer._working
 
 
 async def sorted_in_turns(names: list[str]) -> list[str]:
@@ -44,7 +44,7 @@ async def sorted_in_turns(names: list[str]) -> list[str]:
     if len(names) <= _RUN:
         return sorted(names)
     runs, found = [], []
-    with Turns() as rest:
+    with TimeSlicer() as rest:
         for start in range(0, len(names), _RUN):
             await rest()
             runs.append(sorted(names[start : start + _RUN]))

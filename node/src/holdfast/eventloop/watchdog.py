@@ -36,7 +36,7 @@ _CALLBACKS = (
 _FRAMES = 12  # of a stack that is logged
 
 
-class Steps:
+class StepWatchdog:
     """Measures the steps of the loop of the thread that makes it. `limit` in seconds."""
 
     def __init__(self, limit: float, logger: logging.Logger) -> None:
@@ -100,7 +100,7 @@ class Steps:
                 self._stack = " < ".join(f"{place.name} {place.filename}:{place.lineno}" for place in reversed(places))
 
 
-_steps: Steps | None = None
+_steps: StepWatchdog | None = None
 
 
 def watch() -> None:
@@ -144,7 +144,7 @@ _Uvloop: Any = uvloop.Loop  # whose overloads say much of what is only handed on
 class _Loop(_Uvloop):  # type: ignore[misc]
     """Runs everything that it is given as steps: C code calls these methods too, for tasks and futures."""
 
-    def __init__(self, steps: Steps) -> None:
+    def __init__(self, steps: StepWatchdog) -> None:
         super().__init__()
         self._steps = steps
 
@@ -179,5 +179,5 @@ def new_event_loop() -> asyncio.AbstractEventLoop:
     limit = os.environ.get(VARIABLE, "")
     if not limit:
         return uvloop.new_event_loop()
-    _steps = Steps(float(limit) / 1000, logging.getLogger("holdfast.steps"))
+    _steps = StepWatchdog(float(limit) / 1000, logging.getLogger("holdfast.steps"))
     return _Loop(_steps)

@@ -1,2 +1,2 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What secret engines and auth methods are made of: a `MountKind` with its routes, on a `View` of the storage."""
+"""What secret engines and auth methods are made of: a `BackendType` with its routes, on a `View` of the storage."""

@@ -9,11 +9,11 @@ from typing import ClassVar
 from holdfast.framework.routes import MountRequest, Routes
 from holdfast.framework.view import View
 from holdfast.logical.ignored import warn
-from holdfast.logical.response import Answer, unsupported_operation, unsupported_path
-from holdfast.logical.ttl import Limits
+from holdfast.logical.response import Response, unsupported_operation, unsupported_path
+from holdfast.logical.ttl import TtlLimits
 
 
-class MountKind:
+class BackendType:
     """A subclass is a kind, and an instance of it runs on one mount.
 
     `kind`: the stored type. `mountable`: clients may mount it, once the cluster writes the format `since`.
@@ -25,9 +25,9 @@ class MountKind:
     mountable: ClassVar[bool] = True
     since: ClassVar[int] = 2
 
-    def __init__(self, view: View, limits: Limits | None = None) -> None:
+    def __init__(self, view: View, limits: TtlLimits | None = None) -> None:
         self._view = view
-        self.limits = limits or Limits()
+        self.limits = limits or TtlLimits()
 
     @classmethod
     def parse(cls, name: str, options: Mapping[str, str]) -> dict[str, str]:
@@ -35,14 +35,14 @@ class MountKind:
         return dict(options)
 
     @classmethod
-    def open(cls, options: Mapping[str, str], view: View, limits: Limits) -> MountKind:
+    def open(cls, options: Mapping[str, str], view: View, limits: TtlLimits) -> BackendType:
         """What runs on a mount with these options."""
         return cls(view, limits)
 
-    async def tend(self) -> None:
+    async def periodic(self) -> None:
         """Background work, which the leader asks for every few minutes. Raises StorageError."""
 
-    async def handle(self, request: MountRequest) -> Answer | None:
+    async def handle(self, request: MountRequest) -> Response | None:
         """Answer a request; None is 204 for a write and 404 for a read. Raises ApiError and StorageError."""
         route = request.route
         if route is None:
@@ -54,6 +54,6 @@ class MountKind:
             warn(answer, request.operation, request.data, [item.name for item in route.parameters], request.params)
         return answer
 
-    def unknown(self, request: MountRequest) -> Answer | None:
+    def unknown(self, request: MountRequest) -> Response | None:
         """The answer for a path that has no row."""
         raise unsupported_path()

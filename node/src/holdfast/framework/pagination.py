@@ -7,11 +7,11 @@ from bisect import bisect_left
 from collections.abc import Mapping
 from typing import Any
 
-from holdfast.eventloop.time_slice import Turns
+from holdfast.eventloop.time_slice import TimeSlicer
 from holdfast.framework.view import View
 from holdfast.logical import fields
 from holdfast.logical.path_spec import Parameter
-from holdfast.logical.response import Answer, ApiError
+from holdfast.logical.response import ApiError, Response
 
 PAGE = (
     Parameter("after", help="List what comes after this key."),
@@ -20,13 +20,13 @@ PAGE = (
 _AFTER_SLASH = "0"  # the next character: what begins with it comes behind a folder
 
 
-async def list_page(view: View, prefix: str, data: Mapping[str, Any]) -> Answer:
+async def list_page(view: View, prefix: str, data: Mapping[str, Any]) -> Response:
     """The answer of a LIST, cut by the parameters `after` and `limit`. Raises ApiError 404 without keys."""
     after, limit = page_bounds(data)
     return listing(await view.list(prefix, after, limit))
 
 
-async def scan_page(view: View, prefix: str, data: Mapping[str, Any]) -> Answer:
+async def scan_page(view: View, prefix: str, data: Mapping[str, Any]) -> Response:
     """The answer of a SCAN: every key below `prefix`, relative to it, folder by folder as OpenBao has them.
 
     `after` and `limit`, which OpenBao takes for a LIST only, cut it in the order of the keys.
@@ -38,15 +38,15 @@ async def scan_page(view: View, prefix: str, data: Mapping[str, Any]) -> Answer:
         if limit and len(keys) >= limit:
             break
     if not keys:
-        return Answer({})
-    return Answer({"keys": keys[:limit] if limit else keys if after else await _by_folder(keys)})
+        return Response({})
+    return Response({"keys": keys[:limit] if limit else keys if after else await _by_folder(keys)})
 
 
 async def _by_folder(keys: list[str]) -> list[str]:
     """Sorted keys as a walk meets them that takes the keys of a folder first, and then its last folder."""
     found: list[str] = []
     waiting = [(0, len(keys), 0)]  # folders: from which key to which they go, and how long their own path is
-    with Turns() as rest:
+    with TimeSlicer() as rest:
         while waiting:
             first, end, length = waiting.pop()
             while first < end:
@@ -82,8 +82,8 @@ def page_bounds(data: Mapping[str, Any]) -> tuple[str, int]:
     return str(data.get("after") or ""), max(0, limit)
 
 
-def listing(keys: list[str]) -> Answer:
+def listing(keys: list[str]) -> Response:
     """Return the response to a LIST. Raises ApiError 404 without keys."""
     if not keys:
         raise ApiError(404)
-    return Answer({"keys": keys})
+    return Response({"keys": keys})

@@ -8,8 +8,8 @@ from collections.abc import Awaitable, Callable, Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
-from holdfast.logical.path_spec import Row
-from holdfast.logical.response import Answer, Operation, denied
+from holdfast.logical.path_spec import PathSpec
+from holdfast.logical.response import Operation, Response, denied
 
 READ, UPDATE, PATCH = Operation.READ, Operation.UPDATE, Operation.PATCH
 DELETE, LIST, SCAN = Operation.DELETE, Operation.LIST, Operation.SCAN
@@ -43,12 +43,12 @@ class MountRequest:
 
 
 # Both are methods of the kind, and the request is of the class that its table makes.
-Handler = Callable[[Any, Any], Awaitable[Answer | None]]
+Handler = Callable[[Any, Any], Awaitable[Response | None]]
 Exists = Callable[[Any, Any], Awaitable[bool]]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class MountRoute(Row[Handler]):
+class MountRoute(PathSpec[Handler]):
     """One path below a mount. Where it can be listed, it may end in "/" and its rest may be empty.
 
     `exists`: whether an update meets something, which decides between the capabilities "create" and "update"; None: it is always

@@ -17,7 +17,7 @@ from operator import itemgetter
 from typing import Any
 
 from holdfast.consensus.transport.accept import hand_over, readable
-from holdfast.eventloop.fair_share import Rounds
+from holdfast.eventloop.fair_share import FairScheduler
 from holdfast.http import tls
 
 _BACKLOG = 2048
@@ -61,7 +61,7 @@ def connection_limit() -> int:
     return max(8, min(soft - _KEPT - min(_CLUSTER_PORT, soft // 4), most))
 
 
-class Places:
+class ConnectionSlots:
     """The connections that may be open at once, over all listeners: `acceptors` are at work."""
 
     def __init__(self, total: int = 0) -> None:
@@ -85,8 +85,8 @@ class Acceptor:
         sock: socket.socket,
         factory: Callable[[], Any],
         context: ssl.SSLContext | None,
-        places: Places,
-        rounds: Rounds,
+        places: ConnectionSlots,
+        rounds: FairScheduler,
         connections: Collection[Any],
         tell: Callable[[str, str], None],
     ) -> None:

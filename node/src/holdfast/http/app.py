@@ -10,7 +10,7 @@ import asyncio
 from collections.abc import Coroutine
 from typing import Any
 
-from holdfast.core.request import PREFIX, Form, Request, Token, Where
+from holdfast.core.request import PREFIX, AuthRequirement, BodyFormat, Request, ServedBy
 from holdfast.core.router import Route
 from holdfast.http import forwarding
 from holdfast.http.asgi import Receive, Scope, Send
@@ -24,8 +24,8 @@ from holdfast.http.message import Redirect, Reply, Stream
 from holdfast.http.proxies import Proxies
 from holdfast.http.request import decode, prepare, request_id
 from holdfast.http.time_limit import TimeLimit
-from holdfast.logical.response import Answer, ApiError, Operation, StandbyError, unsupported_path
-from holdfast.storage.types import Body, NotLeader, Whole, close
+from holdfast.logical.response import ApiError, Operation, Response, StandbyError, unsupported_path
+from holdfast.storage.types import Body, BufferedBody, NotLeader, close
 
 
 class Aborted(Exception):
@@ -49,7 +49,7 @@ class Application:
         """Whether bodies of requests for `path` (with "/v1/") go through ASGI, piece by piece."""
         if not path.startswith(self._streams):  # nearly always
             return False
-        return self._pipeline.router.find(path[len(PREFIX) :])[0].form is Form.STREAM
+        return self._pipeline.router.find(path[len(PREFIX) :])[0].form is BodyFormat.STREAM
 
     async def admit(self, request: Request) -> Reply | None:
         """The head half. None: the body may come, `limit_of` bytes of it; else the refusal. Never raises."""
@@ -64,7 +64,7 @@ class Application:
         route = request.route
         assert route is not None
         limit = forwarding.limits(self.context, request)[0]
-        if request.asks is not Token.NONE:
+        if request.auth_requirement is not AuthRequirement.NONE:
             return min(limit, route.limit or limit)
         return min(limit, ANONYMOUS_LIMIT, route.open_limit or route.limit or limit)
 
@@ -115,10 +115,10 @@ class Application:
             proxies.check(request)
         prepare(request)
         route = await self._pipeline.head(request)
-        if route.unless in self.context.without and not request.forwarded:
+        if route.disabled_by in self.context.without and not request.forwarded:
             raise ApiError(*route.closed)
-        if route.token_unless in self.context.without:
-            request.asks = Token.NONE
+        if route.unauthenticated_by in self.context.without:
+            request.auth_requirement = AuthRequirement.NONE
         return route
 
     async def _forward(self, request: Request) -> Reply:
@@ -131,15 +131,15 @@ class Application:
         """Run here what another server has sent on. Raises StandbyError when this one does not lead."""
         try:
             route = await self._head(request)
-            if route.where is Where.HERE:
+            if route.served_by is ServedBy.HERE:
                 raise unsupported_path()
-            if route.form is not Form.STREAM:
+            if route.form is not BodyFormat.STREAM:
                 request.body = await forwarding.read_whole(body, self.limit_of(request))
         except StandbyError:
             raise
         except Exception as error:
             return await self.refuse(request, error)
-        return await (self._stream(request, body) if route.form is Form.STREAM else self._local(request))
+        return await (self._stream(request, body) if route.form is BodyFormat.STREAM else self._local(request))
 
     async def _local(self, request: Request) -> Reply:
         """Run an admitted request here. Raises StandbyError when another server has to do it."""
@@ -153,11 +153,11 @@ class Application:
         except Exception as error:  # the audit point has seen it
             return reply_for(error, request, self._unexpected)
 
-    async def _run(self, request: Request) -> Answer | None:
+    async def _run(self, request: Request) -> Response | None:
         pipeline, route = self._pipeline, request.route
         assert route is not None
         work = pipeline.run(request, self._decode)
-        if route.where is Where.HERE:  # never cut short: an interrupted init would lose its keys
+        if route.served_by is ServedBy.HERE:  # never cut short: an interrupted init would lose its keys
             return await work
         try:
             return await self._limit.run(work)
@@ -196,7 +196,7 @@ class Application:
         if (refusal := await self.admit(request)) is not None:
             return refusal
         upload = request.operation in (Operation.UPDATE, Operation.PATCH)
-        body = forwarding.Once(pieces(receive, self.context.read_timeout) if upload else Whole())
+        body = forwarding.SingleUseBody(pieces(receive, self.context.read_timeout) if upload else BufferedBody())
         work = self._stream_anywhere(request, body)
         reply = await (work if upload else _while_there(work, receive))
         if isinstance(reply, Reply):
@@ -204,7 +204,7 @@ class Application:
         await self._send(reply, None if upload else receive, send)
         return None
 
-    async def _stream_anywhere(self, request: Request, body: forwarding.Once) -> Reply | Stream:
+    async def _stream_anywhere(self, request: Request, body: forwarding.SingleUseBody) -> Reply | Stream:
         """Run an admitted request whose bodies come in pieces here or on the leader. Raises Disconnected."""
         try:
             return await self._stream(request, body)

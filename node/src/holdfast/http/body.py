@@ -9,12 +9,12 @@ from collections.abc import AsyncIterator, Iterator
 from typing import Any
 from urllib.parse import parse_qsl
 
-from holdfast.core.request import MOST_FIELDS
-from holdfast.eventloop.time_slice import Turns
+from holdfast.core.request import MAX_FIELDS
+from holdfast.eventloop.time_slice import TimeSlicer
 from holdfast.http import stepwise
 from holdfast.http.asgi import Receive
 from holdfast.http.complexity import JsonLimits, TooComplex, TooDeep, check, is_plain
-from holdfast.http.stepwise import MAX_SPACE, Syntax
+from holdfast.http.stepwise import MAX_SPACE, JsonSyntaxError
 from holdfast.logical import numbers
 from holdfast.logical.numbers import Number
 from holdfast.logical.response import ApiError
@@ -52,11 +52,11 @@ def decode_form(body: bytes) -> dict[str, Any]:
         raise ApiError(400, f"error parsing form data: it may have {_AT_ONCE} bytes; send JSON")
     found: dict[str, Any] = {}
     try:
-        pairs = parse_qsl(body.decode(), keep_blank_values=True, errors="strict", max_num_fields=MOST_FIELDS)
+        pairs = parse_qsl(body.decode(), keep_blank_values=True, errors="strict", max_num_fields=MAX_FIELDS)
     except UnicodeDecodeError:
         raise ApiError(400, "error parsing form data: it is not UTF-8") from None
     except ValueError:
-        raise ApiError(400, f"error parsing form data: it has more than {MOST_FIELDS} fields") from None
+        raise ApiError(400, f"error parsing form data: it has more than {MAX_FIELDS} fields") from None
     for name, value in pairs:
         found[name] = f"{found[name]},{value}" if name in found else value
     return found
@@ -95,7 +95,7 @@ async def decode_object(body: bytes, limits: JsonLimits) -> dict[str, Any]:
 async def _in_turns(work: Iterator[None]) -> Any:
     """The result of `work`, with a rest for everyone else after every few milliseconds."""
     await asyncio.sleep(0)  # the body has just been put together
-    with Turns() as rest:
+    with TimeSlicer() as rest:
         while True:
             try:
                 next(work)
@@ -121,7 +121,7 @@ def _reason(error: Exception, body: bytes) -> str:
         return "the document is nested too deeply"
     if isinstance(error, UnicodeDecodeError):
         return "the document is not UTF-8"
-    if isinstance(error, Syntax):
+    if isinstance(error, JsonSyntaxError):
         if error.position >= len(body.rstrip()):
             return "unexpected EOF"
         return f"invalid character {chr(body[error.position])!r} at offset {error.position}"

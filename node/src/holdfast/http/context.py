@@ -7,7 +7,7 @@ import logging
 from dataclasses import dataclass, field
 
 from holdfast.core.pipeline.pipeline import Pipeline
-from holdfast.eventloop.fair_share import Rounds
+from holdfast.eventloop.fair_share import FairScheduler
 from holdfast.http.budget import STRANGERS_LIMIT, Budget
 from holdfast.http.complexity import JsonLimits
 from holdfast.http.message import Headers
@@ -24,7 +24,7 @@ class Context:
     max_request_size: int = 33_554_432
     bodies: Budget = field(default_factory=Budget)
     strangers: Budget = field(default_factory=lambda: Budget(STRANGERS_LIMIT))  # a part of `bodies`
-    rounds: Rounds = field(default_factory=Rounds)
+    rounds: FairScheduler = field(default_factory=FairScheduler)
     json_limits: JsonLimits = field(default_factory=JsonLimits)
     max_request_duration: float = 90.0
     read_timeout: float = 30.0

@@ -5,11 +5,11 @@ from __future__ import annotations
 
 from typing import Any
 
-from holdfast.eventloop.time_slice import Turns
+from holdfast.eventloop.time_slice import TimeSlicer
 from holdfast.http.message import Reply
 from holdfast.logical.numbers import Encoded, encode_line
 from holdfast.logical.numbers import encode as encode_json
-from holdfast.logical.response import Answer, ApiError, Operation
+from holdfast.logical.response import ApiError, Operation, Response
 
 _AT_ONCE = 10_000  # keys
 _HERE = b"\0"  # where the list belongs; JSON has no such byte
@@ -26,7 +26,7 @@ def errors(status: int, *texts: str) -> Reply:
     return bare({"errors": list(texts)}, status)
 
 
-async def encode_in_turns(response: Answer | None, operation: Operation | None, request_id: str) -> Reply:
+async def encode_in_turns(response: Response | None, operation: Operation | None, request_id: str) -> Reply:
     """As `encode`. A very long list of keys would hold up everybody else, even while its megabytes are copied."""
     keys = response.data.get("keys") if response is not None and response.data is not None else None
     if response is None or not isinstance(keys, list) or len(keys) <= _AT_ONCE:
@@ -35,7 +35,7 @@ async def encode_in_turns(response: Answer | None, operation: Operation | None, 
     reply = encode(response, operation, request_id)
     before, _, after = reply.body.partition(_HERE)
     body = bytearray(before + b"[")
-    with Turns() as rest:
+    with TimeSlicer() as rest:
         for start in range(0, len(keys), _AT_ONCE):
             body += encode_json(keys[start : start + _AT_ONCE])[1:-1] + b","
             await rest()
@@ -44,7 +44,7 @@ async def encode_in_turns(response: Answer | None, operation: Operation | None, 
     return reply
 
 
-def encode(response: Answer | None, operation: Operation | None, request_id: str) -> Reply:
+def encode(response: Response | None, operation: Operation | None, request_id: str) -> Reply:
     """An answer as bytes: 204 and 404 for None, the data alone where it is bare, else the envelope."""
     if response is None:
         return errors(404) if operation in _READS else Reply(204)
@@ -66,5 +66,5 @@ def api_error(error: ApiError, request_id: str) -> Reply:
     """The answer to an ApiError; with data or warnings but no text it keeps the envelope."""
     if error.errors or (error.data is None and not error.warnings):
         return errors(error.status, *error.errors)
-    response = Answer(data=error.data, warnings=error.warnings, status=error.status)
+    response = Response(data=error.data, warnings=error.warnings, status=error.status)
     return encode(response, Operation.READ, request_id)

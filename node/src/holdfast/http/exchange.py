@@ -14,7 +14,7 @@ from typing import Any
 from uvicorn.protocols.http.flow_control import FlowControl
 from uvicorn.protocols.http.httptools_impl import STATUS_LINE
 
-from holdfast.core.request import Request, Token
+from holdfast.core.request import AuthRequirement, Request
 from holdfast.http.app import Application, too_large
 from holdfast.http.budget import LARGE
 from holdfast.http.message import Reply
@@ -137,7 +137,7 @@ class Exchange:
         if max(self._length, self._taken) > limit:
             self.refuse(too_large())
             return None
-        if self.request.asks is Token.NONE:
+        if self.request.auth_requirement is AuthRequirement.NONE:
             if not self._app.context.strangers.take(self._taken):
                 self.refuse(ApiError(503, _BUSY), (b"retry-after", b"1"))
                 return None

@@ -10,7 +10,7 @@ from holdfast.core.request import Request
 from holdfast.http.envelope import api_error, errors
 from holdfast.http.message import Redirect, Reply
 from holdfast.logical.response import ApiError, StandbyError
-from holdfast.telemetry.rate_limit import Rationed
+from holdfast.telemetry.rate_limit import RateLimitedLog
 
 NO_ACTIVE_NODE = "local node not active but active cluster node not found"
 
@@ -18,12 +18,12 @@ NO_ACTIVE_NODE = "local node not active but active cluster node not found"
 _FRAMES = 30  # of a traceback, the last ones
 
 
-def unexpected(logger: logging.Logger) -> Rationed:
+def unexpected(logger: logging.Logger) -> RateLimitedLog:
     """Lines for `reply_for`: somebody may have found a request that causes them."""
-    return Rationed(logger, burst=20, rate=0.2, level=logging.ERROR)
+    return RateLimitedLog(logger, burst=20, rate=0.2, level=logging.ERROR)
 
 
-def reply_for(error: Exception, request: Request, lines: Rationed) -> Reply:
+def reply_for(error: Exception, request: Request, lines: RateLimitedLog) -> Reply:
     """The answer to `error`, as `Pipeline.refused` gives it. An unexpected error is logged with its traceback; the client
     gets the request id only."""
     if isinstance(error, ApiError):

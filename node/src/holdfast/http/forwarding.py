@@ -25,12 +25,12 @@ from holdfast.http.message import Reply, Stream
 from holdfast.logical.response import ApiError, StandbyError
 from holdfast.storage.types import (
     Body,
+    BufferedBody,
+    ForwardingUnsupported,
     HighAvailability,
-    NotCarried,
     NotLeader,
     OutcomeUnknown,
     StorageError,
-    Whole,
     close,
 )
 
@@ -60,7 +60,7 @@ Local = Callable[[Request], Awaitable[Reply]]
 T = TypeVar("T")
 
 
-class Once:
+class SingleUseBody:
     """A body that can be sent as long as nothing has been read of it."""
 
     def __init__(self, pieces: AsyncIterator[bytes]) -> None:
@@ -85,7 +85,7 @@ async def send_to_leader(context: Context, request: Request, local: Local) -> Re
     async def ask(cluster: HighAvailability, time_left: float) -> Reply:
         if request.method not in _READS:
             request.on_abandon = partial(_report_gone, cluster, request.request_id)
-        head, body = await cluster.forward(_pack(context, request), Whole(request.body), time_left)
+        head, body = await cluster.forward(_pack(context, request), BufferedBody(request.body), time_left)
         status, headers = _unpack_answer(head)
         whole = bytearray()  # not joined at the end: to copy megabytes at once would hold up everybody else
         async for piece in body:
@@ -106,7 +106,7 @@ def _report_gone(cluster: HighAvailability, request_id: str) -> None:
     async def report() -> None:
         with contextlib.suppress(StorageError):
             # With a body it takes the same connection as a small request, and so arrives after it.
-            _, body = await cluster.forward(msgpack.packb([_GONE, request_id]), Whole(b"-"), _NOTICE)
+            _, body = await cluster.forward(msgpack.packb([_GONE, request_id]), BufferedBody(b"-"), _NOTICE)
             await close(body)
 
     task = asyncio.get_running_loop().create_task(report())
@@ -123,14 +123,14 @@ def gone_request(head: bytes) -> str:
 async def stream_to_leader(
     context: Context,
     request: Request,
-    body: Once,
+    body: SingleUseBody,
     local: Callable[[Body], Awaitable[Reply | Stream]],
 ) -> Reply | Stream:
     """`send_to_leader` for bodies of any length both ways; without a time limit. Raises OutcomeUnknown, and what `body` raises."""
     empty = request.method in _READS
 
     async def ask(cluster: HighAvailability, _time_left: float) -> Reply | Stream:
-        head, answer = await cluster.forward(_pack(context, request), Whole() if empty else body, None)
+        head, answer = await cluster.forward(_pack(context, request), BufferedBody() if empty else body, None)
         status, headers = _unpack_answer(head)
         return Stream(status, headers, answer)
 
@@ -160,7 +160,7 @@ async def _have_done(
                 return await local()
             if cluster.leader() is not None:
                 return await ask(cluster, max(_POLL, end - loop.time()))
-        except NotCarried:
+        except ForwardingUnsupported:
             return redirect_to_leader(context, request)
         except (NotLeader, StandbyError):
             if spent():
@@ -234,7 +234,7 @@ def pack_answer(reply: Reply | Stream) -> tuple[bytes, Body]:
         headers, body = reply.headers, reply.pieces
     else:
         headers = reply.header_list()
-        body = Whole(reply.body) if isinstance(reply.body, bytes) else _cut(reply.body)
+        body = BufferedBody(reply.body) if isinstance(reply.body, bytes) else _cut(reply.body)
     packed: bytes = msgpack.packb([reply.status, headers])
     return packed, body
 

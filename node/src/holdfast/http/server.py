@@ -17,7 +17,7 @@ from uvicorn.config import Config as UvicornConfig
 from uvicorn.server import ServerState
 
 from holdfast.core.metrics import end_of
-from holdfast.http.accept import Acceptor, Places
+from holdfast.http.accept import Acceptor, ConnectionSlots
 from holdfast.http.app import Application
 from holdfast.http.headers import STRICT_TRANSPORT, CommonHeaders
 from holdfast.http.listener import Listener
@@ -43,11 +43,11 @@ class HttpServer:
         app: Application,
         listener: Listener,
         logger: logging.Logger | None = None,
-        places: Places | None = None,
+        places: ConnectionSlots | None = None,
     ) -> None:
         self.listener = listener
         self._app = app
-        self._places = places or Places()
+        self._places = places or ConnectionSlots()
         self._logger = logger or logging.getLogger("holdfast.http")
         self._state = ServerState()
         self._acceptor: Acceptor | None = None

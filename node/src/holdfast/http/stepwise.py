@@ -28,7 +28,7 @@ for _opening, _closing in (b"[]", b"{}"):
 Steps = Generator[None, None, Any]
 
 
-class Syntax(ValueError):
+class JsonSyntaxError(ValueError):
     """No JSON; `position` is the byte where that shows."""
 
     def __init__(self, position: int) -> None:
@@ -41,7 +41,7 @@ def decode(body: bytes) -> Steps:
     parser = _Parser(body)
     value = yield from parser.value()
     if parser.peek():
-        raise Syntax(parser.position)
+        raise JsonSyntaxError(parser.position)
     return value
 
 
@@ -61,7 +61,7 @@ class _Parser:
 
     def _expect(self, character: bytes) -> None:
         if self.peek() != character:
-            raise Syntax(self.position)
+            raise JsonSyntaxError(self.position)
         self.position += 1
 
     def value(self) -> Steps:
@@ -75,7 +75,7 @@ class _Parser:
             return (yield from self._object())
         found = _SCALAR.match(self.body, self.position, self.position + _MAX_DIGITS + 1)
         if found is None:
-            raise Syntax(self.position)
+            raise JsonSyntaxError(self.position)
         if len(found[0]) > _MAX_DIGITS:
             raise ValueError("a number has too many digits")
         return self._plain(found[0], 0)
@@ -84,7 +84,7 @@ class _Parser:
         try:
             value = numbers.decode_text(text.decode())
         except JSONDecodeError as error:
-            raise Syntax(self.position + error.pos - shift) from None
+            raise JsonSyntaxError(self.position + error.pos - shift) from None
         self.position += len(text) - 2 * shift
         return value
 
@@ -131,7 +131,7 @@ class _Parser:
             return values
         while True:
             if self.peek() != b'"':
-                raise Syntax(self.position)
+                raise JsonSyntaxError(self.position)
             name = yield from self._string()
             self._expect(b":")
             values[name] = yield from self.value()
@@ -153,7 +153,7 @@ class _Parser:
             try:
                 pieces.append(numbers.decode_text(f'"{text}"'))
             except JSONDecodeError as error:
-                raise Syntax(self.position + error.pos - 1) from None
+                raise JsonSyntaxError(self.position + error.pos - 1) from None
             escapes = escapes or self.body.find(b"\\u", self.position, reached) >= 0
             if last:
                 self.position = reached + 1
@@ -167,7 +167,7 @@ class _Parser:
                 yield  # to copy megabytes takes its time
                 return joined
             if reached == self.position:  # the end of the document, or no escape
-                raise Syntax(reached)
+                raise JsonSyntaxError(reached)
             self.position = reached
             yield
 

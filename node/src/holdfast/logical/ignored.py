@@ -6,13 +6,13 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping
 from typing import Any
 
-from holdfast.logical.response import Answer, Operation
+from holdfast.logical.response import Operation, Response
 
 _PAGE = frozenset({"after", "limit"})
 
 
 def warn(
-    answer: Answer | None,
+    answer: Response | None,
     operation: Operation | None,
     data: Mapping[str, Any],
     known: Collection[str],

@@ -12,10 +12,10 @@ from holdfast.logical.response import Operation
 H = TypeVar("H")
 
 # Characters that a parameter may have (core/field_limits.py).
-TEXT = 32_768  # of a text: names, paths and tokens; no key of a storage is longer
-TOGETHER = 262_144  # of a list or a map, with everything in it
-CERTIFICATES = 1_048_576  # of keys and certificates, of which one text may hold hundreds
-STORED = -1  # as many as a value in the storage may have
+MAX_STRING_CHARS = 32_768  # of a text: names, paths and tokens; no key of a storage is longer
+MAX_COLLECTION_CHARS = 262_144  # of a list or a map, with everything in it
+MAX_PEM_CHARS = 1_048_576  # of keys and certificates, of which one text may hold hundreds
+STORAGE_LIMIT = -1  # as many as a value in the storage may have
 
 
 @dataclass(frozen=True, slots=True)
@@ -37,7 +37,7 @@ class Parameter:
 
 
 @dataclass(frozen=True, slots=True)
-class Row(Generic[H]):
+class PathSpec(Generic[H]):
     """One path, with a handler for each operation. In `path`, ":name" stands for one segment and "*name" for the rest.
 
     `sudo`: the operations that need the sudo capability. `caseless`: parameters of the path without case. `stores`: the body may

@@ -37,7 +37,7 @@ class ByteStream(Protocol):
 
 
 @dataclass(slots=True)
-class Answer:
+class Response:
     """A logical answer; HTTP wraps it in the envelope. `status` None: 200.
 
     `top_level`: repeat `data` beside it. `bare`: `data` alone, without the envelope. `stream`: the body, piece by piece;

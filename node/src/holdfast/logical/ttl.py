@@ -12,7 +12,7 @@ _MOST = 2_764_800.0  # 768 h
 
 
 @dataclass(slots=True)
-class Limits:
+class TtlLimits:
     """`default_lease_ttl` and `max_lease_ttl` of the configuration or of a mount; a reload or a tune changes them."""
 
     default: float = _MOST
@@ -20,7 +20,7 @@ class Limits:
 
 
 def time_to_live(
-    limits: Limits,
+    limits: TtlLimits,
     *,
     wanted: float = 0.0,
     period: float = 0.0,

@@ -29,9 +29,9 @@ from holdfast.hcl.block import Block
 from holdfast.hcl.errors import ConfigError
 from holdfast.hcl.read import scalars, unknown
 from holdfast.seals.retry import Transient, retried
-from holdfast.seals.secret_source import Given, NoCredentials
+from holdfast.seals.secret_source import NoCredentials, SecretSource
 from holdfast.seals.shamir import decrypt
-from holdfast.seals.types import KEY_SIZE, OtherKey, Seal, SealAway, SealError
+from holdfast.seals.types import KEY_SIZE, Seal, SealError, SealUnavailable, WrongSealKey
 
 KIND = "awskms"
 EXTRA = (
@@ -70,7 +70,7 @@ class AwsKmsSettings:
     key_id: str
     region: str
     endpoint: str
-    credentials: tuple[Given, ...] = field(repr=False)  # as _CREDENTIALS, or none
+    credentials: tuple[SecretSource, ...] = field(repr=False)  # as _CREDENTIALS, or none
     kind: str = KIND
     weakness: str = ""
 
@@ -113,7 +113,7 @@ class AwsKms:
         """As `Seal.unwrap`. KMS knows by itself which of its keys it needs."""
         found = _parsed(sealed)
         if not found.wrapped_key:
-            raise OtherKey("it was sealed by unseal shares, or by another kind of seal")
+            raise WrongSealKey("it was sealed by unseal shares, or by another kind of seal")
         (plaintext,) = await self._ask("decrypt", {"CiphertextBlob": found.wrapped_key}, ("Plaintext",))
         try:
             return decrypt(Key(plaintext), sealed, aad)
@@ -135,7 +135,7 @@ class AwsKms:
         try:
             return await retried(lambda: loop.run_in_executor(_THREADS, self._call, what, values, wanted), _DEADLINE)
         except TimeoutError:
-            raise SealAway(
+            raise SealUnavailable(
                 f"{self._where} gave no answer within {_DEADLINE:g} s: check region, endpoint and the network"
             ) from None
 
@@ -162,15 +162,15 @@ class AwsKms:
             if code == "InvalidCiphertextException":  # it has looked at it
                 raise SealError(f"no key of {self._where} opens it: it is damaged, or from another region") from None
             way = _REFUSALS.get(code, "check the credentials, region and the clock")
-            raise SealAway(f"{self._where} answered {shown} to {what}: {way}") from None
+            raise SealUnavailable(f"{self._where} answered {shown} to {what}: {way}") from None
         except (NoCredentialsError, PartialCredentialsError):
             self._client = None
-            raise SealAway(
+            raise SealUnavailable(
                 "there are no AWS credentials here: give the instance a role, "
                 "or set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY"
             ) from None
         except Exception as error:  # botocore has many; none may end the attempts of a sealed server
-            raise (Transient if isinstance(error, NotConnected | HTTPClientError) else SealAway)(
+            raise (Transient if isinstance(error, NotConnected | HTTPClientError) else SealUnavailable)(
                 f"{self._where} cannot be asked ({type(error).__name__}): "
                 "check region, endpoint, the credentials and the network"
             ) from None
@@ -186,13 +186,13 @@ def connect(settings: AwsKmsSettings) -> Any:
     try:
         given = [credential.read().decode("utf-8", "replace").strip() for credential in settings.credentials]
     except ValueError as error:
-        raise SealAway(f"the AWS credentials cannot be read: {error}") from None
+        raise SealUnavailable(f"the AWS credentials cannot be read: {error}") from None
     access_key, secret_key, session_token = (text or None for text in given or ("", "", ""))
     core = botocore.session.get_session()
     session = boto3.session.Session(access_key, secret_key, session_token, core)
     region = settings.region or session.region_name or IMDSRegionProvider(core).provide()
     if not region:
-        raise SealAway("the AWS region is not known here: give region, for instance eu-central-1")
+        raise SealUnavailable("the AWS region is not known here: give region, for instance eu-central-1")
     return session.client(
         "kms",
         region_name=region,
@@ -246,7 +246,7 @@ def _is_url(text: str) -> bool:
 
 def _credentials(
     block: Block, found: Mapping[str, str], environ: Mapping[str, str], warnings: list[str]
-) -> tuple[Given, ...]:
+) -> tuple[SecretSource, ...]:
     """Those of the block. Without them boto3 looks in the environment, its files, and the role of the instance."""
     if bool(found.get("access_key")) != bool(found.get("secret_key")):
         raise ConfigError(f"{block.where()}: access_key and secret_key must be given together")
@@ -256,7 +256,7 @@ def _credentials(
                 f"{block.where('session_token')}: session_token needs access_key and secret_key beside it"
             )
         return ()
-    given = tuple(Given(found.get(name, ""), environ) for name in _CREDENTIALS)
+    given = tuple(SecretSource(found.get(name, ""), environ) for name in _CREDENTIALS)
     for name, credential in zip(_CREDENTIALS, given, strict=True):
         try:
             credential.read()

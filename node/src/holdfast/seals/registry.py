@@ -19,7 +19,7 @@ AUTO: dict[str, Parse] = {
     "transit": transit.parse,
 }
 
-SHARED = shamir.KIND
+SHAMIR = shamir.KIND
 """The one seal that is no auto-unseal: its key exists only as unseal shares. Without a `seal` block it is this one."""
 check_shared = shamir.check
 

@@ -7,13 +7,13 @@ import asyncio
 from collections.abc import Awaitable, Callable
 from typing import TypeVar
 
-from holdfast.seals.types import SealAway
+from holdfast.seals.types import SealUnavailable
 
 T = TypeVar("T")
 _PAUSES = (0.1, 0.4, 1.5)  # seconds between the attempts
 
 
-class Transient(SealAway):
+class Transient(SealUnavailable):
     """The service could not be reached, or is busy or failing."""
 
 

@@ -18,7 +18,7 @@ class NoCredentials(ValueError):
 
 
 @dataclass(frozen=True, slots=True)
-class Given:
+class SecretSource:
     """`text` is what the setting says, which may be the secret itself."""
 
     text: str = field(repr=False)

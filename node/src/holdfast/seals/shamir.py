@@ -12,7 +12,7 @@ from holdfast.barrier import blob
 from holdfast.barrier.memory import Buffer, Key
 from holdfast.hcl.block import Block
 from holdfast.hcl.errors import ConfigError
-from holdfast.seals.types import KEY_SIZE, OtherKey, SealError
+from holdfast.seals.types import KEY_SIZE, SealError, WrongSealKey
 
 KIND = "shamir"
 _IV_SIZE, _TAG_SIZE = 12, 16
@@ -68,5 +68,5 @@ def decrypt(kek: Buffer, sealed: bytes, aad: bytes = b"") -> Key:
         raise SealError(f"not a sealed value: {error}") from None
     except (InvalidTag, ValueError):  # ValueError: too short to hold a nonce and a tag
         if info.key_id:
-            raise OtherKey(f"it was sealed with the key {info.key_id} of an auto-unseal seal") from None
+            raise WrongSealKey(f"it was sealed with the key {info.key_id} of an auto-unseal seal") from None
         raise SealError("cipher: message authentication failed") from None

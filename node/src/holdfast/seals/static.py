@@ -23,9 +23,9 @@ from holdfast.hcl import values as v
 from holdfast.hcl.block import Block
 from holdfast.hcl.errors import ConfigError
 from holdfast.hcl.read import scalars, unknown
-from holdfast.seals.secret_source import Given, NoCredentials
+from holdfast.seals.secret_source import NoCredentials, SecretSource
 from holdfast.seals.shamir import decrypt
-from holdfast.seals.types import KEY_SIZE, OtherKey, Seal, SealAway, SealError
+from holdfast.seals.types import KEY_SIZE, Seal, SealError, SealUnavailable, WrongSealKey
 
 KIND = "static"
 SETTINGS = {name: v.string for name in ("current_key_id", "current_key", "previous_key_id", "previous_key")}
@@ -41,7 +41,7 @@ class Source:
     """One key. `mark` tells keys apart, and tells nothing about them; "" without the key."""
 
     key_id: str
-    given: Given
+    given: SecretSource
     where: str  # for messages
     mark: str = ""
 
@@ -99,16 +99,16 @@ class Static:
         """As `Seal.unwrap`."""
         key_id = _key_id(sealed)
         if not key_id:
-            raise OtherKey("it was sealed by unseal shares, or by another kind of seal")
+            raise WrongSealKey("it was sealed by unseal shares, or by another kind of seal")
         key = self._keys.get(key_id)
         if key is None:
-            raise OtherKey(
+            raise WrongSealKey(
                 f"it was sealed with the key {key_id}, which this server has neither as current_key nor as previous_key"
             )
         try:
             return decrypt(key, sealed, aad)
         except SealError as error:
-            raise OtherKey(
+            raise WrongSealKey(
                 f"the key {key_id} of this server is another one than the key {key_id} of then: {error}"
             ) from None
 
@@ -153,9 +153,11 @@ class StaticSettings:
             try:
                 keys[source.key_id] = key = source.read()
             except ValueError as error:
-                raise SealAway(f"{source.where}: {error}") from None
+                raise SealUnavailable(f"{source.where}: {error}") from None
             if source.mark and _mark(key) != source.mark:
-                raise SealAway(f"{source.where}: the key is another one since the server was started; start it again")
+                raise SealUnavailable(
+                    f"{source.where}: the key is another one since the server was started; start it again"
+                )
         return Static(self.sources[0].key_id, keys)
 
 
@@ -179,7 +181,7 @@ def parse(block: Block, environ: Mapping[str, str], warnings: list[str]) -> Stat
             raise ConfigError(f'{block.where()}: seal "{KIND}" needs {name}, the key or file://PATH: {_FORMS}')
         if not key_id:
             raise ConfigError(f'{block.where()}: seal "{KIND}" needs {name}_id, a name that {name} keeps for ever')
-        source = Source(key_id, Given(text, environ), where)
+        source = Source(key_id, SecretSource(text, environ), where)
         try:
             keys.append(source.read())
         except NoCredentials as error:

@@ -31,8 +31,8 @@ from holdfast.hcl.errors import ConfigError
 from holdfast.hcl.read import leniently, scalars, unknown
 from holdfast.remote.client import DEADLINE, RemoteClient, RemoteError, TlsMaterial, TlsMaterialError
 from holdfast.seals.retry import Transient, retried
-from holdfast.seals.secret_source import Given, NoCredentials
-from holdfast.seals.types import OtherKey, Seal, SealAway, SealError
+from holdfast.seals.secret_source import NoCredentials, SecretSource
+from holdfast.seals.types import Seal, SealError, SealUnavailable, WrongSealKey
 
 KIND = "transit"
 _PEM = ("tls_ca_cert", "tls_client_cert", "tls_client_key")  # files
@@ -74,7 +74,7 @@ class TransitSettings:
     """`seal "transit"`."""
 
     address: str
-    token: Given = field(repr=False)
+    token: SecretSource = field(repr=False)
     mount_path: str
     key_name: str
     namespace: str
@@ -102,18 +102,18 @@ class TransitSettings:
         """See `AutoSeal.open`."""
         for path in self.tls_files:
             if not os.access(path, os.R_OK):
-                raise SealAway(f"{path} can no longer be read, and the next start needs it")
+                raise SealUnavailable(f"{path} can no longer be read, and the next start needs it")
         try:
             if self.address.startswith(_UNIX):
                 client = await RemoteClient.open("http://localhost", self.tls, self.address.removeprefix(_UNIX))
             else:
                 client = await RemoteClient.open(self.address, self.tls)
         except (RemoteError, TlsMaterialError) as error:
-            raise SealAway(f"{self.address}: {error}") from None
+            raise SealUnavailable(f"{self.address}: {error}") from None
         return Transit(self, client)
 
 
-class _NoAssociatedData(SealAway):
+class _NoAssociatedData(SealUnavailable):
     """The type of the key does not take associated data."""
 
 
@@ -138,7 +138,7 @@ class Transit:
         answer = await self._ask("encrypt", {"plaintext": base64.b64encode(data).decode()}, aad)
         text = answer.get("ciphertext")
         if not isinstance(text, str) or text.count(":") != 2:
-            raise SealAway(f"{self._settings.address} answered with no ciphertext")
+            raise SealUnavailable(f"{self._settings.address} answered with no ciphertext")
         return blob.encode(text.encode(), mark, key_id=self._settings.key_id_prefix + text.split(":")[1])
 
     async def unwrap(self, sealed: bytes, aad: bytes = b"") -> Key:
@@ -146,7 +146,7 @@ class Transit:
         found = _parsed(sealed)
         text = found.ciphertext.decode("utf-8", "replace")
         if text.count(":") != 2:
-            raise OtherKey("it was sealed by unseal shares, or by another kind of seal")
+            raise WrongSealKey("it was sealed by unseal shares, or by another kind of seal")
         if found.iv != _HASH_FIRST:
             return await self._decrypt(text, aad)
         plaintext, expected = await self._decrypt(text, b""), hashlib.sha256(aad).digest()
@@ -159,7 +159,7 @@ class Transit:
         try:
             return Key.from_base64(str(answer["plaintext"])) if answer["plaintext"] else Key()
         except (LookupError, ValueError):
-            raise SealAway(f"{self._settings.address} answered with no plaintext") from None
+            raise SealUnavailable(f"{self._settings.address} answered with no plaintext") from None
 
     async def current(self, sealed: bytes) -> bool:
         """As `Seal.current`: the other cluster may have rotated the key."""
@@ -184,7 +184,7 @@ class Transit:
         try:
             answer = await retried(call, DEADLINE)
         except TimeoutError:
-            raise SealAway(f"{settings.address}: no answer within {DEADLINE:g} s") from None
+            raise SealUnavailable(f"{settings.address}: no answer within {DEADLINE:g} s") from None
         data = answer.get("data")
         return data if isinstance(data, dict) else {}
 
@@ -196,8 +196,10 @@ class Transit:
         if error.status == 400 and aad and "associated_data" in str(error):
             return _NoAssociatedData(text)
         if error.status == 403 and not settings.token.text:
-            return SealAway(f"{text}; the seal has no token: set token, or give the address of a proxy that adds one")
-        return Transient(text) if error.transient else SealAway(text)
+            return SealUnavailable(
+                f"{text}; the seal has no token: set token, or give the address of a proxy that adds one"
+            )
+        return Transient(text) if error.transient else SealUnavailable(text)
 
     async def _call(self, path: str, body: dict[str, Any]) -> dict[str, Any]:
         """The token is read each time: an agent may write another one into its file."""
@@ -261,7 +263,7 @@ def parse(block: Block, environ: Mapping[str, str], warnings: list[str]) -> Tran
     _check_address(block, found["address"], environ, warnings)
     if bool(found.get("tls_client_cert")) != bool(found.get("tls_client_key")):
         raise ConfigError(f"{block.where()}: tls_client_cert and tls_client_key must be given together")
-    token = Given(found.get("token", "").strip(), environ)
+    token = SecretSource(found.get("token", "").strip(), environ)
     try:
         token.read()
     except NoCredentials as error:

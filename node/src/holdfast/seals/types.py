@@ -24,11 +24,11 @@ class SealError(ValueError):
     """Something wrapped cannot be unwrapped with this seal. The text holds no secret."""
 
 
-class OtherKey(SealError):
+class WrongSealKey(SealError):
     """Another key, or another kind of seal, has sealed it; the text names that."""
 
 
-class SealAway(SealError):
+class SealUnavailable(SealError):
     """The seal cannot be used now; it may answer when it is asked again."""
 
 

@@ -15,7 +15,7 @@ from pathlib import Path
 from typing import Any, BinaryIO
 
 from holdfast.consensus.wal.resource_errors import lacks_room
-from holdfast.seals.types import OtherKey
+from holdfast.seals.types import WrongSealKey
 from holdfast.snapshot.archive import ArchiveReader, SnapshotError, Verified, parse_sums
 from holdfast.snapshot.sealer import Check, Sealer
 from holdfast.state.pace import Pace
@@ -164,7 +164,7 @@ class Restorer:
     async def _check_seal(self, verified: Verified) -> None:
         try:
             sealed = parse_sums(await self.sealer.seal_open(verified.sealed))
-        except OtherKey as error:
+        except WrongSealKey as error:
             raise SnapshotError(f"{MISMATCH} ({error})") from None
         except (ValueError, SnapshotError):
             raise SnapshotError(MISMATCH) from None

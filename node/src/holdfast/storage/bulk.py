@@ -6,7 +6,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Protocol, runtime_checkable
 
-from holdfast.eventloop.time_slice import Turns
+from holdfast.eventloop.time_slice import TimeSlicer
 from holdfast.storage.types import Item, Storage
 
 
@@ -31,7 +31,7 @@ async def occupied(storage: Storage, prefixes: Sequence[str]) -> set[str]:
     if isinstance(storage, BulkReads):
         return await storage.occupied(prefixes)
     found = set()
-    with Turns() as rest:
+    with TimeSlicer() as rest:
         for prefix in prefixes:
             await rest()
             if await storage.list(prefix, limit=1):

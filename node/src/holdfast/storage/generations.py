@@ -34,7 +34,7 @@ _CLUSTER = "cluster"
 Change = tuple[Mapping[str, bytes], Collection[str]]  # puts and deletes
 
 
-class Name(NamedTuple):
+class GenerationName(NamedTuple):
     """Of a generation: the leadership, and how often it has begun anew."""
 
     leadership: int
@@ -45,14 +45,14 @@ class Name(NamedTuple):
         return folder / f"{self.leadership:016}-{self.part:06}.{kind}"
 
 
-class Known(NamedTuple):
+class LoadedGeneration(NamedTuple):
     """What was read of a generation: all of its state, and its log up to `end`."""
 
-    name: Name | None
+    name: GenerationName | None
     end: int
 
 
-NOTHING = Known(None, 0)
+NOTHING = LoadedGeneration(None, 0)
 
 
 class Generations:
@@ -65,12 +65,12 @@ class Generations:
 
     # -- reading
 
-    def latest(self) -> Name | None:
+    def latest(self) -> GenerationName | None:
         """The generation that counts; None: nothing was ever written."""
         found = (_STATE.fullmatch(name) for name in os.listdir(self._folder))
-        return max((Name(int(match[1]), int(match[2])) for match in found if match), default=None)
+        return max((GenerationName(int(match[1]), int(match[2])) for match in found if match), default=None)
 
-    def read(self, known: Known) -> tuple[State | None, list[Change], Known]:
+    def read(self, known: LoadedGeneration) -> tuple[State | None, list[Change], LoadedGeneration]:
         """What has been written since `known`: a new state (None: the same), changes to it, and what is known now.
 
         Raises StorageError for damaged files.
@@ -85,7 +85,7 @@ class Generations:
                 else:
                     state, start = State.load(files.read(name.file(self._folder, "state"))), 0
                 changes, end = _records(name.file(self._folder, "log"), start)
-                return state, changes, Known(name, end)
+                return state, changes, LoadedGeneration(name, end)
             except FileNotFoundError:  # a new leader has put another one in its place
                 look_anew(self._folder)
                 if self.latest() == name:
@@ -95,7 +95,7 @@ class Generations:
 
     # -- writing
 
-    def begin(self, name: Name, state: State) -> Known:
+    def begin(self, name: GenerationName, state: State) -> LoadedGeneration:
         """Write the generation `name` with everything in `state`; once this returns it counts, and changes may be appended.
 
         Raises OSError; when it is ENOSPC or EDQUOT, the one before goes on.
@@ -111,7 +111,7 @@ class Generations:
             new.unlink(missing_ok=True)
             raise
         self.close()
-        self._log, self._own = log, Known(name, 0)
+        self._log, self._own = log, LoadedGeneration(name, 0)
         _certain(lambda: sync(self._folder))
         for old in self._folder.iterdir():
             match = re.match(r"(\d{16})-(\d{6,})\.", old.name)
@@ -119,7 +119,7 @@ class Generations:
                 old.unlink(missing_ok=True)
         return self._own
 
-    def append(self, change: Change) -> Known:
+    def append(self, change: Change) -> LoadedGeneration:
         """Make one change durable. Raises OSError; when it is ENOSPC or EDQUOT, the change is not in the log."""
         payload = msgpack.packb([dict(change[0]), list(change[1])])
         record = memoryview(_HEAD.pack(_MARK, len(payload), zlib.crc32(payload)) + payload)

@@ -55,7 +55,7 @@ class RetryJoin:
 
 
 @dataclass(frozen=True, slots=True)
-class Surroundings:
+class BackendContext:
     """What the rest of the configuration and the layers above say. Addresses are host:port, `api_addr` is a URL.
 
     `kept` and `first_key`: see storage.raft.settings. `seals`: what others are told of this server's seals (`ServerHealth`).
@@ -91,7 +91,7 @@ class StorageConfig(Protocol):
     def describe(self) -> str:
         """What a server prints of its storage when it starts."""
 
-    def open(self, surroundings: Surroundings) -> Backend:
+    def open(self, surroundings: BackendContext) -> Backend:
         """The backend, which has still to be started. What it locks is free again after its `stop`. Raises StorageError."""
 
 

@@ -23,7 +23,7 @@ from holdfast.state.machine import State
 from holdfast.storage.database import MAX_KEY
 from holdfast.storage.directory import DataLock, InUse
 from holdfast.storage.file import LAST, SHARED, of_one_server, refuse_others, set_aside, take_values
-from holdfast.storage.generations import NOTHING, Change, Generations, Name, look_anew
+from holdfast.storage.generations import NOTHING, Change, GenerationName, Generations, look_anew
 from holdfast.storage.reserve import give_room, keep_room
 from holdfast.storage.types import NoSpace, NotLeader, OutcomeUnknown, StorageError, Unavailable
 
@@ -32,7 +32,7 @@ T = TypeVar("T")
 _WAIT = 60.0  # seconds for other servers that start at the same time
 _POLL = 0.1
 _SLOWEST = 10_000_000  # bytes that a slow file system writes in a second
-_TAKEN_OVER = Name(0, 0)  # the generation of what one server has left; every leader's is higher
+_TAKEN_OVER = GenerationName(0, 0)  # the generation of what one server has left; every leader's is higher
 _LOG = 67_108_864  # bytes of log, beside twice the size of the state, after which everything is written anew
 
 
@@ -146,11 +146,11 @@ class SharedFileTable:
             raise NotLeader("the directory belongs to another cluster")
         await self._refresh()
         latest = self._known.name
-        name = Name(after + term, 0)
+        name = GenerationName(after + term, 0)
         if latest is not None and latest >= name:
             if latest.leadership > name.leadership:
                 raise NotLeader("another server leads")
-            name = Name(latest.leadership, latest.part + 1)
+            name = GenerationName(latest.leadership, latest.part + 1)
         self._known = await self._run(lambda: self._files.begin(name, self._state))
         self._term = term
         self._epoch += 1
@@ -258,6 +258,6 @@ class SharedFileTable:
             return
         free, total = await self._disk()
         if free > size + size // 8 and (end > _LOG + 2 * size or spare(free, total) < size):
-            following = Name(name.leadership, name.part + 1)
+            following = GenerationName(name.leadership, name.part + 1)
             with contextlib.suppress(NoSpace):
                 self._known = await self._run(lambda: self._files.begin(following, self._state))

@@ -14,7 +14,7 @@ from functools import partial
 from pathlib import Path
 from typing import Final, NamedTuple, NewType, Protocol
 
-from holdfast.consensus.transport.streams import Whole as Whole  # a Body that is in memory already
+from holdfast.consensus.transport.streams import BufferedBody as BufferedBody  # a Body that is in memory already
 from holdfast.consensus.transport.streams import close as close  # of a Body that is not read to its end
 
 PAGE = 1000  # keys in one page of a scan, at most
@@ -28,7 +28,7 @@ class NotLeader(StorageError):
     """This node is not the leader (any more); nothing was written."""
 
 
-class NotCarried(StorageError):
+class ForwardingUnsupported(StorageError):
     """Servers of this kind do not talk to each other: the client has to ask the leader itself. Nothing was sent."""
 
 
@@ -292,7 +292,7 @@ class HighAvailability(Protocol):
     @property
     def revision(self) -> int | None:
         """Where this server may answer reads although it does not lead, each after a `standby_read_barrier`: a number that changes
-        whenever one of the keys is written that servers keep in memory (`Surroundings.kept`). None: only the leader answers."""
+        whenever one of the keys is written that servers keep in memory (`BackendContext.kept`). None: only the leader answers."""
 
     async def standby_read_barrier(self) -> float:
         """`read_barrier` for a server that does not lead: it asks the leader, then catches up. By how many seconds the leader's wall
@@ -301,7 +301,7 @@ class HighAvailability(Protocol):
 
 
 @dataclass(frozen=True, slots=True)
-class Holding:
+class CertificateFingerprints:
     """What a server has on the cluster port: SHA-256 (hexadecimal) of the CAs that it trusts, and of the one that has signed its
     certificate."""
 
@@ -315,7 +315,7 @@ class PortCertificates(Protocol):
     def trusted(self) -> tuple[str, ...]:
         """The CA certificates (PEM) that all servers trust, or will in a moment."""
 
-    def holdings(self) -> Mapping[str, Holding]:
+    def holdings(self) -> Mapping[str, CertificateFingerprints]:
         """Leader: what the servers have said of theirs, by node_id, since it leads. They do while more than one CA is trusted."""
 
     def sign_with(self, sign: Callable[[str, str], str] | None) -> None:

@@ -12,7 +12,7 @@ from collections.abc import Callable, Mapping
 _QUIET = 10.0  # seconds after which what was left out is told, if no further line does it
 
 
-class Rationed:
+class RateLimitedLog:
     """At most `burst` lines at once and `rate` a second in the long run; a line says how many before it were left out."""
 
     def __init__(

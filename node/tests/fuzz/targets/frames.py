@@ -11,7 +11,7 @@ from holdfast.consensus.transport.connection import Connection
 from holdfast.consensus.transport.frames import FORWARD, HELLO, frame
 from holdfast.consensus.transport.hello import Hello
 from holdfast.consensus.transport.stream_server import StreamServer
-from holdfast.consensus.transport.streams import Whole
+from holdfast.consensus.transport.streams import BufferedBody
 from holdfast.consensus.transport.transport import Transport
 from holdfast.consensus.types import Message
 from tests.fuzz.play import Wire, pieces, play
@@ -36,7 +36,7 @@ async def _received(parts: Iterable[bytes]) -> list[Any]:
 
     async def handle(head: bytes, body: Any) -> tuple[bytes, Any]:
         found.append((head, b"".join([piece async for piece in body])))
-        return b"", Whole()
+        return b"", BufferedBody()
 
     none: Any = None
     owner = Transport(

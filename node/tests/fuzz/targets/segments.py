@@ -5,10 +5,10 @@ from __future__ import annotations
 
 import random
 
-from holdfast.consensus.types import JournalError
+from holdfast.consensus.types import WalError
 from holdfast.consensus.wal import writer
 from holdfast.consensus.wal.replay import recover
-from holdfast.consensus.wal.tail_marker import Newest, NewestFile
+from holdfast.consensus.wal.tail_marker import TailMarker, TailMarkerFile
 from tests.sim.disk import SimDisk
 
 SIZE = 16_384
@@ -31,10 +31,10 @@ def one(data: bytes) -> None:
     text = {b"r": HEAD + _records(data[1:]), b"h": _records(data[1:])}.get(data[:1], data)
     disk.create(name, max(SIZE, len(text)))
     disk.write(name, 0, text)
-    NewestFile(disk).create(Newest(1, 0, SIZE))
+    TailMarkerFile(disk).create(TailMarker(1, 0, SIZE))
     try:
         log, found = recover(disk, SIZE)
-    except JournalError:
+    except WalError:
         return
     log.meta(found.term + 1, "n1")
     log.write(log.take())

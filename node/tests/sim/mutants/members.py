@@ -17,7 +17,7 @@ def two_configurations_at_once(patch: Patch) -> None:
 
 @mutant("B5")
 def configurations_in_force_when_applied(patch: Patch) -> None:
-    plain = membership.History.append
+    plain = membership.ConfigurationHistory.append
     applied = Raft._applied_entry
 
     def late(self: Any, index: int, configuration: Any) -> None:
@@ -29,13 +29,13 @@ def configurations_in_force_when_applied(patch: Patch) -> None:
         self._configuration_changed()
         applied(self, entry, result)
 
-    patch.setattr(membership.History, "append", late)
+    patch.setattr(membership.ConfigurationHistory, "append", late)
     patch.setattr(Raft, "_applied_entry", on_applied)
 
 
 @mutant("B5")
 def configurations_are_not_rolled_back(patch: Patch) -> None:
-    patch.setattr(membership.History, "cut", lambda _self, _index: False)
+    patch.setattr(membership.ConfigurationHistory, "cut", lambda _self, _index: False)
 
 
 @mutant("removal")

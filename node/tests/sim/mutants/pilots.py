@@ -4,7 +4,7 @@
 from __future__ import annotations
 
 from holdfast.consensus.raft import autopilot
-from holdfast.consensus.replica.peer_health import Watch
+from holdfast.consensus.replica.peer_health import PeerHealth
 from tests.sim.mutants.edit import edit
 from tests.sim.mutants.registry import Patch, mutant
 
@@ -26,7 +26,7 @@ def too_few_voters_are_left(patch: Patch) -> None:
 
 @mutant("autopilot")
 def the_stability_of_the_sick_is_kept(patch: Patch) -> None:
-    edit(patch, Watch, "note", "progress.stable_since = None", "pass")
+    edit(patch, PeerHealth, "note", "progress.stable_since = None", "pass")
 
 
 @mutant("autopilot")

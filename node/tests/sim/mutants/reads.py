@@ -7,7 +7,7 @@ from typing import Any
 
 from holdfast.consensus.raft import leader, raft, reads
 from holdfast.consensus.raft.raft import Raft
-from holdfast.consensus.raft.reads import Lease, Questions
+from holdfast.consensus.raft.reads import Lease, ReadIndexRequests
 from holdfast.consensus.types import Timing
 from tests.sim.mutants.edit import edit
 from tests.sim.mutants.registry import Patch, mutant
@@ -20,14 +20,14 @@ def reads_without_a_round(patch: Patch) -> None:
 
 @mutant("reads")
 def rounds_confirmed_by_older_heartbeats(patch: Patch) -> None:
-    plain = leader.Reads.start
-    patch.setattr(leader.Reads, "start", lambda self, seq, commit: plain(self, max(0, seq - 3), commit))
+    plain = leader.PendingReads.start
+    patch.setattr(leader.PendingReads, "start", lambda self, seq, commit: plain(self, max(0, seq - 3), commit))
 
 
 @mutant("reads")
 def reads_released_before_their_index_is_applied(patch: Patch) -> None:
-    plain = leader.Reads.release
-    patch.setattr(leader.Reads, "release", lambda self, _applied: plain(self, 1 << 60))
+    plain = leader.PendingReads.release
+    patch.setattr(leader.PendingReads, "release", lambda self, _applied: plain(self, 1 << 60))
 
 
 @mutant("reads")
@@ -99,7 +99,7 @@ def a_commit_index_is_believed_whatever_the_log_holds(patch: Patch) -> None:
 
 @mutant("questions")
 def lost_questions_are_not_repeated(patch: Patch) -> None:
-    patch.setattr(Questions, "repeat", lambda _self, _now, _after: None)
+    patch.setattr(ReadIndexRequests, "repeat", lambda _self, _now, _after: None)
 
 
 @mutant("lease")

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from holdfast.consensus.types import JournalError
+from holdfast.consensus.types import WalError
 from tests.sim.checks import Violation
 from tests.sim.scenario import run
 
@@ -39,7 +39,7 @@ def caught_by(name: str, limit: int) -> tuple[int, str] | None:
         for seed in [known, *(other for other in range(1, limit + 1) if other != known)]:
             try:
                 run(seed)
-            except (Violation, JournalError, FileNotFoundError) as error:
+            except (Violation, WalError, FileNotFoundError) as error:
                 return seed, str(error).split("\n")[0]
             except Exception:
                 continue

@@ -67,4 +67,4 @@ def an_installation_keeps_the_configuration_of_the_tail(patch: Patch) -> None:
 
 @mutant("configurations")
 def compaction_keeps_the_newest_configuration_only(patch: Patch) -> None:
-    edit(patch, membership.History, "compact", "base = self.at(index)", "base = self._items[-1]")
+    edit(patch, membership.ConfigurationHistory, "compact", "base = self.at(index)", "base = self._items[-1]")

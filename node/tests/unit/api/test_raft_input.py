@@ -11,7 +11,7 @@ from typing import Any
 import pytest
 
 from holdfast.api.table import router
-from holdfast.core.request import Form, Token
+from holdfast.core.request import AuthRequirement, BodyFormat
 from holdfast.core.router import Route
 from holdfast.logical.response import Operation
 
@@ -118,7 +118,7 @@ async def test_operations_that_a_path_does_not_have(leader: Any, route: Route) -
     """A listing has another path, which ends in a slash."""
     for verb, operation in VERBS.items():
         if operation not in route.handlers:
-            listing = route.form is not Form.BARE and verb in ("LIST", "SCAN")
+            listing = route.form is not BodyFormat.BARE and verb in ("LIST", "SCAN")
             assert (await leader.call(verb, route.path))[0] == (404 if listing else 405), verb
 
 
@@ -126,7 +126,7 @@ async def test_operations_that_a_path_does_not_have(leader: Any, route: Route) -
 async def test_who_needs_a_token(leader: Any, route: Route) -> None:
     """Only what a server needs that is no member yet works without one."""
     free = SHORT[ROUTES.index(route)] in ("join", "join-status", "bootstrap", "bootstrap/challenge", "bootstrap/answer")
-    assert (route.token is Token.NONE) is free
+    assert (route.token is AuthRequirement.NONE) is free
     for verb, operation in VERBS.items():
         for token in ("", "s.wrong"):
             if operation in route.handlers:

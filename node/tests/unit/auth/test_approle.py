@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from holdfast.auth.approle.store import Store
+from holdfast.auth.approle.store import AppRoleStore
 from holdfast.auth.token.entry import TokenEntry
 from holdfast.storage.inmem import InmemStorage
 from holdfast.storage.types import NotLeader, Unavailable
@@ -74,7 +74,7 @@ async def test_a_secret_id_ends_on_time_and_is_removed_later(node: Any, clocks: 
     assert (await node.call("POST", ROLE + "/secret-id/lookup", ending))[0] == 204
     assert len((await node.done("LIST", ROLE + "/secret-id"))["data"]["keys"]) == 1
     assert await secret_keys(node) == 4
-    await node.core.unsealed().mounts.tend()
+    await node.core.unsealed().mounts.periodic()
     assert await secret_keys(node) == 2
     await node.done("POST", LOGIN, lasting, "")
 
@@ -109,7 +109,7 @@ async def test_what_an_interrupted_removal_leaves_is_tidied(node: Any, monkeypat
 
     body = await credentials(node)
     with monkeypatch.context() as patch:
-        patch.setattr(Store, "remove", away)
+        patch.setattr(AppRoleStore, "remove", away)
         assert (await node.call("DELETE", ROLE))[0] == 503
     await node.done("POST", ROLE, {"role_id": "web"})
     assert (await node.call("POST", LOGIN, body, ""))[0] == 400

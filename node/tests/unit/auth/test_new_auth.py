@@ -11,10 +11,10 @@ from typing import Any
 import pytest
 
 from holdfast.auth.registry import AUTH
-from holdfast.auth.types import Authentication, AuthMethod, AuthRequest, Lifetime, LoggedIn
+from holdfast.auth.types import Authentication, AuthMethod, AuthRequest, LoginResponse, TokenLifetime
 from holdfast.core.request import Request
 from holdfast.framework.routes import READ, UPDATE, MountRoute, Routes
-from holdfast.logical.response import Answer, ApiError, Operation
+from holdfast.logical.response import ApiError, Operation, Response
 from holdfast.storage.types import ABSENT
 
 
@@ -22,7 +22,7 @@ class Door(AuthMethod):
     """Who knows the word that was set for a name is let in."""
 
     kind = "door"
-    gives = Authentication(("ops",), lifetime=Lifetime(60))
+    gives = Authentication(("ops",), lifetime=TokenLifetime(60))
 
     @classmethod
     def parse(cls, name: str, options: Mapping[str, str]) -> dict[str, str]:
@@ -30,19 +30,19 @@ class Door(AuthMethod):
             raise ApiError(400, "a door has a colour only")
         return dict(options)
 
-    async def _login(self, request: AuthRequest) -> Answer:
+    async def _login(self, request: AuthRequest) -> Response:
         name = request.params["name"]
         item = await self._view.get(f"word/{name}")
         if item is None or item.value.decode() != request.data.get("word"):
             raise ApiError(400, "invalid name or word")
-        return LoggedIn(who=replace(self.gives, name=name, metadata={"name": name}))
+        return LoginResponse(who=replace(self.gives, name=name, metadata={"name": name}))
 
     async def _set(self, request: AuthRequest) -> None:
         key = "word/" + request.params["name"]
         await self._view.transaction({key: ABSENT}, {key: request.data["word"].encode()})
 
-    async def _is_set(self, request: AuthRequest) -> Answer | None:
-        return None if await self._view.get("word/" + request.params["name"]) is None else Answer({"set": True})
+    async def _is_set(self, request: AuthRequest) -> Response | None:
+        return None if await self._view.get("word/" + request.params["name"]) is None else Response({"set": True})
 
     routes = Routes(
         MountRoute("login/:name", {UPDATE: _login}, "Log in.", login=True, any_fields=True),

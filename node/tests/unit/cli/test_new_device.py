@@ -14,7 +14,7 @@ from pathlib import Path
 import pytest
 
 from holdfast.audit.registry import DEVICES
-from holdfast.audit.types import DeviceKind
+from holdfast.audit.types import DeviceType
 from holdfast.audit.writer import Writer
 from holdfast.cli.dev import start_dev
 from holdfast.config import ConfigError, load_config
@@ -40,7 +40,7 @@ class Lines:
         pass
 
 
-KIND = DeviceKind(lambda options: Writer(Lines(options)), ("to",))
+KIND = DeviceType(lambda options: Writer(Lines(options)), ("to",))
 
 
 def configuration(tmp_path: Path, options: str) -> Path:

@@ -21,7 +21,7 @@ from holdfast.hcl.values import string
 from holdfast.node import Node, NodeError, pid_file
 from holdfast.storage import registry
 from holdfast.storage.inmem import InmemStorage
-from holdfast.storage.member import RetryJoin, Surroundings
+from holdfast.storage.member import BackendContext, RetryJoin
 from tests.ports import free_ports
 
 
@@ -45,7 +45,7 @@ class DummyConfig:
     def describe(self) -> str:
         return f"dummy ({self.colour})"
 
-    def open(self, surroundings: Surroundings) -> DummyStorage:
+    def open(self, surroundings: BackendContext) -> DummyStorage:
         assert surroundings.api_addr == "http://127.0.0.1:1"
         return DummyStorage(self.colour)
 

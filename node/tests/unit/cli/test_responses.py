@@ -13,10 +13,10 @@ import yaml
 
 from holdfast.cli import pairs
 from holdfast.cli.flags import Command
-from holdfast.cli.kv import Place
+from holdfast.cli.kv import KvPath
 from holdfast.cli.main import run
 from holdfast.cli.output import go_text
-from holdfast.cli.responses import Nothing, Printer
+from holdfast.cli.responses import NotFound, Printer
 from holdfast.cli.yaml import yaml_text
 
 
@@ -135,15 +135,15 @@ def test_logins_that_are_not_sent(capsys: Any, monkeypatch: Any, tmp_path: Path,
 def test_nothing_in_a_listing(capsys: Any) -> None:
     answers: tuple[dict[str, Any] | None, ...] = (None, {"data": {}}, {"data": {"keys": []}})
     for answer in answers:
-        with pytest.raises(Nothing, match="No value found at a/b"):
+        with pytest.raises(NotFound, match="No value found at a/b"):
             Printer("json").keys(answer, "a/b")
         assert capsys.readouterr().out == "{}\n"
 
 
 def test_places() -> None:
-    assert Place("secret/", "a/b", 2).path("metadata") == "secret/metadata/a/b"
-    assert Place("secret/", "", 2).path("metadata") == "secret/metadata"
-    assert Place("one/", "a", 1).path("data") == "one/a"
+    assert KvPath("secret/", "a/b", 2).path("metadata") == "secret/metadata/a/b"
+    assert KvPath("secret/", "", 2).path("metadata") == "secret/metadata"
+    assert KvPath("one/", "a", 1).path("data") == "one/a"
 
 
 def test_flags_with_values() -> None:

@@ -13,9 +13,9 @@ from typing import Any, ClassVar
 import pytest
 
 from holdfast.cluster import binding
-from holdfast.cluster.failure import JoinError, Progress
+from holdfast.cluster.failure import JoinError, JoinProgress
 from holdfast.cluster.params import parse
-from holdfast.cluster.probing import Asker
+from holdfast.cluster.probing import ChallengeClient
 from holdfast.discovery.registry import PROVIDERS
 from holdfast.discovery.types import DiscoveryError, Finder
 from holdfast.remote.client import MOST, RemoteClient, RemoteError
@@ -97,7 +97,7 @@ def finds(monkeypatch: pytest.MonkeyPatch) -> Callable[..., None]:
 async def ask(*candidates: dict[str, Any]) -> str:
     """The address whose challenge wins."""
     cluster: Any = SimpleNamespace(node_id="n9", cluster_addr="n9:8201")
-    asker = Asker(cluster, "shamir", logging.getLogger("holdfast.test"))
+    asker = ChallengeClient(cluster, "shamir", logging.getLogger("holdfast.test"))
     return (await asker.first([parse(candidate) for candidate in candidates])).client.address
 
 
@@ -197,7 +197,7 @@ async def test_classes(network: Network, scheme: str, answer: Any, kind: str, to
     with pytest.raises(JoinError) as caught:
         await ask({"leader_api_addr": f"{scheme}://[fd00::1]:8200"})
     assert caught.value.told.startswith(f"{scheme}://[fd00::1]:8200: {told}")
-    progress = Progress()
+    progress = JoinProgress()
     progress.begin()
     progress.failed(caught.value)
     status = progress.as_dict()

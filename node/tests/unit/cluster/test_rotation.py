@@ -13,7 +13,7 @@ import pytest
 from holdfast.cluster import rotation
 from holdfast.cluster.ca import ClusterCa
 from holdfast.consensus.transport.credentials import Credentials
-from holdfast.storage.types import Holding, NoSpace, RaftMembership, Server
+from holdfast.storage.types import CertificateFingerprints, NoSpace, RaftMembership, Server
 from tests.certificates import issue, shake_hands
 
 
@@ -38,7 +38,7 @@ class Cluster:
     def __init__(self, first: ClusterCa) -> None:
         self.now: tuple[str, ...] = (first.cert_pem,)
         self.told = 0
-        self.members: dict[str, Holding | None] = {}
+        self.members: dict[str, CertificateFingerprints | None] = {}
 
     @property
     def certificates(self) -> Cluster:
@@ -79,7 +79,7 @@ async def test_a_ca_that_cannot_be_stored_is_stored_later(monkeypatch: pytest.Mo
             raise NoSpace("the disk is nearly full")
         stored = ca
 
-    found = rotation.Rotation(cast(RaftMembership, cluster), lambda: stored, read, store, nobody)
+    found = rotation.CaRotation(cast(RaftMembership, cluster), lambda: stored, read, store, nobody)
     with pytest.raises(NoSpace):
         await found.begin()
     for _ in range(5):
@@ -105,9 +105,9 @@ async def test_who_joined_in_the_middle_does_not_lead_while_a_server_is_away(awa
     cluster.now = (old.cert_pem, new.cert_pem)
     before, after = (rotation.fingerprint(ca.cert_pem) for ca in (old, new))
     cluster.members = {
-        "n1": Holding((before, after), after),
-        "n2": None if away else Holding((before, after), before),
-        "n3": Holding((before, after), before),
+        "n1": CertificateFingerprints((before, after), after),
+        "n2": None if away else CertificateFingerprints((before, after), before),
+        "n3": CertificateFingerprints((before, after), before),
     }
 
     async def read() -> None:
@@ -119,6 +119,6 @@ async def test_who_joined_in_the_middle_does_not_lead_while_a_server_is_away(awa
     async def hand_over(to: str) -> None:
         heirs.append(to)
 
-    found = rotation.Rotation(cast(RaftMembership, cluster), lambda: new, read, store, hand_over)
+    found = rotation.CaRotation(cast(RaftMembership, cluster), lambda: new, read, store, hand_over)
     assert await found._step()
     assert heirs == ([heir] if heir else [])

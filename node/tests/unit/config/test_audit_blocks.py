@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from holdfast.audit.types import Device
+from holdfast.audit.types import DeviceConfig
 from holdfast.config import Config, ConfigError, load_config
 from holdfast.config.tree import needs_restart
 
@@ -38,7 +38,7 @@ def load(tmp_path: Path, text: str) -> Config:
 )
 def test_forms(tmp_path: Path, text: str) -> None:
     config = load(tmp_path, text)
-    assert config.audit.declared == (Device("Main/", "file", "", {"file_path": "/log/a", "log_raw": "true"}),)
+    assert config.audit.declared == (DeviceConfig("Main/", "file", "", {"file_path": "/log/a", "log_raw": "true"}),)
     assert not [warning for warning in config.warnings if "audit" in warning]
     assert needs_restart(load(tmp_path, ""), config) == []
 

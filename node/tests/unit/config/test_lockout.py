@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from holdfast.auth.lockout import Rule
+from holdfast.auth.lockout import LockoutRule
 
 from .conftest import load, minimal
 
@@ -15,26 +15,36 @@ from .conftest import load, minimal
 @pytest.mark.parametrize(
     ("blocks", "userpass", "approle", "warning"),
     [
-        ("", Rule(), Rule(), ""),
+        ("", LockoutRule(), LockoutRule(), ""),
         (
             'user_lockout "userpass" {\nlockout_threshold = "3"\n}\nuser_lockout "ALL" {\nlockout_duration = "1m"\n}',
-            Rule(3, 60),
-            Rule(5, 60),
+            LockoutRule(3, 60),
+            LockoutRule(5, 60),
             "",
         ),
-        ('user_lockout {\ntype = "approle"\ndisable_lockout = "true"\n}', Rule(), Rule(disable_lockout=True), ""),
+        (
+            'user_lockout {\ntype = "approle"\ndisable_lockout = "true"\n}',
+            LockoutRule(),
+            LockoutRule(disable_lockout=True),
+            "",
+        ),
         (
             'user_lockout "all" {\nlockout_threshold = -1\nlockout_counter_reset = 7\n}',
-            Rule(5, 900, 7),
-            Rule(5, 900, 7),
+            LockoutRule(5, 900, 7),
+            LockoutRule(5, 900, 7),
             "the default counts",
         ),
-        ('user_lockout "ldap" {\nlockout_threshold = 1\n}', Rule(), Rule(), '"ldap" has no effect'),
-        ('user_lockout "all" {\nthreshold = 1\n}', Rule(), Rule(), "unknown or unsupported key threshold"),
-        ("user_lockout = 1", Rule(), Rule(), "must be a block"),
+        ('user_lockout "ldap" {\nlockout_threshold = 1\n}', LockoutRule(), LockoutRule(), '"ldap" has no effect'),
+        (
+            'user_lockout "all" {\nthreshold = 1\n}',
+            LockoutRule(),
+            LockoutRule(),
+            "unknown or unsupported key threshold",
+        ),
+        ("user_lockout = 1", LockoutRule(), LockoutRule(), "must be a block"),
     ],
 )
-def test_blocks(tmp_path: Path, blocks: str, userpass: Rule, approle: Rule, warning: str) -> None:
+def test_blocks(tmp_path: Path, blocks: str, userpass: LockoutRule, approle: LockoutRule, warning: str) -> None:
     config = load(tmp_path, minimal(top=blocks))
     assert (config.user_lockout.rule("userpass", {}), config.user_lockout.rule("approle", {})) == (userpass, approle)
     assert [warning in text for text in config.warnings if "lockout" in text] == ([True] if warning else [])

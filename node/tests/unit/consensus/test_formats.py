@@ -118,7 +118,7 @@ def test_data_of_a_later_version_refuse_the_start_and_stay_as_they_are(record: t
     disk = journal(configured(t.FORMAT) if record[0] == 99 else record, *([record] if record[0] == 99 else []))
     disk.create(writer.segment_name(2), SEGMENT)  # what a crash has left would be cleared away otherwise
     before = contents(disk)
-    with pytest.raises(t.JournalError, match=text):
+    with pytest.raises(t.WalError, match=text):
         replay.recover(disk, SEGMENT)
     assert contents(disk) == before
 
@@ -130,7 +130,7 @@ def test_the_format_of_a_segment(number: int, text: str, monkeypatch: pytest.Mon
         patch.setattr(writer, "FORMAT", number)
         writer.create(disk, "cl", "n1", SEGMENT)
     before = contents(disk)
-    with pytest.raises(t.JournalError, match=text):
+    with pytest.raises(t.WalError, match=text):
         replay.recover(disk, SEGMENT)
     assert contents(disk) == before
 

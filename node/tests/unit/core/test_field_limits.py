@@ -16,7 +16,7 @@ from holdfast.core.field_limits import check, exceeds
 from holdfast.core.policy.parameters import _fits, _pieces
 from holdfast.core.router import Route
 from holdfast.logical.numbers import Number
-from holdfast.logical.path_spec import STORED, TEXT, TOGETHER, Parameter
+from holdfast.logical.path_spec import MAX_COLLECTION_CHARS, MAX_STRING_CHARS, STORAGE_LIMIT, Parameter
 from holdfast.logical.response import ApiError
 from holdfast.storage.types import EntryTooLarge
 
@@ -33,17 +33,19 @@ async def test_every_declared_field_has_a_longest_text(route: Route) -> None:
                 await check(route, {item.name: value}, VALUE)
             assert refused.value.status == 400
             assert refused.value.errors[0].startswith(f"{item.name} is too long: it may have ")
-        await check(route, {item.name: "a" * TEXT}, VALUE)
+        await check(route, {item.name: "a" * MAX_STRING_CHARS}, VALUE)
 
 
 async def test_what_may_be_longer() -> None:
     route = Route("a", {}, "", parameters=(Parameter("text"), Parameter("list", "[]string"), Parameter("p", longest=9)))
-    await check(route, {"text": "a" * TEXT, "list": ["a" * 255] * 1024, "p": "a" * 9, "unknown": "a" * 200_000}, 0)
+    await check(
+        route, {"text": "a" * MAX_STRING_CHARS, "list": ["a" * 255] * 1024, "p": "a" * 9, "unknown": "a" * 200_000}, 0
+    )
     for data in (
-        {"text": "a" * (TEXT + 1)},
+        {"text": "a" * (MAX_STRING_CHARS + 1)},
         {"list": ["a" * 256] * 1024},
         {"p": "a" * 10},
-        {"unknown": "a" * TOGETHER},
+        {"unknown": "a" * MAX_COLLECTION_CHARS},
     ):
         with pytest.raises(ApiError, match="too long"):
             await check(route, data, 0)
@@ -129,5 +131,5 @@ def test_slashes_are_joined() -> None:
 
 
 def test_only_policies_are_as_long_as_a_value() -> None:
-    longest = {(row.path, item.name) for row in ROUTES for item in row.parameters if item.longest == STORED}
+    longest = {(row.path, item.name) for row in ROUTES for item in row.parameters if item.longest == STORAGE_LIMIT}
     assert {name for _, name in longest} == {"policy", "rules"}

@@ -10,21 +10,21 @@ from typing import Any
 import pytest
 
 from holdfast.api.table import router
-from holdfast.core.lifecycle.unsealed import Unsealed
+from holdfast.core.lifecycle.unsealed import UnsealedState
 from holdfast.core.mounts.entry import MountEntry
 from holdfast.core.mounts.table import Mount
 from holdfast.core.pipeline import metrics
-from holdfast.core.pipeline.metrics import Traffic
-from holdfast.core.request import Request, Token
+from holdfast.core.pipeline.metrics import RequestMetrics
+from holdfast.core.request import AuthRequirement, Request
 from holdfast.logical.response import ApiError, Operation
-from holdfast.logical.ttl import Limits
+from holdfast.logical.ttl import TtlLimits
 from holdfast.telemetry.metrics import Tally, flat
 from tests.unit.conftest import Node, make_node
 
 _MOUNTS = router().mounts
 
 
-def counts(traffic: Traffic) -> dict[str, int]:
+def counts(traffic: RequestMetrics) -> dict[str, int]:
     """Of all series that have counted something."""
     return {
         flat(family.name) + "".join(labels.values()): tally.count
@@ -34,9 +34,11 @@ def counts(traffic: Traffic) -> dict[str, int]:
     }
 
 
-def note(traffic: Traffic, path: str, table: str = "mounts", asks: Token = Token.REQUIRED) -> None:
-    request = Request(Operation.READ, f"{path}x", route=_MOUNTS, asks=asks)
-    request.mount = Mount(MountEntry(path, "kv", table=table), 0, Limits())
+def note(
+    traffic: RequestMetrics, path: str, table: str = "mounts", asks: AuthRequirement = AuthRequirement.REQUIRED
+) -> None:
+    request = Request(Operation.READ, f"{path}x", route=_MOUNTS, auth_requirement=asks)
+    request.mount = Mount(MountEntry(path, "kv", table=table), 0, TtlLimits())
     traffic.note(request, 200, time.perf_counter())
 
 
@@ -63,10 +65,10 @@ async def scrape(node: Node) -> str:
 
 
 def test_names_of_mounts_and_logins(audit: Any) -> None:
-    traffic = Traffic(audit)
+    traffic = RequestMetrics(audit)
     for path in ("a-b/", "a/b/", "a_b/", 'ü"{/', "x" * 30_000 + "/"):
         note(traffic, path)
-    note(traffic, "approle/", "auth", Token.NONE)
+    note(traffic, "approle/", "auth", AuthRequirement.NONE)
     assert counts(traffic) == {
         "holdfast_responses_total200": 6,
         "vault_core_handle_request": 5,
@@ -80,7 +82,7 @@ def test_names_of_mounts_and_logins(audit: Any) -> None:
 
 def test_summaries_of_mounts_are_bounded_and_go(audit: Any, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(metrics, "MOST_ROUTES", 3)
-    traffic = Traffic(audit)
+    traffic = RequestMetrics(audit)
     for number in range(10):
         note(traffic, f"m{number}/")
     assert sum("route" in name for name in counts(traffic)) == 3
@@ -91,7 +93,7 @@ def test_summaries_of_mounts_are_bounded_and_go(audit: Any, monkeypatch: pytest.
 
 
 def test_audit_failures(audit: Any) -> None:
-    traffic = Traffic(audit)
+    traffic = RequestMetrics(audit)
     audit.request_failures, audit.response_failures = 2, 1
     expected = {"vault_audit_log_request_failure": 2, "vault_audit_log_response_failure": 1}
     assert counts(traffic) == counts(traffic) == expected
@@ -122,7 +124,7 @@ async def test_a_standby_loads_nothing_for_a_scrape(monkeypatch: pytest.MonkeyPa
     node = await running()
     assert node.cluster is not None
     monkeypatch.setattr(node.cluster, "is_leader", lambda: False)
-    monkeypatch.setattr(Unsealed, "read", None)
+    monkeypatch.setattr(UnsealedState, "read", None)
     assert 'vault_core_active{cluster="' in await scrape(node)
     assert not node.core.sealed()
 

@@ -9,7 +9,7 @@ import threading
 import pytest
 
 from holdfast.discovery import threads
-from holdfast.discovery.threads import Check, Ended, in_thread
+from holdfast.discovery.threads import Check, SearchCancelled, in_thread
 from holdfast.discovery.types import DiscoveryError, configured
 
 
@@ -26,7 +26,7 @@ class Slow:
         self.go.wait(20)
         try:
             check()
-        except Ended:
+        except SearchCancelled:
             self.ended.set()
             raise
         return "found"

@@ -12,16 +12,16 @@ import pytest
 from holdfast.core.lifecycle import unsealed
 from holdfast.core.request import Request
 from holdfast.engines.registry import ENGINES
-from holdfast.framework.backend import MountKind
+from holdfast.framework.backend import BackendType
 from holdfast.framework.routes import DELETE, READ, UPDATE, MountRequest, MountRoute, Routes
 from holdfast.framework.view import View
 from holdfast.logical.path_spec import Parameter
-from holdfast.logical.response import Answer, ApiError, Operation
-from holdfast.logical.ttl import Limits
+from holdfast.logical.response import ApiError, Operation, Response
+from holdfast.logical.ttl import TtlLimits
 from holdfast.storage.types import ABSENT
 
 
-class Counter(MountKind):
+class Counter(BackendType):
     """Counts the updates of each name, and forgets them in the background."""
 
     kind = "counter"
@@ -34,27 +34,27 @@ class Counter(MountKind):
         return dict(options)
 
     @classmethod
-    def open(cls, options: Mapping[str, str], view: View, limits: Limits) -> MountKind:
+    def open(cls, options: Mapping[str, str], view: View, limits: TtlLimits) -> BackendType:
         counter = cls(view, limits)
         counter.step = int(options.get("step", "1"))
         return counter
 
-    async def tend(self) -> None:
+    async def periodic(self) -> None:
         await self._view.transaction({}, {}, await self._view.list(""))
 
     async def _exists(self, request: MountRequest) -> bool:
         return await self._view.get(request.params["name"]) is not None
 
-    async def _read(self, request: MountRequest) -> Answer | None:
+    async def _read(self, request: MountRequest) -> Response | None:
         item = await self._view.get(request.params["name"])
-        return None if item is None else Answer({"count": int(item.value)})
+        return None if item is None else Response({"count": int(item.value)})
 
-    async def _count(self, request: MountRequest) -> Answer:
+    async def _count(self, request: MountRequest) -> Response:
         name = request.params["name"]
         item = await self._view.get(name)
         count = (int(item.value) if item else 0) + self.step
         await self._view.transaction({name: item.version if item else ABSENT}, {name: str(count).encode()})
-        return Answer({"count": count})
+        return Response({"count": count})
 
     async def _forget(self, request: MountRequest) -> None:
         await self._view.transaction({}, {}, [request.params["name"]])

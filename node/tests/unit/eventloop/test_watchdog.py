@@ -15,9 +15,9 @@ import pytest
 
 from holdfast.core.request import Request
 from holdfast.eventloop import watchdog
-from holdfast.eventloop.time_slice import Turns
+from holdfast.eventloop.time_slice import TimeSlicer
 from holdfast.http.envelope import encode, encode_in_turns
-from holdfast.logical.response import Answer, Operation
+from holdfast.logical.response import Operation, Response
 from holdfast.state.machine import State
 from holdfast.storage.raft.backend import RaftStorage
 from tests.unit.http.conftest import run_server
@@ -113,7 +113,7 @@ def test_what_may_take_long_is_not_told(run: Run) -> None:
 def test_long_work_in_turns_holds_nobody(run: Run) -> None:
     async def job() -> None:
         async def long() -> None:
-            with Turns() as rest:
+            with TimeSlicer() as rest:
                 for _ in range(300):
                     work(0.0005)
                     await rest()
@@ -144,7 +144,7 @@ def test_a_long_answer_holds_nobody(run: Run) -> None:
 
     async def job() -> None:
         async with run_server() as running:
-            running.core.answer = lambda request: Answer({"keys": keys, "other": 1})
+            running.core.answer = lambda request: Response({"keys": keys, "other": 1})
             connection = await running.connect()
             await connection.send(b"LIST /v1/secret/a HTTP/1.1\r\nhost: a\r\n\r\n")
             head = await connection.reader.readuntil(b"\r\n\r\n")
@@ -171,9 +171,9 @@ def test_thousands_of_requests_in_one_packet_hold_nobody(run: Run) -> None:
     packet = b"".join(requests)
     found: list[str] = []
 
-    def answer(request: Request) -> Answer:
+    def answer(request: Request) -> Response:
         found.append(request.path.rstrip("/"))
-        return Answer({"keys": ["a"]})
+        return Response({"keys": ["a"]})
 
     async def job() -> None:
         found.clear()
@@ -191,7 +191,7 @@ def test_thousands_of_requests_in_one_packet_hold_nobody(run: Run) -> None:
 
 async def test_an_answer_encoded_in_turns_is_the_same() -> None:
     keys = [f"é{number}" for number in range(25_001)]
-    answer = Answer({"keys": keys, "other": 1})
+    answer = Response({"keys": keys, "other": 1})
     plain = encode(answer, Operation.LIST, "id")
     in_turns = await encode_in_turns(answer, Operation.LIST, "id")
     assert in_turns.body == plain.body

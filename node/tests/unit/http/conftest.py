@@ -16,12 +16,12 @@ from holdfast.api.table import router
 from holdfast.core.audit.devices import Devices
 from holdfast.core.errors import translate
 from holdfast.core.pipeline.pipeline import Decode, Pipeline
-from holdfast.core.request import Form, Request, Where
+from holdfast.core.request import BodyFormat, Request, ServedBy
 from holdfast.http.app import Application
 from holdfast.http.context import Context
 from holdfast.http.listener import Listener
 from holdfast.http.server import HttpServer
-from holdfast.logical.response import Answer, ApiError, denied
+from holdfast.logical.response import ApiError, Response, denied
 
 
 @pytest.fixture(autouse=True)
@@ -39,7 +39,7 @@ def fake_status(monkeypatch: pytest.MonkeyPatch) -> None:
 class FakeCore:
     """Answers with what a test has put into `answer`; keeps every request. `tokens`: the valid tokens, None for all."""
 
-    answer: Callable[[Request], Any] = lambda request: Answer(data={"echo": request.data})
+    answer: Callable[[Request], Any] = lambda request: Response(data={"echo": request.data})
     requests: list[Request] = field(default_factory=list)
     calls: list[tuple[str, Any]] = field(default_factory=list)
     is_initialized: bool = True
@@ -122,12 +122,12 @@ class FakePipeline(Pipeline):
         if tokens is not None and request.token not in tokens:
             raise denied()
 
-    async def _run(self, request: Request, decode: Decode) -> Answer | None:
+    async def _run(self, request: Request, decode: Decode) -> Response | None:
         route = request.route or await self.head(request)
-        if route.form is Form.ENVELOPE or route.struct:
+        if route.form is BodyFormat.ENVELOPE or route.struct:
             request.data = await decode(request)
-        if route.where is Where.LEADER:
-            answer: Answer | None = await self.core.handle(request)  # type: ignore[attr-defined]
+        if route.served_by is ServedBy.LEADER:
+            answer: Response | None = await self.core.handle(request)  # type: ignore[attr-defined]
             if self.core.restorer is None or "raft/snapshot" not in route.path:
                 return answer
         assert request.operation is not None

@@ -18,12 +18,12 @@ from typing import Any
 import pytest
 
 from holdfast.http import accept, protocol
-from holdfast.http.accept import Places, connection_limit
+from holdfast.http.accept import ConnectionSlots, connection_limit
 from holdfast.http.app import Application
 from holdfast.http.context import Context
 from holdfast.http.listener import Listener
 from holdfast.http.server import HttpServer
-from holdfast.logical.response import Answer
+from holdfast.logical.response import Response
 
 
 @pytest.mark.parametrize(
@@ -55,7 +55,7 @@ def test_the_soft_limit_is_raised_to_the_hard_one() -> None:
 
 async def serve(pipeline: Any, total: int, context: ssl.SSLContext | None = None) -> HttpServer:
     listener = Listener(address=("127.0.0.1", 0), tls_disable=True)
-    server = HttpServer(Application(Context(pipeline)), listener, places=Places(total))
+    server = HttpServer(Application(Context(pipeline)), listener, places=ConnectionSlots(total))
     await server.start()
     if context is not None:
         assert server._acceptor is not None
@@ -84,10 +84,10 @@ async def test_those_who_wait_give_way_to_new_ones(running: Any) -> None:
     server = await serve(running.context.pipeline, 3)
     release = asyncio.Event()
 
-    async def answer(request: Any) -> Answer:
+    async def answer(request: Any) -> Response:
         if request.token == "slow":
             await release.wait()
-        return Answer(data={"ok": 1})
+        return Response(data={"ok": 1})
 
     running.core.answer = answer
     try:
@@ -116,9 +116,9 @@ async def test_without_anyone_who_waits_a_new_connection_is_closed(running: Any,
     server = await serve(running.context.pipeline, 1)
     release = asyncio.Event()
 
-    async def answer(request: Any) -> Answer:
+    async def answer(request: Any) -> Response:
         await release.wait()
-        return Answer(data={"ok": 1})
+        return Response(data={"ok": 1})
 
     running.core.answer = answer
     try:
@@ -138,7 +138,7 @@ async def test_without_anyone_who_waits_a_new_connection_is_closed(running: Any,
 
 async def test_who_takes_no_answer_gives_way(running: Any, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(protocol, "_STUCK", 0.1)
-    running.core.answer = lambda request: Answer(data={"a": "x" * 100_000})
+    running.core.answer = lambda request: Response(data={"a": "x" * 100_000})
     server = await serve(running.context.pipeline, 1)
     try:
         stuck = socket.create_connection(("127.0.0.1", server.port))
@@ -162,7 +162,7 @@ async def test_who_takes_no_answer_gives_way(running: Any, monkeypatch: pytest.M
 
 async def test_who_does_not_end_a_request_gives_way(running: Any, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(protocol, "_STUCK", 0.2)
-    running.core.answer = lambda request: Answer(data={"ok": 1})
+    running.core.answer = lambda request: Response(data={"ok": 1})
     server = await serve(running.context.pipeline, 1)
     try:
         half = await asyncio.open_connection("127.0.0.1", server.port)
@@ -180,7 +180,7 @@ async def test_who_does_not_end_a_request_gives_way(running: Any, monkeypatch: p
 async def test_who_does_not_take_its_last_answer_gives_way(running: Any, monkeypatch: pytest.MonkeyPatch) -> None:
     """The connection is to be closed after it, which waits for the client for ever."""
     monkeypatch.setattr(protocol, "_STUCK", 0.2)
-    running.core.answer = lambda request: Answer(data={"a": "x" * 250_000})
+    running.core.answer = lambda request: Response(data={"a": "x" * 250_000})
     server = await serve(running.context.pipeline, 1)
     stuck = socket.socket()
     try:
@@ -194,7 +194,7 @@ async def test_who_does_not_take_its_last_answer_gives_way(running: Any, monkeyp
                 await asyncio.sleep(0.01)
         await asyncio.sleep(0.4)
         assert server._places.taken == 1
-        running.core.answer = lambda request: Answer(data={"ok": 1})
+        running.core.answer = lambda request: Response(data={"ok": 1})
         reader, writer = await asyncio.open_connection("127.0.0.1", server.port)
         writer.write(_GET)
         assert b"200 OK" in await asyncio.wait_for(reader.readline(), 5)
@@ -206,7 +206,7 @@ async def test_who_does_not_take_its_last_answer_gives_way(running: Any, monkeyp
 
 async def test_a_flood_at_one_listener_is_no_matter_of_another(running: Any) -> None:
     """The places are those of the process: whoever has most of them gives some back."""
-    running.core.answer = lambda request: Answer(data={"ok": 1})
+    running.core.answer = lambda request: Response(data={"ok": 1})
     flooded = await serve(running.context.pipeline, 4)
     listener = Listener(address=("127.0.0.1", 0), tls_disable=True)
     quiet = HttpServer(Application(Context(running.context.pipeline)), listener, places=flooded._places)
@@ -235,9 +235,9 @@ async def test_a_connection_that_has_just_been_opened_keeps_its_place(running: A
     """Room is sought between the end of its task and the note of that: the connection was open then, and nobody counted it."""
     release = asyncio.Event()
 
-    async def answer(request: Any) -> Answer:
+    async def answer(request: Any) -> Response:
         await release.wait()
-        return Answer(data={"ok": 1})
+        return Response(data={"ok": 1})
 
     running.core.answer = answer
     server = await serve(running.context.pipeline, 1)

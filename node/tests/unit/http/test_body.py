@@ -17,8 +17,8 @@ from holdfast.http.body import decode_object
 from holdfast.http.budget import LARGE
 from holdfast.http.complexity import JsonLimits
 from holdfast.logical import numbers
-from holdfast.logical.response import Answer, ApiError
-from holdfast.storage.types import Whole
+from holdfast.logical.response import ApiError, Response
+from holdfast.storage.types import BufferedBody
 
 STRINGS = "refused JSON input due to high complexity: exceeded maximum number of strings"
 MEMORY = "refused JSON input due to high complexity: exceeded maximum estimated memory limits"
@@ -99,7 +99,7 @@ async def test_limits_are_the_listeners(serve: Any) -> None:
 
 async def test_limits_hold_for_what_a_standby_forwards(running: Any) -> None:
     call = msgpack.packb(["PUT", "/v1/secret/a", [], ""])
-    head, body = await running.app.forwarded(call, Whole(strings(1001)))
+    head, body = await running.app.forwarded(call, BufferedBody(strings(1001)))
     answer = b"".join([piece async for piece in body])
     assert (msgpack.unpackb(head)[0], json.loads(answer)) == (400, {"errors": [STRINGS]})
     assert not running.core.requests
@@ -186,7 +186,7 @@ async def test_half_a_surrogate_pair_is_replaced(running: Any, connection: Any, 
 
 
 async def test_an_answer_is_always_json(running: Any, connection: Any) -> None:
-    running.core.answer = lambda request: Answer(data={"a": float("inf"), "b": "half of \ud83d, é"})
+    running.core.answer = lambda request: Response(data={"a": float("inf"), "b": "half of \ud83d, é"})
     answer = await connection.ask("GET", "/v1/secret/a")
     assert answer.status == 200
     assert answer.json()["data"] == {"a": None, "b": "half of \ufffd, é"}

@@ -12,7 +12,7 @@ import pytest
 from holdfast.core.request import Request
 from holdfast.http.budget import BODIES_LIMIT, Budget
 from holdfast.http.listener import Listener
-from holdfast.logical.response import Answer
+from holdfast.logical.response import Response
 
 _GET = b"GET /v1/secret/a HTTP/1.1\r\nHost: t\r\n\r\n"
 
@@ -33,10 +33,10 @@ async def test_answers_keep_the_order_of_requests(serve: Any) -> None:
     async with serve(max_request_size=20) as running:
         release = asyncio.Event()
 
-        async def answer(request: Request) -> Answer:
+        async def answer(request: Request) -> Response:
             if request.path == "secret/a":
                 await release.wait()
-            return Answer(data={"path": request.path})
+            return Response(data={"path": request.path})
 
         running.core.answer = answer
         connection = await running.connect()
@@ -88,7 +88,7 @@ async def test_the_time_limit_of_a_body_ends_with_the_body(serve: Any) -> None:
         connection = await running.connect()
         await connection.send(post(7) + b'{"a"', b":1}")
         assert (await connection.answer()).status == 200
-        running.core.answer = lambda request: asyncio.sleep(0.1, Answer(data={}))
+        running.core.answer = lambda request: asyncio.sleep(0.1, Response(data={}))
         assert (await connection.ask("POST", "/v1/a", {"a": 1})).status == 200
 
 
@@ -106,9 +106,9 @@ async def test_idle_connections_are_closed_and_busy_ones_are_not(serve: Any) -> 
         connection = await running.connect()
         assert (await connection.ask("GET", "/v1/a")).status == 200
         # A request that is under way when the timer fires keeps the connection; its answer comes.
-        running.core.answer = lambda request: asyncio.sleep(1.2, Answer(data={}))
+        running.core.answer = lambda request: asyncio.sleep(1.2, Response(data={}))
         assert (await connection.ask("GET", "/v1/a")).status == 200
-        running.core.answer = lambda request: Answer(data={})
+        running.core.answer = lambda request: Response(data={})
         assert (await connection.ask("GET", "/v1/a")).status == 200
         assert await closed(connection)
 
@@ -116,10 +116,10 @@ async def test_idle_connections_are_closed_and_busy_ones_are_not(serve: Any) -> 
 async def test_a_client_that_leaves_does_no_harm(running: Any) -> None:
     started, release = asyncio.Event(), asyncio.Event()
 
-    async def answer(request: Request) -> Answer:
+    async def answer(request: Request) -> Response:
         started.set()
         await release.wait()
-        return Answer(data={})
+        return Response(data={})
 
     running.core.answer = answer
     leaving = await running.connect()

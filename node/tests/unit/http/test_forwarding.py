@@ -11,8 +11,8 @@ import msgpack
 import pytest
 
 from holdfast.http.complexity import JsonLimits
-from holdfast.logical.response import Answer, ApiError, Operation, StandbyError
-from holdfast.storage.types import Body, Leader, NotLeader, OutcomeUnknown, Whole
+from holdfast.logical.response import ApiError, Operation, Response, StandbyError
+from holdfast.storage.types import Body, BufferedBody, Leader, NotLeader, OutcomeUnknown
 
 
 @dataclass
@@ -49,7 +49,7 @@ def packed(method: str, target: str, headers: dict[bytes, bytes] | None = None) 
 
 async def ask(node: Any, head: bytes, body: bytes = b"") -> tuple[int, bytes]:
     """Status and body of what `node` answers as a leader."""
-    answer, pieces = await node.app.forwarded(head, Whole(body))
+    answer, pieces = await node.app.forwarded(head, BufferedBody(body))
     return msgpack.unpackb(answer)[0], b"".join([piece async for piece in pieces])
 
 
@@ -57,7 +57,7 @@ async def test_a_request_reaches_the_leader_unchanged(serve: Any) -> None:
     async with serve() as leader, serve(cluster=FakeCluster()) as standby:
         standby.context.cluster.link = leader.app.forwarded
         standby.core.answer = lambda request: StandbyError()
-        leader.core.answer = lambda request: Answer(data={"ok": 1})
+        leader.core.answer = lambda request: Response(data={"ok": 1})
         connection = await standby.connect()
         answer = await connection.ask("LIST", "/v1/secret/a%20b%3Fc%25?after=x", X_Vault_Token="tok")
         assert (answer.status, answer.json()["data"]) == (200, {"ok": 1})
@@ -81,7 +81,7 @@ async def test_a_very_long_list_comes_through_a_standby(serve: Any) -> None:
     async with serve() as leader, serve(cluster=FakeCluster()) as standby:
         standby.context.cluster.link = leader.app.forwarded
         standby.core.answer = lambda request: StandbyError()
-        leader.core.answer = lambda request: Answer(data={"keys": keys})
+        leader.core.answer = lambda request: Response(data={"keys": keys})
         answer = await (await standby.connect()).ask("LIST", "/v1/secret/a")
         assert (answer.status, answer.json()["data"]) == (200, {"keys": keys})
 
@@ -128,7 +128,7 @@ async def test_a_request_waits_for_an_election(serve: Any) -> None:
             if asked == 1:
                 cluster.leads = True  # this node wins meanwhile
                 return NotLeader("lost")
-            return Answer(data={"ok": 1})
+            return Response(data={"ok": 1})
 
         node.core.answer = answer
         assert (await (await node.connect()).ask("POST", "/v1/secret/x", {"a": 1})).json()["data"] == {"ok": 1}
@@ -138,7 +138,7 @@ async def test_a_leader_that_lost_leadership_is_not_the_end(serve: Any) -> None:
     async with serve() as other, serve(cluster=FakeCluster(), election_wait=5) as standby:
         standby.context.cluster.link = other.app.forwarded
         standby.core.answer = lambda request: StandbyError()
-        replies: list[Any] = [StandbyError(), NotLeader("x"), Answer(data={"ok": 1})]
+        replies: list[Any] = [StandbyError(), NotLeader("x"), Response(data={"ok": 1})]
         other.core.answer = lambda request: replies.pop(0)
         answer = await (await standby.connect()).ask("POST", "/v1/secret/x", {"a": 1})
         assert (answer.status, answer.json()["data"]) == (200, {"ok": 1})

@@ -11,7 +11,7 @@ import pytest
 
 from holdfast.core.request import Outcome, Request
 from holdfast.http.budget import BODIES_LIMIT
-from holdfast.logical.response import Answer, denied
+from holdfast.logical.response import Response, denied
 
 _MIB = 1_048_576
 
@@ -82,7 +82,7 @@ async def test_nothing_is_read_while_the_token_is_looked_up(running: Any, connec
     [(b"/v1/sys/unseal", 413), (b"/v1/sys/storage/raft/bootstrap/answer", 413), (b"/v1/secret/a", 200)],
 )
 async def test_rows_without_a_token_have_small_limits(running: Any, connection: Any, path: bytes, status: int) -> None:
-    running.core.answer = lambda request: Answer(data={})
+    running.core.answer = lambda request: Response(data={})
     body = b'{"key":"' + b"x" * (_MIB + 10) + b'"}'
     await connection.send(head(len(body), path=path) + body)
     assert (await connection.answer()).status == status
@@ -160,9 +160,9 @@ async def test_a_refused_body_takes_no_answer_from_the_requests_before_it(
     running.core.tokens = {"t"}
     release = asyncio.Event()
 
-    async def answer(_: Any) -> Answer:
+    async def answer(_: Any) -> Response:
         await release.wait()
-        return Answer(data={"first": True})
+        return Response(data={"first": True})
 
     running.core.answer = lambda request: answer(request)
     first = head(2, b"X-Vault-Token: t") + b"{}"

@@ -8,12 +8,12 @@ from typing import Any
 
 import pytest
 
-from holdfast.logical.response import Answer, ApiError, Operation
+from holdfast.logical.response import ApiError, Operation, Response
 from holdfast.storage.types import EntryTooLarge, MembershipRefused, NoSpace, OutcomeUnknown, PreconditionFailed
 
 
 async def test_envelope(running: Any, connection: Any) -> None:
-    running.core.answer = lambda request: Answer(data={"keys": ["a"]}, warnings=["w"], lease_duration=5)
+    running.core.answer = lambda request: Response(data={"keys": ["a"]}, warnings=["w"], lease_duration=5)
     answer = await connection.ask("GET", "/v1/secret/a")
     body = answer.json()
     assert answer.status == 200
@@ -29,7 +29,7 @@ async def test_envelope(running: Any, connection: Any) -> None:
 
 
 async def test_top_level_repeats_data(running: Any, connection: Any) -> None:
-    running.core.answer = lambda request: Answer(data={"secret/": {"type": "kv"}}, top_level=True)
+    running.core.answer = lambda request: Response(data={"secret/": {"type": "kv"}}, top_level=True)
     body = (await connection.ask("GET", "/v1/sys/mounts")).json()
     assert body["secret/"] == body["data"]["secret/"] == {"type": "kv"}
 

@@ -11,7 +11,7 @@ import pytest
 from holdfast.config.listener import parse
 from holdfast.hcl.parser import parse_hcl
 from holdfast.http.listener import Listener
-from holdfast.logical.response import Answer
+from holdfast.logical.response import Response
 
 LISTENER = 'address = "127.0.0.1:0"\ntls_disable = true\n'
 
@@ -73,7 +73,7 @@ async def test_an_address_without_host_is_every_address(serve: Any) -> None:
 async def test_forwarded_for(serve: Any, settings: str, headers: list[str], seen: str) -> None:
     configured = listener("x_forwarded_for_" + settings)
     async with serve(configured, proxies=configured.proxies) as running:
-        running.core.answer = lambda request: Answer({"from": request.remote_addr})
+        running.core.answer = lambda request: Response({"from": request.remote_addr})
         for path in (b"/v1/a", b"/v1/sys/storage/raft/snapshot"):  # the second streams
             connection = await running.connect()
             lines = b"".join(b"X-Forwarded-For: " + value.encode() + b"\r\n" for value in headers)
@@ -85,7 +85,7 @@ async def test_forwarded_for(serve: Any, settings: str, headers: list[str], seen
 
 async def test_who_takes_nothing_of_an_answer_is_cut_off(serve: Any) -> None:
     async with serve(listener('http_write_timeout = "50ms"')) as running:
-        running.core.answer = lambda request: Answer({"much": "x" * 30_000_000})
+        running.core.answer = lambda request: Response({"much": "x" * 30_000_000})
         connection = await running.connect()
         await connection.send(b"GET /v1/a HTTP/1.1\r\nHost: t\r\n\r\n")
         async with asyncio.timeout(10):

@@ -8,15 +8,15 @@ import itertools
 from typing import Any, cast
 
 from holdfast.core.request import Request
-from holdfast.eventloop.fair_share import Rounds
-from holdfast.logical.response import Answer
+from holdfast.eventloop.fair_share import FairScheduler
+from holdfast.logical.response import Response
 
 
 class Turns:
     """Who had a turn, in this order."""
 
     def __init__(self) -> None:
-        self.rounds = Rounds()
+        self.rounds = FairScheduler()
         self.had: list[str] = []
 
     def ask(self, name: str, address: str, hurried: bool = False) -> asyncio.Task[None]:
@@ -63,14 +63,14 @@ async def test_a_client_with_a_token_does_not_wait_for_strangers(serve: Any) -> 
     """Sixty of them have sent everything at once; nobody reads what they are answered."""
     strangers, begin = 0, asyncio.Event()
 
-    async def answer(request: Request) -> Answer:
+    async def answer(request: Request) -> Response:
         nonlocal strangers
         if request.token:
             request.client = cast(Any, object())
         else:
             await begin.wait()
             strangers += 1
-        return Answer(data={})
+        return Response(data={})
 
     async with serve() as running:
         running.core.answer = answer

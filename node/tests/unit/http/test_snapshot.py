@@ -20,7 +20,7 @@ import pytest
 from holdfast.core.storage_keys import REQUIRED
 from holdfast.core.upgrade_guard import MARK
 from holdfast.logical.response import ApiError, StandbyError
-from holdfast.seals.types import OtherKey
+from holdfast.seals.types import WrongSealKey
 from holdfast.snapshot.archive import SEALED, SUMS, ArchiveReader
 from holdfast.snapshot.restore import FOREIGN, MISMATCH, Restorer
 from holdfast.snapshot.sealer import Check
@@ -254,7 +254,7 @@ async def test_a_sealed_copy_of_other_sums_is_refused(setup: Any, sealed: Any) -
 
 async def test_the_refusal_names_the_other_seal(setup: Any, monkeypatch: Any) -> None:
     async def other(*_: Any) -> bytes:
-        raise OtherKey("it was sealed with the key 2025")
+        raise WrongSealKey("it was sealed with the key 2025")
 
     async with setup() as found:
         data = await download(found)

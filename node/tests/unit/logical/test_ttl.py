@@ -8,9 +8,9 @@ from typing import Any
 import pytest
 
 from holdfast.logical.response import ApiError
-from holdfast.logical.ttl import Limits, time_to_live
+from holdfast.logical.ttl import TtlLimits, time_to_live
 
-LIMITS = Limits(default=3600, longest=86400)
+LIMITS = TtlLimits(default=3600, longest=86400)
 
 
 @pytest.mark.parametrize(

@@ -23,7 +23,7 @@ from holdfast.hcl.block import from_plain
 from holdfast.hcl.errors import ConfigError
 from holdfast.seals import awskms
 from holdfast.seals.awskms import AwsKmsSettings, parse
-from holdfast.seals.types import OtherKey, Seal, SealAway, SealError
+from holdfast.seals.types import Seal, SealError, SealUnavailable, WrongSealKey
 
 ENDPOINT = "http://127.0.0.1:1"
 ARN = "arn:aws:kms:eu-central-1:1:key/"
@@ -121,7 +121,7 @@ async def test_the_alias_may_get_another_key(kms: Kms, seal: Seal) -> None:
 )
 async def test_who_cannot_be_asked_is_asked_again(kms: Kms, seal: Seal, failure: Exception, text: str) -> None:
     kms.failure = failure
-    with pytest.raises(SealAway) as away:
+    with pytest.raises(SealUnavailable) as away:
         await seal.wrap(b"x")
     assert text in str(away.value)
     assert SECRET not in str(away.value)
@@ -132,12 +132,12 @@ async def test_who_cannot_be_asked_is_asked_again(kms: Kms, seal: Seal, failure:
 
 async def test_no_answer(kms: Kms, seal: Seal, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(awskms, "_DEADLINE", 0.0)
-    with pytest.raises(SealAway, match=f"{ENDPOINT} gave no answer within 0 s"):
+    with pytest.raises(SealUnavailable, match=f"{ENDPOINT} gave no answer within 0 s"):
         await seal.wrap(b"x")
 
 
 async def test_what_another_seal_has_made(kms: Kms, seal: Seal) -> None:
-    with pytest.raises(OtherKey, match="sealed by unseal shares, or by another kind of seal"):
+    with pytest.raises(WrongSealKey, match="sealed by unseal shares, or by another kind of seal"):
         await seal.unwrap(blob.encode(b"\xff" * 40, b"", "v1"))
     with pytest.raises(SealError, match="not a sealed value"):
         await seal.unwrap(b"\xff")
@@ -145,7 +145,7 @@ async def test_what_another_seal_has_made(kms: Kms, seal: Seal) -> None:
     kms.failure = refusal("InvalidCiphertextException")
     with pytest.raises(SealError, match=r"no key of .* opens it: it is damaged, or from another region") as refused:
         await seal.unwrap(sealed)
-    assert not isinstance(refused.value, SealAway)
+    assert not isinstance(refused.value, SealUnavailable)
 
 
 def test_variables_and_files(tmp_path: Path) -> None:
@@ -218,11 +218,11 @@ async def test_with_the_api_of_kms(monkeypatch: pytest.MonkeyPatch, tmp_path: Pa
         assert not await seal.current(sealed)
         assert await seal.unwrap(sealed, b"for n1") == b"root key"
         unknown = await settings(endpoint=url, kms_key_id="alias/other").open()
-        with pytest.raises(SealAway, match=f"{url} answered NotFoundException to encrypt: check kms_key_id"):
+        with pytest.raises(SealUnavailable, match=f"{url} answered NotFoundException to encrypt: check kms_key_id"):
             await unknown.wrap(b"x")
     finally:
         server.stop()
-    with pytest.raises(SealAway, match=rf"{url} cannot be asked \(\w+\): check region, endpoint"):
+    with pytest.raises(SealUnavailable, match=rf"{url} cannot be asked \(\w+\): check region, endpoint"):
         await seal.unwrap(sealed)
 
 
@@ -246,7 +246,7 @@ async def test_a_call_is_repeated_after_a_passing_failure(
     kms.passing = [failure] * 2
     assert await seal.unwrap(await seal.wrap(b"x")) == b"x"
     kms.passing = [failure] * 3
-    with pytest.raises(SealAway, match=text):
+    with pytest.raises(SealUnavailable, match=text):
         await seal.wrap(b"x")
 
 

@@ -18,7 +18,7 @@ from holdfast.hcl.block import from_plain
 from holdfast.hcl.errors import ConfigError
 from holdfast.seals.shamir import decrypt, encrypt
 from holdfast.seals.static import StaticSettings, parse
-from holdfast.seals.types import OtherKey, SealAway, SealError
+from holdfast.seals.types import SealError, SealUnavailable, WrongSealKey
 
 KEY, OTHER = bytes(range(32)), bytes(range(1, 33))
 
@@ -78,7 +78,7 @@ async def test_a_credential_of_systemd(tmp_path: Path) -> None:
         assert "needs LoadCredential= for it" in warnings[0]
         assert not found.keys
         assert not found.secret_files
-        with pytest.raises(SealAway, match="LoadCredential="):
+        with pytest.raises(SealUnavailable, match="LoadCredential="):
             await found.open()
 
 
@@ -143,7 +143,7 @@ async def test_what_another_seal_has_made() -> None:
     ):
         with pytest.raises(SealError, match=text):
             await seal.unwrap(sealed)
-    with pytest.raises(OtherKey, match="sealed with the key old of an auto-unseal seal"):
+    with pytest.raises(WrongSealKey, match="sealed with the key old of an auto-unseal seal"):
         decrypt(KEY, await (await with_keys(OTHER).open()).wrap(b"x"))
 
 
@@ -160,10 +160,10 @@ async def test_a_key_file_that_changes_while_the_server_runs(tmp_path: Path) -> 
     file.write_bytes(KEY)
     found = settings(current_key_id="a", current_key=f"file://{file}")
     file.write_bytes(OTHER)
-    with pytest.raises(SealAway, match="the key is another one since the server was started; start it again"):
+    with pytest.raises(SealUnavailable, match="the key is another one since the server was started; start it again"):
         await found.open()
     file.unlink()
-    with pytest.raises(SealAway, match="cannot be read"):
+    with pytest.raises(SealUnavailable, match="cannot be read"):
         await found.open()
 
 

@@ -21,7 +21,7 @@ from holdfast.hcl.block import from_plain
 from holdfast.hcl.errors import ConfigError
 from holdfast.seals import transit
 from holdfast.seals.transit import TransitSettings, parse
-from holdfast.seals.types import OtherKey, Seal, SealAway, SealError
+from holdfast.seals.types import Seal, SealError, SealUnavailable, WrongSealKey
 from tests import certificates
 
 
@@ -124,17 +124,17 @@ async def test_who_cannot_be_asked_is_asked_again(other: Other, seal: Seal) -> N
     sealed = await seal.wrap(b"x")
     for other.refusal in ((503, "Vault is sealed"), (403, "permission denied"), (500, "internal error")):
         for ask in (seal.wrap(b"x"), seal.unwrap(sealed)):
-            with pytest.raises(SealAway, match=f"{other.address}: the server answered {other.refusal[0]}: "):
+            with pytest.raises(SealUnavailable, match=f"{other.address}: the server answered {other.refusal[0]}: "):
                 await ask
     other.refusal = None
     assert await seal.unwrap(sealed) == b"x"
     away = await settings(address="http://127.0.0.1:1", disable_renewal=True).open()
-    with pytest.raises(SealAway, match=r"http://127\.0\.0\.1:1: connection refused"):
+    with pytest.raises(SealUnavailable, match=r"http://127\.0\.0\.1:1: connection refused"):
         await away.wrap(b"x")
 
 
 async def test_what_another_seal_has_made(seal: Seal) -> None:
-    with pytest.raises(OtherKey, match="sealed by unseal shares, or by another kind of seal"):
+    with pytest.raises(WrongSealKey, match="sealed by unseal shares, or by another kind of seal"):
         await seal.unwrap(blob.encode(b"\xff" * 40))
     with pytest.raises(SealError, match="not a sealed value"):
         await seal.unwrap(b"\xff")
@@ -153,7 +153,7 @@ async def test_the_token_is_renewed_and_may_be_replaced(
     assert found.secret_files == (file,)
     seal = await found.open()
     while "the token of the seal was not renewed, which is tried again" not in caplog.text:
-        with pytest.raises(SealAway):
+        with pytest.raises(SealUnavailable):
             await seal.wrap(b"x")
     other.refusal = None
     file.write_text("s.new")
@@ -205,7 +205,7 @@ async def test_a_call_is_repeated_after_a_passing_failure(other: Other, seal: Se
 
 async def test_a_refusal_is_not_repeated(other: Other, seal: Seal) -> None:
     other.refusal = (403, "permission denied")
-    with pytest.raises(SealAway):
+    with pytest.raises(SealUnavailable):
         await seal.wrap(b"x")
     assert len(other.asked) == 1
 
@@ -216,7 +216,7 @@ async def test_repeats_end_at_the_deadline_with_the_last_error(
     monkeypatch.setattr("holdfast.seals.retry._PAUSES", (3600.0,))
     monkeypatch.setattr(transit, "DEADLINE", 2.0)
     other.refusal = (503, "Vault is sealed")
-    with pytest.raises(SealAway, match="Vault is sealed"):
+    with pytest.raises(SealUnavailable, match="Vault is sealed"):
         await seal.wrap(b"x")
 
 
@@ -245,14 +245,14 @@ async def test_without_a_token_none_is_sent_or_renewed(other: Other) -> None:
     assert await seal.unwrap(await seal.wrap(b"x")) == b"x"
     assert [token for _, token in other.asked] == [None, None]
     other.refusal = (403, "permission denied")
-    with pytest.raises(SealAway, match="the seal has no token: set token"):
+    with pytest.raises(SealUnavailable, match="the seal has no token: set token"):
         await seal.wrap(b"x")
 
 
 async def test_a_proxy_on_a_unix_socket(other: Other, tmp_path_factory: pytest.TempPathFactory) -> None:
     path = tmp_path_factory.mktemp("s") / "proxy"
     seal = await settings(address=f"unix://{path}", token="").open()
-    with pytest.raises(SealAway, match="No such file"):
+    with pytest.raises(SealUnavailable, match="No such file"):
         await seal.wrap(b"x")
     with ThreadingUnixStreamServer(str(path), lambda request, _, __: Handler(request, ("", 0), other)) as proxy:
         Thread(target=proxy.serve_forever, daemon=True).start()
@@ -283,7 +283,7 @@ async def test_a_directory_of_cas(other: Other, tmp_path: Path) -> None:
         Thread(target=secure.serve_forever, daemon=True).start()
         given = {"address": f"https://127.0.0.1:{secure.server_port}", "disable_renewal": True}
         try:
-            with pytest.raises(SealAway, match="certificate is not accepted"):
+            with pytest.raises(SealUnavailable, match="certificate is not accepted"):
                 await (await settings(**given).open()).wrap(b"x")
             assert await (await settings(tls_ca_path=str(tmp_path / "cas"), **given).open()).wrap(b"x")
             assert await (await settings({"BAO_CAPATH": str(directory)}, **given).open()).wrap(b"x")
@@ -317,5 +317,5 @@ async def test_a_ca_file_that_is_gone_fails_the_test_of_the_seal(tmp_path: Path)
     found = settings(address="https://a", token="", tls_ca_cert=str(ca.cert))
     await found.open()
     ca.cert.unlink()
-    with pytest.raises(SealAway, match="can no longer be read"):
+    with pytest.raises(SealUnavailable, match="can no longer be read"):
         await found.open()

@@ -13,7 +13,7 @@ from holdfast.cluster.ca import ClusterCa
 from holdfast.cluster.rotation import fingerprint, missing
 from holdfast.consensus.transport import transport
 from holdfast.storage.raft.backend import RaftStorage
-from holdfast.storage.types import Holding
+from holdfast.storage.types import CertificateFingerprints
 
 from .conftest import Group, until
 
@@ -93,9 +93,9 @@ async def test_a_certificate_that_is_not_for_this_server_is_not_taken(group: Gro
 
 def test_a_server_that_says_nothing_is_missing() -> None:
     holdings = {
-        "n1": Holding(("old", "new"), "new"),
-        "n2": Holding(("old", "new"), "old"),
-        "n3": Holding(("old",), "old"),
+        "n1": CertificateFingerprints(("old", "new"), "new"),
+        "n2": CertificateFingerprints(("old", "new"), "old"),
+        "n3": CertificateFingerprints(("old",), "old"),
     }
     assert missing("new", {"n1", "n2"}, holdings, signed=False) == []
     assert missing("new", {"n1", "n2", "n3", "n4"}, holdings, signed=False) == ["n3", "n4"]

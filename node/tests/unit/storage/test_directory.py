@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from holdfast.storage.directory import DataLock, node_id_of
-from holdfast.storage.member import Surroundings
+from holdfast.storage.member import BackendContext
 from holdfast.storage.registry.raft import RaftConfig
 from holdfast.storage.types import StorageError
 
@@ -42,7 +42,7 @@ def test_node_id(tmp_path: Path) -> None:
 
 
 async def test_the_directory_is_free_again_when_the_storage_has_stopped(tmp_path: Path) -> None:
-    surroundings = Surroundings((("127.0.0.1", 0),), "127.0.0.1:1", "http://127.0.0.1:2", "1")
+    surroundings = BackendContext((("127.0.0.1", 0),), "127.0.0.1:1", "http://127.0.0.1:2", "1")
     storage = RaftConfig(tmp_path / "data").open(surroundings)
     with pytest.raises(StorageError, match="in use by another holdfast process"):
         RaftConfig(tmp_path / "data").open(surroundings)

@@ -15,7 +15,7 @@ import pytest
 from holdfast.consensus.transport import frames, stream_client, stream_server, streams
 from holdfast.consensus.transport.hello import Hello
 from holdfast.storage.raft.backend import RaftStorage
-from holdfast.storage.types import Body, NotLeader, OutcomeUnknown, Unavailable, Whole, close
+from holdfast.storage.types import Body, BufferedBody, NotLeader, OutcomeUnknown, Unavailable, close
 
 from .conftest import Group, until
 
@@ -91,7 +91,7 @@ Pair = tuple[RaftStorage, RaftStorage]
 async def test_head_and_body_arrive_on_one_connection(pair: Pair) -> None:
     _, two = pair
     for body in (b"", b"x", b"y" * streams.PIECE, b"z" * 3_000_001):
-        assert await whole(await two.high_availability.forward(b"head", Whole(body), 10.0)) == (b"daeh", body)
+        assert await whole(await two.high_availability.forward(b"head", BufferedBody(body), 10.0)) == (b"daeh", body)
     assert open_to(two) == 1
 
 
@@ -119,7 +119,7 @@ async def test_who_does_not_read_stops_who_sends(pair: Pair) -> None:
 
     async def reads_later(_head: bytes, body: Body) -> tuple[bytes, Body]:
         await held.wait()
-        return b"", Whole(str(sum([len(piece) async for piece in body])).encode())
+        return b"", BufferedBody(str(sum([len(piece) async for piece in body])).encode())
 
     leader.high_availability.on_forward(reads_later)
     asked = asyncio.create_task(two.high_availability.forward(b"", up.body(1024), None))  # 64 MiB
@@ -131,7 +131,7 @@ async def test_who_does_not_read_stops_who_sends(pair: Pair) -> None:
         return b"", down.body(1024)
 
     leader.high_availability.on_forward(downloads)
-    _, answer = await two.high_availability.forward(b"", Whole(), None)
+    _, answer = await two.high_availability.forward(b"", BufferedBody(), None)
     assert 0 < await settled(lambda: down.pieces) < 512
     assert sum([len(piece) async for piece in answer]) == 64 * MIB
     assert leader.high_availability.is_leader()
@@ -141,10 +141,10 @@ async def test_the_deadline_ends_both_sides(pair: Pair) -> None:
     leader, two = pair
     log = Log()
     leader.high_availability.on_forward(echo)
-    await whole(await two.high_availability.forward(b"", Whole(b"x"), 10.0))  # now there is a connection
+    await whole(await two.high_availability.forward(b"", BufferedBody(b"x"), 10.0))  # now there is a connection
     leader.high_availability.on_forward(log.never)
     with pytest.raises(OutcomeUnknown, match="its answer was lost"):
-        await two.high_availability.forward(b"", Whole(b"x"), 0.2)
+        await two.high_availability.forward(b"", BufferedBody(b"x"), 0.2)
     await until(lambda: log.ended == ["cancelled"])
 
     async def slow(_head: bytes, _body: Body) -> tuple[bytes, Body]:
@@ -155,7 +155,7 @@ async def test_the_deadline_ends_both_sides(pair: Pair) -> None:
         return b"", pieces()
 
     leader.high_availability.on_forward(slow)
-    _, answer = await two.high_availability.forward(b"", Whole(), 0.3)
+    _, answer = await two.high_availability.forward(b"", BufferedBody(), 0.3)
     assert await anext(answer) == b"first"
     with pytest.raises(OutcomeUnknown, match="its answer was lost"):
         await anext(answer)
@@ -177,7 +177,7 @@ async def test_what_nobody_waits_for_ends(pair: Pair) -> None:
         return b"", download.body(10_000)
 
     leader.high_availability.on_forward(downloads)
-    _, answer = await two.high_availability.forward(b"", Whole(), None)
+    _, answer = await two.high_availability.forward(b"", BufferedBody(), None)
     assert await anext(answer)
     await close(answer)
     await until(lambda: download.ended == ["closed"])
@@ -205,7 +205,7 @@ async def test_an_answer_that_breaks_off_is_seen(pair: Pair) -> None:
         return b"", Log().body(2, 10, OSError("disk error"))
 
     leader.high_availability.on_forward(breaks)
-    _, answer = await two.high_availability.forward(b"", Whole(), None)
+    _, answer = await two.high_availability.forward(b"", BufferedBody(), None)
     with pytest.raises(OutcomeUnknown, match="its answer was lost"):
         await whole((b"", answer))
 
@@ -215,7 +215,7 @@ async def test_an_answer_may_come_before_the_request_is_complete(pair: Pair) -> 
     body = Log()
 
     async def refuses(_head: bytes, _body: Body) -> tuple[bytes, Body]:
-        return b"403", Whole(b"permission denied")
+        return b"403", BufferedBody(b"permission denied")
 
     leader.high_availability.on_forward(refuses)
     for _ in range(3):
@@ -225,7 +225,7 @@ async def test_an_answer_may_come_before_the_request_is_complete(pair: Pair) -> 
         )
     await until(lambda: body.ended == ["closed"] * 3)
     leader.high_availability.on_forward(echo)
-    assert await whole(await two.high_availability.forward(b"a", Whole(b"b"), None)) == (b"a", b"b")
+    assert await whole(await two.high_availability.forward(b"a", BufferedBody(b"b"), None)) == (b"a", b"b")
     assert open_to(two) == 1
 
 
@@ -237,14 +237,14 @@ async def test_a_leader_that_has_done_nothing_says_so(pair: Pair, monkeypatch: p
 
     leader.high_availability.on_forward(lost)
     with pytest.raises(NotLeader, match="leadership is lost"):
-        await two.high_availability.forward(b"", Whole(b"x"), 5.0)
+        await two.high_availability.forward(b"", BufferedBody(b"x"), 5.0)
     with pytest.raises(NotLeader, match="no leader is known"):
-        await leader.high_availability.forward(b"", Whole(b"x"), 5.0)
+        await leader.high_availability.forward(b"", BufferedBody(b"x"), 5.0)
     leader.high_availability.on_forward(echo)
     assert leader._life.replica is not None
     monkeypatch.setattr(leader._life.replica.raft.leadership, "noop_index", 1 << 60)
     with pytest.raises(NotLeader, match="not leader"):
-        await two.high_availability.forward(b"", Whole(b"x"), 5.0)
+        await two.high_availability.forward(b"", BufferedBody(b"x"), 5.0)
 
 
 async def test_an_error_nobody_expected_is_not_told_to_others(pair: Pair) -> None:
@@ -255,20 +255,20 @@ async def test_an_error_nobody_expected_is_not_told_to_others(pair: Pair) -> Non
 
     leader.high_availability.on_forward(fails)
     with pytest.raises(OutcomeUnknown, match="the server that was asked failed"):
-        await two.high_availability.forward(b"", Whole(b"x"), 5.0)
+        await two.high_availability.forward(b"", BufferedBody(b"x"), 5.0)
 
 
 async def test_a_removed_server_is_not_served_on_the_connections_it_has(group: Group, pair: Pair) -> None:
     leader, two = pair
     three = await group.join("n3", leader, voter=False)
     await until(lambda: three.high_availability.leader() is not None)
-    assert await whole(await three.high_availability.forward(b"a", Whole(), 5.0)) == (b"a", b"")
+    assert await whole(await three.high_availability.forward(b"a", BufferedBody(), 5.0)) == (b"a", b"")
     pool = three.high_availability._forwarding._pools["n1"]
     assert await leader.membership.remove_server("n3")
     with pytest.raises(streams.StreamError, match="n3 is not a member") as refusal:
-        await pool.ask(b"a", Whole(), 5.0)
+        await pool.ask(b"a", BufferedBody(), 5.0)
     assert not refusal.value.sent
-    assert await whole(await two.high_availability.forward(b"a", Whole(), 5.0)) == (b"a", b"")
+    assert await whole(await two.high_availability.forward(b"a", BufferedBody(), 5.0)) == (b"a", b"")
 
 
 async def test_connections_are_limited_and_further_requests_wait(pair: Pair, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -280,13 +280,13 @@ async def test_connections_are_limited_and_further_requests_wait(pair: Pair, mon
         nonlocal running
         running += 1
         await held.wait()
-        return head, Whole(head)
+        return head, BufferedBody(head)
 
     leader.high_availability.on_forward(waits)
-    asked = [asyncio.create_task(two.high_availability.forward(bytes([n]), Whole(), 20.0)) for n in range(10)]
+    asked = [asyncio.create_task(two.high_availability.forward(bytes([n]), BufferedBody(), 20.0)) for n in range(10)]
     await until(lambda: running == 3)
     with pytest.raises(NotLeader, match="there was no connection"):
-        await two.high_availability.forward(b"", Whole(), 0.05)
+        await two.high_availability.forward(b"", BufferedBody(), 0.05)
     asked[5].cancel()
     held.set()
     answers = await asyncio.gather(*asked, return_exceptions=True)
@@ -299,10 +299,10 @@ async def test_the_answering_side_takes_only_so_many(pair: Pair, monkeypatch: py
     monkeypatch.setattr(stream_server, "PER_PEER", 1)
     log = Log()
     leader.high_availability.on_forward(log.never)
-    asked = [asyncio.create_task(two.high_availability.forward(b"", Whole(), 20.0)) for _ in range(2)]
+    asked = [asyncio.create_task(two.high_availability.forward(b"", BufferedBody(), 20.0)) for _ in range(2)]
     await until(lambda: log.pieces == 2)
     with pytest.raises(NotLeader):
-        await two.high_availability.forward(b"", Whole(), 5.0)
+        await two.high_availability.forward(b"", BufferedBody(), 5.0)
     for task in asked:
         task.cancel()
     await asyncio.gather(*asked, return_exceptions=True)
@@ -311,9 +311,9 @@ async def test_the_answering_side_takes_only_so_many(pair: Pair, monkeypatch: py
 async def test_a_head_that_is_too_large_is_not_sent(pair: Pair) -> None:
     _, two = pair
     with pytest.raises(NotLeader, match="131073 bytes"):
-        await two.high_availability.forward(bytes(streams.MAX_HEAD + 1), Whole(), 5.0)
+        await two.high_availability.forward(bytes(streams.MAX_HEAD + 1), BufferedBody(), 5.0)
     head = bytes(streams.MAX_HEAD)
-    assert await whole(await two.high_availability.forward(head, Whole(), 5.0)) == (head, b"")
+    assert await whole(await two.high_availability.forward(head, BufferedBody(), 5.0)) == (head, b"")
 
 
 async def test_a_leader_that_stops_breaks_a_download(pair: Pair) -> None:
@@ -323,7 +323,7 @@ async def test_a_leader_that_stops_breaks_a_download(pair: Pair) -> None:
         return b"", Log().body(1_000_000)
 
     leader.high_availability.on_forward(downloads)
-    _, answer = await two.high_availability.forward(b"", Whole(), None)
+    _, answer = await two.high_availability.forward(b"", BufferedBody(), None)
     assert await anext(answer)
     await leader.stop()
     with pytest.raises(OutcomeUnknown, match="its answer was lost"):
@@ -334,7 +334,7 @@ async def test_a_silent_leader_is_given_up(pair: Pair, monkeypatch: pytest.Monke
     leader, two = pair
     log = Log()
     leader.high_availability.on_forward(log.never)
-    asked = asyncio.create_task(two.high_availability.forward(b"", Whole(), None))
+    asked = asyncio.create_task(two.high_availability.forward(b"", BufferedBody(), None))
     await until(lambda: log.pieces == 1)
     assert two._life.replica is not None
     monkeypatch.setattr(two._life.replica.raft.election, "silent", lambda now: True)
@@ -350,28 +350,28 @@ async def test_a_new_leader_ends_what_the_old_one_owes(group: Group) -> None:
     leader.high_availability.on_forward(log.never)
     two.high_availability.on_forward(echo)
     await until(lambda: three.high_availability.leader() is not None)
-    asked = asyncio.create_task(three.high_availability.forward(b"", Whole(), None))
+    asked = asyncio.create_task(three.high_availability.forward(b"", BufferedBody(), None))
     await until(lambda: log.pieces == 1)
     assert leader._life.replica is not None
     await until(lambda: leader._life.replica and all(h.answered for h in leader._life.replica.watch.health().values()))
     await leader.high_availability.transfer_leadership("n2")
     with pytest.raises(OutcomeUnknown, match="leadership moved to n2"):
         await asked
-    assert await whole(await three.high_availability.forward(b"a", Whole(b"b"), 5.0)) == (b"a", b"b")
+    assert await whole(await three.high_availability.forward(b"a", BufferedBody(b"b"), 5.0)) == (b"a", b"b")
 
 
 async def test_a_server_that_is_silent_or_lost_is_not_worked_for(pair: Pair, monkeypatch: pytest.MonkeyPatch) -> None:
     leader, two = pair
     log = Log()
     leader.high_availability.on_forward(log.never)
-    asked = asyncio.create_task(two.high_availability.forward(b"", Whole(), None))
+    asked = asyncio.create_task(two.high_availability.forward(b"", BufferedBody(), None))
     await until(lambda: log.pieces == 1)
     with monkeypatch.context() as patch:
         patch.setattr("holdfast.storage.raft.forwarding._SILENT", -1.0)
         with pytest.raises(OutcomeUnknown):
             await asked
     await until(lambda: log.ended == ["cancelled"])
-    asked = asyncio.create_task(two.high_availability.forward(b"", Whole(), None))
+    asked = asyncio.create_task(two.high_availability.forward(b"", BufferedBody(), None))
     await until(lambda: log.pieces == 2)
     assert two._life.replica is not None
     two._life.replica.transport.drop("n1")
@@ -385,7 +385,7 @@ async def test_connections_that_rest_are_closed(pair: Pair, monkeypatch: pytest.
     for module in (stream_client, stream_server):
         with monkeypatch.context() as patch:
             patch.setattr(module, "_IDLE", 0.05)
-            assert await whole(await two.high_availability.forward(b"a", Whole(), 5.0)) == (b"a", b"")
+            assert await whole(await two.high_availability.forward(b"a", BufferedBody(), 5.0)) == (b"a", b"")
             await until(lambda: open_to(two) == 0)
             await until(lambda: not leader.high_availability._forwarding._server.peers())
 
@@ -445,14 +445,14 @@ async def test_nonsense_closes_the_connection(pair: Pair, caplog: pytest.LogCapt
         await _closed(reader)
         assert "cluster connection refused" in caplog.text, sent
         writer.transport.abort()
-    assert await whole(await two.high_availability.forward(b"a", Whole(b"b"), 5.0)) == (b"a", b"b")
+    assert await whole(await two.high_availability.forward(b"a", BufferedBody(b"b"), 5.0)) == (b"a", b"b")
 
 
 async def test_half_a_frame_and_a_request_without_end_are_given_up(pair: Pair, monkeypatch: pytest.MonkeyPatch) -> None:
     leader, two = pair
 
     async def refuses(_head: bytes, _body: Body) -> tuple[bytes, Body]:
-        return b"403", Whole()
+        return b"403", BufferedBody()
 
     monkeypatch.setattr(streams, "_HALF_FRAME", 0.05)
     monkeypatch.setattr(stream_server, "_DRAIN", 0.05)
@@ -509,7 +509,7 @@ async def test_a_leader_of_an_earlier_version_is_asked_as_before(pair: Pair, mon
     monkeypatch.setattr(type(replica), "leader_answers", False)  # also when it connects again
     monkeypatch.setattr(replica.raft, "ask_index", None)
     assert two.high_availability.revision is None
-    assert await whole(await two.high_availability.forward(b"ab", Whole(b"x"), 5.0)) == (b"ba", b"x")
+    assert await whole(await two.high_availability.forward(b"ab", BufferedBody(b"x"), 5.0)) == (b"ba", b"x")
     assert open_to(two) == 1
     for number in range(20):
         await leader.transaction({}, {"k": str(number).encode()})
@@ -540,17 +540,19 @@ async def test_small_bodies_share_the_connection_of_raft(pair: Pair) -> None:
         return head, body
 
     leader.high_availability.on_forward(slow)
-    asked = [two.high_availability.forward(b"%d" % number, Whole(b"x%d" % number), 10.0) for number in range(200)]
+    asked = [
+        two.high_availability.forward(b"%d" % number, BufferedBody(b"x%d" % number), 10.0) for number in range(200)
+    ]
     answers = [await whole(answer) for answer in await asyncio.gather(*asked)]
     assert answers == [(b"%d" % number, b"x%d" % number) for number in range(200)]
     assert (open_to(two), most > 64) == (0, True)
 
     async def long(_head: bytes, _body: Body) -> tuple[bytes, Body]:
-        return b"", Whole(b"x" * 2 * MIB)
+        return b"", BufferedBody(b"x" * 2 * MIB)
 
     leader.high_availability.on_forward(long)
     with pytest.raises(OutcomeUnknown, match="carried out, but its answer has 2097152 bytes"):
-        await two.high_availability.forward(b"", Whole(b"x"), 10.0)
+        await two.high_availability.forward(b"", BufferedBody(b"x"), 10.0)
 
 
 async def test_many_new_connections_are_made_a_few_at_a_time(pair: Pair, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -571,7 +573,7 @@ async def test_many_new_connections_are_made_a_few_at_a_time(pair: Pair, monkeyp
             together -= 1
 
     monkeypatch.setattr(replica.transport, "_connect", slow)
-    asked = [two.high_availability.forward(b"%d" % number, Whole(), 10.0) for number in range(64)]
+    asked = [two.high_availability.forward(b"%d" % number, BufferedBody(), 10.0) for number in range(64)]
     assert [(await whole(answer))[0] for answer in await asyncio.gather(*asked)] == [
         (b"%d" % number)[::-1] for number in range(64)
     ]

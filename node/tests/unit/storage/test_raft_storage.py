@@ -16,7 +16,7 @@ import pytest
 from holdfast.consensus.transport.transport import TransportError
 from holdfast.consensus.wal import writer
 from holdfast.state.records import encode_entry
-from holdfast.storage.member import Surroundings
+from holdfast.storage.member import BackendContext
 from holdfast.storage.raft import backend
 from holdfast.storage.raft.backend import RaftStorage
 from holdfast.storage.registry.raft import RaftConfig
@@ -130,7 +130,7 @@ async def test_too_large(group: Group) -> None:
 )  # fmt: skip
 def test_large_values_need_large_transactions(tmp_path: Path, options: Any, most: int) -> None:
     """Values of more than 8 MiB were refused, whatever `max_entry_size` said."""
-    around = Surroundings((("127.0.0.1", 0),), "127.0.0.1:1", "https://127.0.0.1:2", "1")
+    around = BackendContext((("127.0.0.1", 0),), "127.0.0.1:1", "https://127.0.0.1:2", "1")
     storage = RaftConfig(tmp_path, "n1", **options).open_raft(around)
     assert storage.settings.max_transaction_size == most
 

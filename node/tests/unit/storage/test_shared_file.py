@@ -16,7 +16,7 @@ from holdfast.state.machine import State
 from holdfast.storage.database import Database
 from holdfast.storage.directory import DataLock
 from holdfast.storage.file import FileStorage
-from holdfast.storage.generations import Generations, Name
+from holdfast.storage.generations import GenerationName, Generations
 from holdfast.storage.shared_file import SharedFileTable
 from holdfast.storage.types import NoSpace, NotLeader, OutcomeUnknown, StorageError
 from tests.stores import keys_of, value_of, values_of
@@ -284,7 +284,7 @@ async def test_servers_that_start_at_once_wait_for_each_other(tmp_path: Path, mo
 def test_the_millionth_generation_of_a_leadership_is_the_latest(tmp_path: Path) -> None:
     generations = Generations(tmp_path)
     for part in (999_999, 1_000_000, 1_000_001):
-        generations.begin(Name(1, part), State())
+        generations.begin(GenerationName(1, part), State())
         assert generations.latest() == (1, part)
     generations.close()
     assert {file.name for file in tmp_path.iterdir()} == {f"{1:016}-1000001.{kind}" for kind in ("state", "log")}

@@ -12,7 +12,7 @@ from typing import Any
 import pytest
 
 from holdfast.consensus.replica.replica import Replica
-from holdfast.consensus.types import JournalError
+from holdfast.consensus.types import WalError
 from holdfast.storage.types import Server, StorageError
 
 from .conftest import until
@@ -38,7 +38,7 @@ async def test_a_new_server_takes_its_cluster_port_when_it_starts(group: Any) ->
     await free.wait_closed()
 
 
-@pytest.mark.parametrize("error", [JournalError("no"), OSError(28, "No space left on device", "x")])
+@pytest.mark.parametrize("error", [WalError("no"), OSError(28, "No space left on device", "x")])
 @pytest.mark.parametrize("kind", ["join", "bootstrap"])
 async def test_a_first_start_that_fails_leaves_no_state(
     group: Any, monkeypatch: Any, error: Exception, kind: str

@@ -7,7 +7,7 @@ import pytest
 
 from ansible_collections.holdfast.raft.plugins.filter.cluster import ephemeral
 from ansible_collections.holdfast.raft.plugins.module_utils import _ephemeral
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import CustodyError
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import KeyStoreError
 
 TABLE = r"""
 100 90 0:50 / / rw,relatime master:1 - overlay overlay rw,lowerdir=/var/lib/containers
@@ -52,5 +52,5 @@ def test_only_a_job_is_asked(monkeypatch: pytest.MonkeyPatch) -> None:
     assert "/tmp/a would be written inside an execution environment" in ephemeral("/tmp/a")
     assert ephemeral("") == ""
     _ephemeral.check("/tmp/a", True)
-    with pytest.raises(CustodyError, match="do it another way, or name a path that is mounted"):
+    with pytest.raises(KeyStoreError, match="do it another way, or name a path that is mounted"):
         _ephemeral.check("/tmp/a", False, "do it another way")

@@ -25,21 +25,21 @@ def main() -> None:
     basic._ANSIBLE_ARGS = sys.stdin.buffer.read()
     if hasattr(basic, "_ANSIBLE_PROFILE"):
         basic._ANSIBLE_PROFILE = "legacy"
-    keep = key_store.FileCustody.keep
+    keep = key_store.FileKeyStore.keep
 
-    def write_and_die(self: key_store.FileCustody, answer: bytes) -> None:
+    def write_and_die(self: key_store.FileKeyStore, answer: bytes) -> None:
         os.pwrite(self._fd, answer, 0)
         die()
 
     if point == "before-init":
         client.Client.put_raw = die  # type: ignore[method-assign]
     elif point == "before-write":
-        key_store.FileCustody.keep = die  # type: ignore[method-assign]
+        key_store.FileKeyStore.keep = die  # type: ignore[method-assign]
     elif point == "after-write":
-        key_store.FileCustody.keep = write_and_die  # type: ignore[method-assign]
+        key_store.FileKeyStore.keep = write_and_die  # type: ignore[method-assign]
     elif point == "before-rename":
         os.replace = die
-        assert keep is key_store.FileCustody.keep
+        assert keep is key_store.FileKeyStore.keep
     raft_bootstrap.main()
 
 

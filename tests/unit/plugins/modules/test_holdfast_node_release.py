@@ -13,7 +13,7 @@ import pytest
 from ansible_collections.holdfast.raft.plugins.module_utils._host import config as files
 from ansible_collections.holdfast.raft.plugins.module_utils._host.ownership import kind_here
 from ansible_collections.holdfast.raft.plugins.module_utils._host.release import PROCESSORS, read
-from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST, KINDS, OPENBAO, VAULT, Kind
+from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST, KINDS, OPENBAO, VAULT, Product
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed
 from ansible_collections.holdfast.raft.tests.unit.plugins.module_utils.host.test_host_config import options
 from ansible_collections.holdfast.raft.tests.unit.plugins.modules.test_holdfast_node import GIVEN, SUPERVISE, Host
@@ -142,9 +142,9 @@ def test_what_somebody_else_has_installed_stays(host: Host, place: str) -> None:
         (VAULT, {"config_dir": "/srv", "user": "secrets"}, ("/srv/default/vault.hcl", "vault", "/opt/vault", "secrets")),
     ],
 )
-def test_names(kind: Kind, given: dict[str, t.Any], found: tuple[str, ...]) -> None:
+def test_names(kind: Product, given: dict[str, t.Any], found: tuple[str, ...]) -> None:
     wish = files.named(options(**given), kind)
-    places = files.Places.of(wish, kind)
+    places = files.InstancePaths.of(wish, kind)
     assert (places.configuration, places.unit, wish["prefix"], wish["user"]) == found
 
 
@@ -169,7 +169,7 @@ def test_what_only_one_kind_needs() -> None:
     texts = {}
     for kind in KINDS.values():
         wish = files.named(options(), kind)
-        places = files.Places.of(wish, kind)
+        places = files.InstancePaths.of(wish, kind)
         texts[kind] = files.configuration(wish, places, []), files.unit(wish, places, kind.word, "/opt/x", False, [], "0")
     assert [kind.name for kind, (configuration, _unit) in texts.items() if "disable_mlock = true" in configuration] == ["Vault"]
     assert [kind.name for kind, (_configuration, unit) in texts.items() if "AF_NETLINK" in unit] == ["OpenBao", "Vault"]

@@ -136,9 +136,9 @@ def test_certificates_are_replaced_by_their_age(tmp_path: pathlib.Path) -> None:
     """It was by what was left of their time, so that none was replaced when new ones were to be valid for less."""
     for name in ("ca", "n1", "n2"):
         authority = name == "ca"
-        place = certificate.Place(*(str(tmp_path / file) for file in (f"{name}.pem", f"{name}.key", "ca.pem", "ca.key")))
+        place = certificate.CertificatePaths(*(str(tmp_path / file) for file in (f"{name}.pem", f"{name}.key", "ca.pem", "ca.key")))
         names = () if authority else certificate.normal_names(["IP:127.0.0.1", f"DNS:{name}"])
-        wanted = certificate.Wanted("ca" if authority else "server", "holdfast API CA" if authority else name, names, 365, 30)
+        wanted = certificate.CertificateSpec("ca" if authority else "server", "holdfast API CA" if authority else name, names, 365, 30)
         certificate.issue(place, wanted, at(-10 if name != "n2" else 0))
     key = (tmp_path / "n1.key").read_bytes()
     wish: dict[str, t.Any] = {"new_keys": True, "older_than": 1, "clients": []}

@@ -203,7 +203,7 @@ def test_two_runs_at_once_lose_nothing(node: FakeNode, params: dict[str, t.Any],
 
 
 def test_check_mode_leaves_a_run_under_way_alone(node: FakeNode, params: dict[str, t.Any]) -> None:
-    custody = key_store.FileCustody(params["shares_file"])
+    custody = key_store.FileKeyStore(params["shares_file"])
     custody.prepare()
     with pytest.raises(ModuleFailed, match="another run is initialising this cluster"):
         run(params, check=True)

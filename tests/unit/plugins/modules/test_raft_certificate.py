@@ -112,8 +112,8 @@ def at(days: float) -> datetime.datetime:
 def issued(params: dict[str, t.Any], when: datetime.datetime) -> None:
     """The files of a run whose clock said C(when)."""
     names = pki_certificate.normal_names(params.get("subject_alt_names", []))
-    wanted = pki_certificate.Wanted(params["usage"], params["common_name"], names, params.get("valid_days", 365), 30)
-    place = pki_certificate.Place(params["path"], params["privatekey_path"], params.get("ca_cert", ""), params.get("ca_key", ""))
+    wanted = pki_certificate.CertificateSpec(params["usage"], params["common_name"], names, params.get("valid_days", 365), 30)
+    place = pki_certificate.CertificatePaths(params["path"], params["privatekey_path"], params.get("ca_cert", ""), params.get("ca_key", ""))
     pki_certificate.issue(place, wanted, when)
 
 

@@ -7,7 +7,7 @@ import pytest
 
 from ansible_collections.holdfast.raft.plugins.module_utils._api.models import ClusterView, Server
 from ansible_collections.holdfast.raft.plugins.module_utils._raft import replication
-from ansible_collections.holdfast.raft.plugins.module_utils._raft.restart_check import Sight
+from ansible_collections.holdfast.raft.plugins.module_utils._raft.restart_check import ClusterObservation
 from ansible_collections.holdfast.raft.plugins.modules import raft_gate
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, run_module
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_cluster import FakeCluster, Lab
@@ -158,7 +158,7 @@ def test_openbao_does_not_tell_the_address_of_a_sealed_member(lab: Lab, cluster:
 )
 def test_the_way_back_ends_when_a_newer_version_leads(versions: dict[str, str], leader: str, node_id: str, found: bool) -> None:
     servers = tuple(Server(name, f"{name}:8201", voter=True, leader=name == leader) for name in ("n1", "n2", "n3"))
-    assert Sight(ClusterView(servers), {}, versions=versions).way_back(node_id) is found
+    assert ClusterObservation(ClusterView(servers), {}, versions=versions).way_back(node_id) is found
 
 
 def test_the_last_leader_of_a_version_waits_for_all_others(lab: Lab, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -20,8 +20,8 @@ from ansible_collections.holdfast.raft.tests.unit.plugins.fake_cluster import Fa
 def make_ca(directory: pathlib.Path, name: str = "holdfast API CA") -> pathlib.Path:
     directory.mkdir(parents=True, exist_ok=True)
     now = datetime.datetime.now(datetime.timezone.utc)
-    place = certificate.Place(str(directory / "ca.pem"), str(directory / "ca.key"), "", "")
-    certificate.issue(place, certificate.Wanted("ca", name, (), 30, 1), now)
+    place = certificate.CertificatePaths(str(directory / "ca.pem"), str(directory / "ca.key"), "", "")
+    certificate.issue(place, certificate.CertificateSpec("ca", name, (), 30, 1), now)
     return directory / "ca.pem"
 
 
@@ -46,9 +46,9 @@ def test_the_same_ca(pki: Build) -> None:
 
 def test_a_ca_that_was_renewed_with_its_key(pki: Build) -> None:
     now = datetime.datetime.now(datetime.timezone.utc)
-    place = certificate.Place(pki.options["ca_cert"], pki.options["ca_key"], "", "")
+    place = certificate.CertificatePaths(pki.options["ca_cert"], pki.options["ca_key"], "", "")
     before = pathlib.Path(place.cert).read_text()
-    certificate.issue(place, certificate.Wanted("ca", "test CA", (), 60, 1), now)
+    certificate.issue(place, certificate.CertificateSpec("ca", "test CA", (), 60, 1), now)
     assert pathlib.Path(place.cert).read_text() != before
     assert pki.run()["initialized"]
 
@@ -134,8 +134,8 @@ def made(build: Build, directory: pathlib.Path, day: str, new_key: bool = True) 
     now = datetime.datetime.fromisoformat(f"{day}T00:00:00+00:00")
     for node_id, entry in build.hosts.items():
         files = [str(directory / name) for name in (f"{node_id}.pem", f"{node_id}.key", "ca.pem", "ca.key")]
-        wanted = certificate.Wanted("server", node_id, (f"DNS:{node_id}",), 36000, 30)
-        certificate.issue(certificate.Place(*files), wanted, now, new_key)
+        wanted = certificate.CertificateSpec("server", node_id, (f"DNS:{node_id}",), 36000, 30)
+        certificate.issue(certificate.CertificatePaths(*files), wanted, now, new_key)
         entry["certificate"] = pathlib.Path(files[0]).read_text()
 
 

@@ -8,7 +8,7 @@ import typing as t
 
 import pytest
 
-from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.archive import Enough, Glimpse
+from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.archive import StateScanner, StopReading
 from ansible_collections.holdfast.raft.plugins.modules import raft_snapshot
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, run_module
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_cluster import FakeCluster, Lab
@@ -109,10 +109,10 @@ def test_the_beginning_of_an_archive(size: int) -> None:
         nonlocal seen
         seen += piece
 
-    data, glimpse = archive(state, "key"), Glimpse(look)
-    with pytest.raises(Enough):
+    data, glimpse = archive(state, "key"), StateScanner(look)
+    with pytest.raises(StopReading):
         for position in range(0, len(data), size):
             glimpse.feed(data[position : position + size])
     assert seen == state
-    with pytest.raises(Enough):
-        Glimpse(look).feed(b"no archive")
+    with pytest.raises(StopReading):
+        StateScanner(look).feed(b"no archive")

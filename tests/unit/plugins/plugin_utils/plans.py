@@ -5,8 +5,8 @@ from __future__ import annotations
 
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.values import Given
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Found, Plan
+from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.values import RunVariables
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan, PlanResult
 
 HOSTS: dict[str, dict[str, t.Any]] = {name: {} for name in ("n1", "n2", "n3")}
 HOME = "/home/ada"
@@ -20,7 +20,7 @@ def plan(playbook: str = "build", limit: t.Sequence[str] = (), env: t.Mapping[st
     here = [host for host in groups.get("holdfast") or next(iter(groups.values())) if not limit or host in limit]
     return Plan(
         playbook=playbook,
-        given=Given({"holdfast_home": f"{HOME}/prod", **given}),
+        given=RunVariables({"holdfast_home": f"{HOME}/prod", **given}),
         groups={"all": list(hosts), **groups},
         hostvars=hosts,
         here=here,
@@ -34,9 +34,9 @@ class Servers:
     """What modules return when a plan asks, and what they were asked for."""
 
     def __init__(self, **answers: t.Any) -> None:
-        self.answers, self.asked = answers, list[tuple[str, Found]]()
+        self.answers, self.asked = answers, list[tuple[str, PlanResult]]()
 
-    def __call__(self, module: str, tolerate: bool = False, **options: t.Any) -> Found:
+    def __call__(self, module: str, tolerate: bool = False, **options: t.Any) -> PlanResult:
         self.asked.append((module, options))
         found = self.answers[module]
-        return t.cast("Found", found.pop(0) if isinstance(found, list) else found)
+        return t.cast("PlanResult", found.pop(0) if isinstance(found, list) else found)

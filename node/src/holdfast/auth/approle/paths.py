@@ -12,7 +12,7 @@ from typing import Any
 
 from holdfast.auth import networks, settings
 from holdfast.auth.approle import roles, secret_ids
-from holdfast.auth.approle.store import ROLES, Role, SecretId, Store
+from holdfast.auth.approle.store import ROLES, AppRoleStore, Role, SecretId
 from holdfast.auth.records import Record, seconds, texts
 from holdfast.auth.token.entry import TokenEntry
 from holdfast.auth.token.expiry import WallClock
@@ -20,8 +20,8 @@ from holdfast.auth.types import (
     AuthMethod,
     AuthRequest,
     Commit,
-    Lifetime,
-    LoggedIn,
+    LoginResponse,
+    TokenLifetime,
     WrongCredentials,
     invalid_credentials,
 )
@@ -30,8 +30,8 @@ from holdfast.framework.routes import DELETE, LIST, READ, UPDATE, Exists, Handle
 from holdfast.framework.view import View, repeated
 from holdfast.logical import fields
 from holdfast.logical.path_spec import Parameter
-from holdfast.logical.response import Answer, ApiError, Operation, unsupported_path
-from holdfast.logical.ttl import Limits
+from holdfast.logical.response import ApiError, Operation, Response, unsupported_path
+from holdfast.logical.ttl import TtlLimits
 
 _LOGGER = logging.getLogger("holdfast.core")
 _INVALID = "invalid role or secret ID"
@@ -76,9 +76,9 @@ class AppRole(AuthMethod):
 
     kind = "approle"
 
-    def __init__(self, view: View, limits: Limits | None = None) -> None:
+    def __init__(self, view: View, limits: TtlLimits | None = None) -> None:
         super().__init__(view, limits)
-        self._store = Store(view)
+        self._store = AppRoleStore(view)
         self._clock = WallClock()
 
     # -- login
@@ -87,7 +87,7 @@ class AppRole(AuthMethod):
         """As in OpenBao it is the role that is locked out."""
         return roles.usable(fields.string(request.data, "role_id"), "role_id")
 
-    async def _login(self, request: AuthRequest) -> Answer:
+    async def _login(self, request: AuthRequest) -> Response:
         role = await self._store.role_with(_required(request, "role_id"))
         if role is None:
             raise invalid_credentials(_INVALID)
@@ -103,15 +103,15 @@ class AppRole(AuthMethod):
         if (own := record.get("token_cidr_list")) and not role.record.get("token_strictly_bind_ip"):
             who = replace(who, bound_cidrs=tuple(networks.checked(own, "token_bound_cidrs", masked=False)))
         if secret is None or not record["secret_id_num_uses"]:
-            return LoggedIn(who=who)
+            return LoginResponse(who=who)
 
         async def spend(commit: Commit) -> None:
             if not await self._store.use(secret, commit):
                 raise invalid_credentials(_INVALID)
 
-        return LoggedIn(who=who, spend=spend)
+        return LoginResponse(who=who, spend=spend)
 
-    async def renewal(self, token: TokenEntry) -> Lifetime:
+    async def renewal(self, token: TokenEntry) -> TokenLifetime:
         """The times of the role as it is now."""
         name = (token.meta or {}).get("role_name", "")
         role = await self._store.role(name)
@@ -130,14 +130,14 @@ class AppRole(AuthMethod):
     async def _exists(self, request: AuthRequest) -> bool:
         return await self._store.role(request.params["role_name"]) is not None
 
-    async def _list(self, request: AuthRequest) -> Answer:
+    async def _list(self, request: AuthRequest) -> Response:
         return await list_page(self._view, ROLES, request.data)
 
-    async def _read(self, request: AuthRequest) -> Answer | None:
+    async def _read(self, request: AuthRequest) -> Response | None:
         role = await self._store.role(request.params["role_name"])
-        return None if role is None else Answer(roles.shown(role.record))
+        return None if role is None else Response(roles.shown(role.record))
 
-    async def _write(self, request: AuthRequest) -> Answer | None:
+    async def _write(self, request: AuthRequest) -> Response | None:
         warnings: list[str] = []
 
         def change(role: Record | None) -> Record:
@@ -146,7 +146,7 @@ class AppRole(AuthMethod):
             return role
 
         await self._store.change_role(roles.usable(request.params["role_name"], "role_name"), change)
-        return Answer(warnings=warnings) if warnings else None
+        return Response(warnings=warnings) if warnings else None
 
     async def _delete(self, request: AuthRequest) -> None:
         await self._store.remove_role(request.params["role_name"])
@@ -161,15 +161,15 @@ class AppRole(AuthMethod):
 
         await self._store.change_role(request.params["role_name"], change)
 
-    async def _read_part(self, request: AuthRequest) -> Answer | None:
+    async def _read_part(self, request: AuthRequest) -> Response | None:
         role = await self._store.role(request.params["role_name"])
         if role is None:
             return None
         shown, names = roles.shown(role.record), _part(request).names
         if names == ("bound_cidr_list",):
-            return Answer({"bound_cidr_list": shown["secret_id_bound_cidrs"]}, warnings=[_DEPRECATED])
+            return Response({"bound_cidr_list": shown["secret_id_bound_cidrs"]}, warnings=[_DEPRECATED])
         shown["token_bound_cidrs"] = shown["token_bound_cidrs"] or None
-        return Answer({name: shown[name] for name in names if name in shown})
+        return Response({name: shown[name] for name in names if name in shown})
 
     async def _write_part(self, request: AuthRequest) -> None:
         part = _part(request)
@@ -191,26 +191,26 @@ class AppRole(AuthMethod):
         part = _part(request)
         await self._set(request, {part.names[0]: part.reset})
 
-    async def _read_role_id(self, request: AuthRequest) -> Answer | None:
+    async def _read_role_id(self, request: AuthRequest) -> Response | None:
         role = await self._store.role(request.params["role_name"])
-        return None if role is None else Answer({"role_id": role.record["role_id"]})
+        return None if role is None else Response({"role_id": role.record["role_id"]})
 
     async def _write_role_id(self, request: AuthRequest) -> None:
         await self._set(request, {"role_id": _required(request, "role_id")})
 
-    async def _read_local(self, request: AuthRequest) -> Answer | None:
+    async def _read_local(self, request: AuthRequest) -> Response | None:
         role = await self._store.role(request.params["role_name"])
-        return None if role is None else Answer({"local_secret_ids": roles.is_local(role.record)})
+        return None if role is None else Response({"local_secret_ids": roles.is_local(role.record)})
 
     # -- secret ids
 
-    async def _generate(self, request: AuthRequest) -> Answer:
+    async def _generate(self, request: AuthRequest) -> Response:
         return await self._add(request, str(uuid.uuid4()))
 
-    async def _custom(self, request: AuthRequest) -> Answer:
+    async def _custom(self, request: AuthRequest) -> Response:
         return await self._add(request, _required(request, "secret_id"))
 
-    async def _add(self, request: AuthRequest, secret_id: str) -> Answer:
+    async def _add(self, request: AuthRequest, secret_id: str) -> Response:
         async def add() -> Record:
             role = await self._role(request, 404)
             record = secret_ids.new(role.record, request.data, self.limits, time.time())
@@ -218,7 +218,7 @@ class AppRole(AuthMethod):
             return record
 
         record = await repeated("the role", add)
-        return Answer(
+        return Response(
             {
                 "secret_id": secret_id,
                 "secret_id_accessor": record["secret_id_accessor"],
@@ -228,16 +228,16 @@ class AppRole(AuthMethod):
             accessor=record["secret_id_accessor"],
         )
 
-    async def _accessors(self, request: AuthRequest) -> Answer:
+    async def _accessors(self, request: AuthRequest) -> Response:
         return listing(await self._store.accessors(await self._role(request, 400), *page_bounds(request.data)))
 
     async def _named(self, request: AuthRequest) -> SecretId | None:
         secret_id = _required(request, "secret_id")
         return await self._store.secret_id(await self._role(request, 400), secret_id)
 
-    async def _lookup(self, request: AuthRequest) -> Answer | None:
+    async def _lookup(self, request: AuthRequest) -> Response | None:
         secret = await self._named(request)
-        return None if secret is None else Answer(secret_ids.shown(secret.record))
+        return None if secret is None else Response(secret_ids.shown(secret.record))
 
     async def _destroy(self, request: AuthRequest) -> None:
         if (secret := await self._named(request)) is not None:
@@ -251,21 +251,21 @@ class AppRole(AuthMethod):
             raise ApiError(404, data={"error": text}) if request.path.endswith("/lookup") else ApiError(400, text)
         return secret
 
-    async def _lookup_accessor(self, request: AuthRequest) -> Answer:
-        return Answer(secret_ids.shown((await self._behind(request)).record))
+    async def _lookup_accessor(self, request: AuthRequest) -> Response:
+        return Response(secret_ids.shown((await self._behind(request)).record))
 
     async def _destroy_accessor(self, request: AuthRequest) -> None:
         await self._store.destroy(await self._behind(request))
 
-    async def tend(self) -> None:
+    async def periodic(self) -> None:
         """Remove the secret ids that have ended; no login waits for that. A clock that has leapt ahead is not believed at once."""
         removed = await self._store.tidy(time.time() if self._clock.steady() else 0.0)
         if removed:
             _LOGGER.info("secret ids that have ended were removed", extra={"fields": {"count": removed}})
 
-    async def _tidy(self, _: AuthRequest) -> Answer:
-        await self.tend()
-        return Answer(warnings=[_TIDIED], status=202)
+    async def _tidy(self, _: AuthRequest) -> Response:
+        await self.periodic()
+        return Response(warnings=[_TIDIED], status=202)
 
     routes = Routes(
         MountRoute("login", {UPDATE: _login}, "Log in.", parameters=(_ROLE_ID, _SECRET_ID), login=True),
@@ -312,5 +312,5 @@ def _required(request: AuthRequest, name: str) -> str:
     return text
 
 
-def _part(request: AuthRequest) -> roles.Part:
+def _part(request: AuthRequest) -> roles.RoleField:
     return roles.PARTS[request.path.rpartition("/")[2]]

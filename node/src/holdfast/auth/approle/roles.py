@@ -10,15 +10,15 @@ from typing import Any
 
 from holdfast.auth import networks
 from holdfast.auth.records import SECOND, Record, given, nanoseconds, seconds
-from holdfast.auth.settings import Settings
+from holdfast.auth.settings import TokenSettings
 from holdfast.logical import fields
 from holdfast.logical.path_spec import Parameter
 from holdfast.logical.response import ApiError
-from holdfast.logical.ttl import Limits
+from holdfast.logical.ttl import TtlLimits
 
 SECRET_IDS, LOCAL_SECRET_IDS = "secret_id/", "secret_id_local/"
 LONGEST = 4096  # bytes of a role's name, its id and a secret id
-SETTINGS = Settings(policies="policies", period="period")
+SETTINGS = TokenSettings(policies="policies", period="period")
 PARAMETERS = (
     Parameter("role_id", help="What a login names the role by; a UUID by default.", normalize=str.strip),
     Parameter("bind_secret_id", "bool", "Whether a login needs a secret id; so it is by default."),
@@ -43,7 +43,7 @@ PARAMETERS = (
 
 
 @dataclass(frozen=True, slots=True)
-class Part:
+class RoleField:
     """A setting that has a path of its own below its role, so that a policy can allow it alone.
 
     `names`: its fields; a deletion sets the first to `reset`. `missing`: the refusal of a write without any. `conflict`: that of
@@ -57,17 +57,19 @@ class Part:
 
 
 PARTS = {
-    "policies": Part(("token_policies", "policies"), []),
-    "secret-id-bound-cidrs": Part(("secret_id_bound_cidrs",), None, "missing bound_cidr_list"),
-    "bound-cidr-list": Part(("bound_cidr_list",), None),
-    "token-bound-cidrs": Part(("token_bound_cidrs",), None),
-    "bind-secret-id": Part(("bind_secret_id",), True),
-    "secret-id-num-uses": Part(("secret_id_num_uses",), 0),
-    "secret-id-ttl": Part(("secret_id_ttl",), 0),
-    "period": Part(("token_period", "period"), 0, "missing period"),
-    "token-num-uses": Part(("token_num_uses",), 0),
-    "token-ttl": Part(("token_ttl",), 0, conflict="token_ttl should not be greater than token_max_ttl"),
-    "token-max-ttl": Part(("token_max_ttl",), 0, conflict="token_max_ttl should be greater than or equal to token_ttl"),
+    "policies": RoleField(("token_policies", "policies"), []),
+    "secret-id-bound-cidrs": RoleField(("secret_id_bound_cidrs",), None, "missing bound_cidr_list"),
+    "bound-cidr-list": RoleField(("bound_cidr_list",), None),
+    "token-bound-cidrs": RoleField(("token_bound_cidrs",), None),
+    "bind-secret-id": RoleField(("bind_secret_id",), True),
+    "secret-id-num-uses": RoleField(("secret_id_num_uses",), 0),
+    "secret-id-ttl": RoleField(("secret_id_ttl",), 0),
+    "period": RoleField(("token_period", "period"), 0, "missing period"),
+    "token-num-uses": RoleField(("token_num_uses",), 0),
+    "token-ttl": RoleField(("token_ttl",), 0, conflict="token_ttl should not be greater than token_max_ttl"),
+    "token-max-ttl": RoleField(
+        ("token_max_ttl",), 0, conflict="token_max_ttl should be greater than or equal to token_ttl"
+    ),
 }
 
 
@@ -87,7 +89,7 @@ def new(data: Mapping[str, Any]) -> Record:
     }
 
 
-def changed(role: Record, data: Mapping[str, Any], limits: Limits) -> tuple[Record, list[str]]:
+def changed(role: Record, data: Mapping[str, Any], limits: TtlLimits) -> tuple[Record, list[str]]:
     """`role` with the fields of a request laid over, and warnings. Raises ApiError 400."""
     role, warnings = dict(role), []
     if data.get("token_type") == "default-service":

@@ -16,7 +16,7 @@ from holdfast.auth.records import SECOND, Record, given, nanoseconds, seconds
 from holdfast.logical import fields, numbers
 from holdfast.logical.path_spec import Parameter
 from holdfast.logical.response import ApiError
-from holdfast.logical.ttl import Limits
+from holdfast.logical.ttl import TtlLimits
 
 _NEVER = "0001-01-01T00:00:00Z"
 PARAMETERS = (
@@ -38,7 +38,7 @@ PARAMETERS = (
 )
 
 
-def new(role: Record, data: Mapping[str, Any], limits: Limits, now: float) -> Record:
+def new(role: Record, data: Mapping[str, Any], limits: TtlLimits, now: float) -> Record:
     """The record of a secret id that a request asks for. Raises ApiError 400."""
     if not role["bind_secret_id"]:
         raise ApiError(400, "bind_secret_id is not set on the role")

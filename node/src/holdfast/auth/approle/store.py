@@ -17,8 +17,8 @@ from holdfast.auth.approle import roles, secret_ids
 from holdfast.auth.approle.accessors import AccessorIndex
 from holdfast.auth.records import Record, encode, load
 from holdfast.auth.types import Commit
-from holdfast.eventloop.keyed_lock import Queues
-from holdfast.eventloop.time_slice import Turns
+from holdfast.eventloop.keyed_lock import KeyedLock
+from holdfast.eventloop.time_slice import TimeSlicer
 from holdfast.framework.view import View, repeated
 from holdfast.logical import fields
 from holdfast.logical.response import ApiError
@@ -57,12 +57,12 @@ class SecretId:
     version: Version
 
 
-class Store:
+class AppRoleStore:
     """Of one mount. Its methods raise StorageError."""
 
     def __init__(self, view: View) -> None:
         self._view = view
-        self._queues = Queues()  # of those who change a role or use a secret id, by key
+        self._queues = KeyedLock()  # of those who change a role or use a secret id, by key
         self._indexes: dict[str, AccessorIndex] = {}  # by the folder of a role
 
     async def _salt(self) -> bytes:
@@ -145,7 +145,7 @@ class Store:
         """Return the sorted accessors of a role's valid secret ids: those after `after`, and at most `limit` unless that is 0."""
         folder, found = role.folder, list[str]()
         index = await self._loaded_index(folder)
-        with Turns() as rest:
+        with TimeSlicer() as rest:
             while (not limit or len(found) < limit) and (entry := index.after(after)) is not None:
                 await rest()
                 after, hashed = entry
@@ -168,7 +168,7 @@ class Store:
             index.remove(record["secret_id_accessor"])
 
     async def _all(self, folder: str) -> AsyncIterator[SecretId]:
-        with Turns() as rest:
+        with TimeSlicer() as rest:
             async for page in self._view.scan(folder):
                 for key in page:
                     await rest()
@@ -278,7 +278,7 @@ class Store:
         prefixes = (roles.SECRET_IDS, roles.LOCAL_SECRET_IDS)
         folders = [prefix + name for prefix in prefixes for name in await self._view.list(prefix)]
         used = set()
-        with Turns() as rest:
+        with TimeSlicer() as rest:
             for name in await self._view.list(ROLES) if folders else ():
                 await rest()
                 if (role := await self.role(name)) is not None:

@@ -15,7 +15,7 @@ _SPARE = 1000  # outdated entries that are not worth a clean-up
 _MOVED = 8  # entries that one call cleans up
 
 
-class Expiries:
+class ExpiryQueue:
     """One time a token, however often that is renewed: whoever is called up too early is entered again.
 
     No call takes longer with more tokens. Outdated entries are cleaned up a few at a time, by moving the others to a new heap.

@@ -9,15 +9,15 @@ from typing import Any
 
 from holdfast.auth.token.entry import WRAPPING, Client, TokenEntry, auth_body, random_text
 from holdfast.auth.token.store import TokenStore
-from holdfast.auth.types import AuthRequest, Lifetime
-from holdfast.framework.backend import MountKind
+from holdfast.auth.types import AuthRequest, TokenLifetime
+from holdfast.framework.backend import BackendType
 from holdfast.framework.pagination import PAGE, listing, page_bounds
 from holdfast.framework.routes import LIST, READ, UPDATE, MountRoute, Routes
 from holdfast.framework.view import View
 from holdfast.logical import fields
 from holdfast.logical.path_spec import Parameter
-from holdfast.logical.response import Answer, ApiError, wrapped
-from holdfast.logical.ttl import Limits, time_to_live
+from holdfast.logical.response import ApiError, Response, wrapped
+from holdfast.logical.ttl import TtlLimits, time_to_live
 
 _MOUNT = "auth/token/"
 _OF_INIT = _MOUNT + "root"  # the path of the token that init makes, which has no lease
@@ -50,7 +50,7 @@ _CREATE = (
 )
 
 
-class TokenPaths(MountKind):
+class TokenPaths(BackendType):
     """The one mount `auth/token/`, which is there from the start. The store is the core's, which therefore opens it itself."""
 
     kind = "token"
@@ -59,10 +59,10 @@ class TokenPaths(MountKind):
     def __init__(
         self,
         view: View,
-        limits: Limits,
+        limits: TtlLimits,
         tokens: TokenStore,
         has_policy: Callable[[str], Awaitable[object]],
-        renewal: Callable[[TokenEntry], Awaitable[tuple[Limits, Lifetime]]],
+        renewal: Callable[[TokenEntry], Awaitable[tuple[TtlLimits, TokenLifetime]]],
     ) -> None:
         """`renewal`: what the auth method that has issued a token allows it now."""
         super().__init__(view, limits)
@@ -70,13 +70,13 @@ class TokenPaths(MountKind):
         self._has_policy = has_policy
         self._renewal = renewal
 
-    async def _create(self, request: AuthRequest) -> Answer:
+    async def _create(self, request: AuthRequest) -> Response:
         return await self._make(request, orphan=False)
 
-    async def _create_orphan(self, request: AuthRequest) -> Answer:
+    async def _create_orphan(self, request: AuthRequest) -> Response:
         return await self._make(request, orphan=True)
 
-    async def _make(self, request: AuthRequest, *, orphan: bool) -> Answer:
+    async def _make(self, request: AuthRequest, *, orphan: bool) -> Response:
         data, caller = request.data, _caller(request)
         if caller.entry.num_uses:  # its children could be used more often than it may itself
             raise ApiError(400, "restricted use token cannot generate child tokens")
@@ -130,21 +130,21 @@ class TokenPaths(MountKind):
         for name in policies:
             if not await self._has_policy(name):
                 warnings.append(f'Policy "{name}" does not exist')
-        return Answer(auth=auth_body(token, entry), warnings=warnings or None, display_name=entry.display_name)
+        return Response(auth=auth_body(token, entry), warnings=warnings or None, display_name=entry.display_name)
 
-    async def _lookup_self(self, request: AuthRequest) -> Answer:
-        return Answer(_about(request.token, _caller(request).entry))
+    async def _lookup_self(self, request: AuthRequest) -> Response:
+        return Response(_about(request.token, _caller(request).entry))
 
-    async def _lookup(self, request: AuthRequest) -> Answer:
+    async def _lookup(self, request: AuthRequest) -> Response:
         token = fields.string(request.data, "token") or request.token
         entry = await self._tokens.find(self._tokens.salted(token))
         if entry is None:
             raise ApiError(403, "bad token")
-        return Answer(_about(token, entry))
+        return Response(_about(token, entry))
 
-    async def _lookup_accessor(self, request: AuthRequest) -> Answer:
+    async def _lookup_accessor(self, request: AuthRequest) -> Response:
         _, entry = await self._by_accessor(request)
-        return Answer(_about("", entry))
+        return Response(_about("", entry))
 
     async def _by_accessor(self, request: AuthRequest) -> tuple[str, TokenEntry]:
         accessor = fields.string(request.data, "accessor")
@@ -155,13 +155,13 @@ class TokenPaths(MountKind):
             raise ApiError(400, wrapped("invalid accessor"))
         return found
 
-    async def _accessors(self, request: AuthRequest) -> Answer:
+    async def _accessors(self, request: AuthRequest) -> Response:
         return listing(await self._tokens.accessors(*page_bounds(request.data)))
 
-    async def _renew_self(self, request: AuthRequest) -> Answer:
+    async def _renew_self(self, request: AuthRequest) -> Response:
         return await self._extend(request, request.token, _caller(request).salted)
 
-    async def _renew(self, request: AuthRequest) -> Answer:
+    async def _renew(self, request: AuthRequest) -> Response:
         token = fields.string(request.data, "token")
         if not token:
             raise ApiError(400, "missing token ID")
@@ -170,11 +170,11 @@ class TokenPaths(MountKind):
             raise ApiError(400, "token not found")
         return await self._extend(request, token, salted)
 
-    async def _renew_accessor(self, request: AuthRequest) -> Answer:
+    async def _renew_accessor(self, request: AuthRequest) -> Response:
         salted, _ = await self._by_accessor(request)
         return await self._extend(request, "", salted)
 
-    async def _extend(self, request: AuthRequest, token: str, salted: str) -> Answer:
+    async def _extend(self, request: AuthRequest, token: str, salted: str) -> Response:
         increment = fields.duration(request.data, "increment")
         warnings: list[str] = []
         known = await self._tokens.find(salted)
@@ -185,7 +185,7 @@ class TokenPaths(MountKind):
         if not known.renewable:
             raise ApiError(400, "lease is not renewable")
         if known.path.startswith(_MOUNT):
-            limits, lifetime = self.limits, Lifetime(_granted(known), period=known.period)
+            limits, lifetime = self.limits, TokenLifetime(_granted(known), period=known.period)
         else:
             limits, lifetime = await self._renewal(known)
 
@@ -205,7 +205,7 @@ class TokenPaths(MountKind):
             entry.last_renewal = now
 
         entry = await self._tokens.update(salted, change)
-        return Answer(auth=auth_body(token, entry), warnings=warnings or None)
+        return Response(auth=auth_body(token, entry), warnings=warnings or None)
 
     async def _revoke_self(self, request: AuthRequest) -> None:
         await self._tokens.revoke(_caller(request).salted)
@@ -219,13 +219,13 @@ class TokenPaths(MountKind):
             raise ApiError(400, "token to revoke not found")
         await self._tokens.revoke(salted, orphan_children=True)
 
-    async def _revoke_accessor(self, request: AuthRequest) -> Answer | None:
+    async def _revoke_accessor(self, request: AuthRequest) -> Response | None:
         accessor = fields.string(request.data, "accessor")
         if not accessor:
             raise ApiError(400, wrapped("missing accessor"))
         salted = await self._tokens.salted_by_accessor(accessor)
         if salted is None:
-            return Answer(warnings=["No token found with this accessor"])
+            return Response(warnings=["No token found with this accessor"])
         await self._tokens.revoke(salted)
         return None
 

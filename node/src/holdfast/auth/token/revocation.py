@@ -15,9 +15,9 @@ from collections.abc import AsyncIterator, Callable, Iterable, Mapping
 from typing import NamedTuple, Protocol
 
 from holdfast.auth.token.entry import TokenEntry
-from holdfast.auth.token.expiry import Expiries, WallClock
+from holdfast.auth.token.expiry import ExpiryQueue, WallClock
 from holdfast.auth.token.records import ACCESSOR_PREFIX, ID_PREFIX, RELEASING, REVOKED, TokenRecords, link, parsed
-from holdfast.eventloop.time_slice import Turns, free_in_turns
+from holdfast.eventloop.time_slice import TimeSlicer, free_in_turns
 from holdfast.storage.batches import MAX_KEYS, batches
 from holdfast.storage.space_freeing import makes_room
 from holdfast.storage.types import EntryTooLarge, PreconditionFailed, StorageError, Version
@@ -53,7 +53,7 @@ class Revocations:
         self._records = records
         self._barrier = records.barrier
         self._mounts = mounts
-        self._expiries = Expiries()
+        self._expiries = ExpiryQueue()
         self._wall_clock = WallClock()
         self._due = asyncio.Event()
 
@@ -125,7 +125,7 @@ class Revocations:
         while True:
             await self._wait()
             due: list[str] = []
-            with Turns() as rest:
+            with TimeSlicer() as rest:
                 while len(due) < _BATCH and self._is_due():
                     if (salted := self._expiries.pop()) is not None:
                         due.append(salted)
@@ -161,7 +161,7 @@ class Revocations:
 
     async def _load(self, ids: Iterable[str]) -> list[_Token]:
         found = []
-        with Turns() as rest:
+        with TimeSlicer() as rest:
             async for key, item in self._barrier.get_many([ID_PREFIX + salted for salted in ids]):
                 await rest()
                 if (loaded := parsed(item)) is not None:
@@ -240,7 +240,7 @@ class Revocations:
             waiting.extend(await self._with_children(children))
             children.clear()
 
-        with Turns() as rest:
+        with TimeSlicer() as rest:
             while waiting:
                 await rest()
                 prefix = link(waiting.popleft())
@@ -288,7 +288,7 @@ class Revocations:
         keys: list[str] = []
         cubbyholes = [self._mounts.cubbyhole(token.entry.cubbyhole_id) for token in tokens]
         in_use = await self._barrier.occupied(cubbyholes)
-        with Turns() as rest:
+        with TimeSlicer() as rest:
             for (salted, entry, _), cubbyhole in zip(tokens, cubbyholes, strict=True):
                 await rest()
                 *others, own = await self.keys_of(salted, entry, cubbyhole=cubbyhole in in_use)

@@ -16,8 +16,8 @@ from holdfast.auth.token.records import ACCESSOR_PREFIX, CACHE_SIZE, ID_PREFIX, 
 from holdfast.auth.token.revocation import Mounts, Revocations
 from holdfast.barrier.barrier import Barrier
 from holdfast.barrier.memory import Key
-from holdfast.eventloop.keyed_lock import Queues
-from holdfast.eventloop.time_slice import Turns, free_in_turns, sorted_in_turns
+from holdfast.eventloop.keyed_lock import KeyedLock
+from holdfast.eventloop.time_slice import TimeSlicer, free_in_turns, sorted_in_turns
 from holdfast.logical.response import ApiError
 from holdfast.storage.types import ABSENT, PreconditionFailed, Version
 from holdfast.telemetry.redact import remember
@@ -39,7 +39,7 @@ class TokenStore:
         # Salted ids of valid tokens, found by a hash under a key of this process (HMAC costs five times as much).
         self._known: OrderedDict[bytes, str] = OrderedDict()
         self._hash_key = secrets.token_bytes(32)
-        self._queues = Queues()  # of those who change an entry, by salted id
+        self._queues = KeyedLock()  # of those who change an entry, by salted id
 
     def forget(self, salt: Key | None = None) -> None:
         """Drop caches: the state below has changed. `salt` is the value at SALT_KEY; without it no token can be used."""
@@ -95,7 +95,7 @@ class TokenStore:
     async def accessors(self, after: str = "", limit: int = 0) -> list[str]:
         """Return all accessors, sorted. A page is in the order of the storage instead, so that it costs only its own size."""
         found: list[str] = []
-        with Turns() as rest:
+        with TimeSlicer() as rest:
             async for page in self._barrier.scan(
                 ACCESSOR_PREFIX, ACCESSOR_PREFIX + self.salted(after) if after else ""
             ):

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 
 from holdfast.consensus.raft import quorum
 from holdfast.consensus.raft.progress import Mode, Progress
-from holdfast.consensus.raft.reads import Done, Lease, Reads
+from holdfast.consensus.raft.reads import Done, Lease, PendingReads
 from holdfast.consensus.raft.snapshot_transfer import Sender
 from holdfast.consensus.types import (
     Ack,
@@ -44,7 +44,7 @@ class Leadership:
         self.noop_index = raft.log.last + 1  # stock code appends it next
         self.progress: dict[str, Progress] = {}
         self._members: dict[str, Member] = {}
-        self.reads = Reads()
+        self.reads = PendingReads()
         # Who has answered the last round for reads first; with this server they are a majority, or were one.
         self._quick: set[str] = set()
         # When the round under way began; inf from when everybody is asked.

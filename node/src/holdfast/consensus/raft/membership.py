@@ -13,7 +13,7 @@ from typing import Any
 from holdfast.consensus.types import Configuration, Member, RefusedError, Role
 
 
-class History:
+class ConfigurationHistory:
     """The configurations of a log, newest last; the oldest is the snapshot's (or the bootstrap's)."""
 
     def __init__(self, index: int, configuration: Configuration) -> None:

@@ -6,7 +6,7 @@ loses acknowledged writes and unpickles what the network sends (docs/consensus.m
 
 * the package's source is compared with known hashes before it is used: any other source is refused;
 * its module-level names for pickle, poller, journal creation and clock are replaced (every pickle name by one that raises);
-* `Seam` gives its private state clean names (`NAMES`) and turns its private callbacks into hooks (`HOOKS`).
+* `SyncObjAdapter` gives its private state clean names (`NAMES`) and turns its private callbacks into hooks (`HOOKS`).
 
 What stock code decides is in docs/decisions/0005. Its subclasses still call `_applyCommand`, exchange its two vote messages as
 dictionaries (voting.py) and implement its journal interface (journal.py).
@@ -113,7 +113,7 @@ class _Outbox(transport.Transport):
 
     def __init__(self) -> None:
         super().__init__(None, None, [])
-        self.owner: Seam | None = None
+        self.owner: SyncObjAdapter | None = None
 
     @property
     def ready(self) -> bool:
@@ -165,7 +165,7 @@ HOOKS = {
 }
 
 
-class Seam(syncobj.SyncObj):
+class SyncObjAdapter(syncobj.SyncObj):
     """SyncObj with clean names. Subclasses implement the hooks; the state's clean names are in `NAMES`."""
 
     state: int  # FOLLOWER, CANDIDATE or LEADER
@@ -231,32 +231,32 @@ class Seam(syncobj.SyncObj):
 def _alias(private: str) -> property:
     mangled = f"_SyncObj__{private}"
 
-    def write(self: Seam, value: Any) -> None:
+    def write(self: SyncObjAdapter, value: Any) -> None:
         self.__dict__[mangled] = value
 
-    setattr(Seam, mangled, None)  # until stock code has set it
+    setattr(SyncObjAdapter, mangled, None)  # until stock code has set it
     return property(attrgetter(mangled), write)  # some are read several times for each request: no call into Python
 
 
 def _call(private: str) -> Any:
     stock = getattr(syncobj.SyncObj, f"_SyncObj__{private}")
 
-    def call(self: Seam, *args: Any) -> Any:
+    def call(self: SyncObjAdapter, *args: Any) -> Any:
         return stock(self, *args)
 
     return call
 
 
 def _hook(name: str) -> Any:
-    def hook(self: Seam, *args: Any, **_kwargs: Any) -> Any:
+    def hook(self: SyncObjAdapter, *args: Any, **_kwargs: Any) -> Any:
         return getattr(self, name)(*args)
 
     return hook
 
 
 for _clean, _private in NAMES.items():
-    setattr(Seam, _clean, _alias(_private))
+    setattr(SyncObjAdapter, _clean, _alias(_private))
 for _clean, _private in CALLS.items():
-    setattr(Seam, _clean, _call(_private))
+    setattr(SyncObjAdapter, _clean, _call(_private))
 for _private, _name in HOOKS.items():
-    setattr(Seam, f"_SyncObj__{_private}", _hook(_name))
+    setattr(SyncObjAdapter, f"_SyncObj__{_private}", _hook(_name))

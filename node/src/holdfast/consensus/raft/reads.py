@@ -4,7 +4,7 @@
 Invariant: a read is released only after a majority has confirmed a heartbeat that was sent after the read arrived, and
 after everything committed at that time has been applied. One round is under way at a time.
 
-On a server that follows, a round is one question to its leader (`Questions`).
+On a server that follows, a round is one question to its leader (`ReadIndexRequests`).
 
 A lease (§6.4.1) spares the round, at a price: it trusts clocks. It is off unless `lease_reads` is set (consensus.md).
 """
@@ -21,7 +21,7 @@ _NUMBERS = 1 << 53  # as many as a random number of the port can tell apart
 Done = Callable[[bool], None]  # True: read now; False: not the leader any more
 
 
-class Reads:
+class PendingReads:
     """Reads that wait on one server."""
 
     def __init__(self) -> None:
@@ -76,7 +76,7 @@ class Reads:
             done(False)
 
 
-class Questions(Reads):
+class ReadIndexRequests(PendingReads):
     """Reads on a server that follows: each question to the leader serves all of them that waited when it was sent.
 
     Invariant: only the answer to the last question counts, so no read is older than the question that releases it. A process begins

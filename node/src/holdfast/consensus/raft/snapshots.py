@@ -276,7 +276,7 @@ class StateFiles(Voting):
             log.reset(snapshot)  # logged before the old file may go
             self._replace_snapshot(snapshot)
             self.commit = snapshot.index
-            self.history = membership.History(snapshot.configuration_index, snapshot.configuration)
+            self.history = membership.ConfigurationHistory(snapshot.configuration_index, snapshot.configuration)
             self._configuration_changed()
             self.machine.begin_install(snapshot)
         self._when_durable(peer, t.Ack(self.current_term, m.seq, True, snapshot.index, snapshot.index))

@@ -21,10 +21,10 @@ from holdfast.consensus.raft.pysyncobj_adapter import (
     LEADER,
     SUCCESS,
     Peer,
-    Seam,
+    SyncObjAdapter,
     use_clock,
 )
-from holdfast.consensus.raft.reads import Questions
+from holdfast.consensus.raft.reads import ReadIndexRequests
 from holdfast.consensus.raft.snapshot_transfer import Receiver, Sender
 from holdfast.consensus.types import FORMAT, Configuration, Message, NewerFormatError, Recovered, Timing
 
@@ -32,7 +32,7 @@ UNKNOWN = 7  # pysyncobj's FAIL_REASON.UNKNOWN_OUTCOME
 Callback = Callable[[Any, int], None]
 
 
-class RaftState(Seam):
+class RaftState(SyncObjAdapter):
     """Base of `Raft`. `eligible` False (sealed): it replicates and votes but never campaigns (architecture.md: sealed servers)."""
 
     log: RaftLog
@@ -91,7 +91,7 @@ class RaftState(Seam):
         snapshot = recovered.snapshot
         base = snapshot.configuration if snapshot else Configuration(recovered.cluster_id, ())
         # The configurations of the log, the latest of which is in force, committed or not; at most one is uncommitted.
-        self.history = membership.History(snapshot.configuration_index if snapshot else 0, base)
+        self.history = membership.ConfigurationHistory(snapshot.configuration_index if snapshot else 0, base)
         for entry in recovered.entries[1:]:
             if entry.command[0] == t.MEMBERSHIP:
                 self.history.append(entry.index, Configuration.unpack(entry.command[1:]))
@@ -103,7 +103,7 @@ class RaftState(Seam):
         # The election clock and the votes of this candidacy.
         self.election = Election(clock(), timing.election, random)
         # Reads of this server while it follows.
-        self.questions = Questions(random)
+        self.questions = ReadIndexRequests(random)
         # (index, term) of the last `Removed`, until it is believed or refuted; (0, 0): none.
         self._removal_said = (0, 0)
         # The state is being replaced: nothing is applied and no snapshot begins until `restored` or `installed`.

@@ -17,7 +17,7 @@ from collections.abc import Callable
 
 from holdfast.consensus.raft.raft import Raft
 from holdfast.consensus.types import Heartbeat, HeartbeatAck, Message, ReadIndex, ReadIndexReply
-from holdfast.consensus.wal.resource_errors import ShortageError
+from holdfast.consensus.wal.resource_errors import ResourceExhaustedError
 from holdfast.consensus.wal.writer import Batch
 
 TICK = 0.01  # seconds
@@ -195,7 +195,7 @@ def _failure(action: Callable[..., None], *arguments: Batch) -> str:
     """Why it failed, "" when it did not. Whatever the reason is, nothing more may be acknowledged."""
     try:
         action(*arguments)
-    except ShortageError:  # of `note_end`, which comes again
+    except ResourceExhaustedError:  # of `note_end`, which comes again
         return ""
     except Exception as failure:
         return getattr(failure, "strerror", None) or str(failure) or type(failure).__name__

@@ -13,7 +13,7 @@ from holdfast.consensus.types import Configuration
 from holdfast.eventloop import clock
 
 
-class Watch:
+class PeerHealth:
     """A part of `Replica`. On a server that does not lead nothing is known of the others."""
 
     def __init__(self, raft: Raft, transport: Transport) -> None:

@@ -29,7 +29,7 @@ from holdfast.consensus.replica.bootstrap import SEGMENT
 from holdfast.consensus.replica.deadlines import Deadlines
 from holdfast.consensus.replica.driver import Driver
 from holdfast.consensus.replica.fsm import StateMachine
-from holdfast.consensus.replica.peer_health import Watch
+from holdfast.consensus.replica.peer_health import PeerHealth
 from holdfast.consensus.replica.proposals import Proposals
 from holdfast.consensus.replica.restore import Progress
 from holdfast.consensus.transport import certificates, clone_guard, transport
@@ -79,7 +79,7 @@ class Replica:
     ) -> None:
         """`kept`: beginnings of the keys that can be read while the state is being replaced. Raises JournalError."""
         if not (path / "raft").is_dir():
-            raise t.JournalError(
+            raise t.WalError(
                 f"{path / 'identity'} says that this server has data, but the directory {path / 'raft'} is missing: restore it; "
                 f"{what_to_do(node_id, None)}"
             )
@@ -106,7 +106,7 @@ class Replica:
         self.transport: transport.Transport
         self.has_space: DiskSpace
         self.proposals: Proposals
-        self.watch: Watch
+        self.watch: PeerHealth
 
     # --- life ---
 
@@ -121,13 +121,13 @@ class Replica:
     async def _start(self, sockets: list[socket.socket]) -> None:
         credentials = self._credentials
         if credentials is None:
-            raise t.JournalError(
+            raise t.WalError(
                 f"there is a Raft journal in {self.disk.path} but no {transport_credentials.NAME} "
                 "in the directory identity beside it: "
                 f"restore it; {what_to_do(self.node_id, None)}"
             )
         if credentials.node_id != self.node_id:
-            raise t.JournalError(
+            raise t.WalError(
                 f"the data directory belongs to server {credentials.node_id}, not to {self.node_id}: "
                 "set node_id to that, or use another path"
             )
@@ -136,7 +136,7 @@ class Replica:
         for warning in recovered.warnings:
             log.warning("journal recovered", extra={"fields": {"detail": warning}})
         if (recovered.cluster_id, recovered.node_id) != (credentials.cluster_id, self.node_id):
-            raise t.JournalError(
+            raise t.WalError(
                 f"the Raft journal belongs to server {recovered.node_id} of cluster {recovered.cluster_id}, the identity beside "
                 f"it to {self.node_id} of {credentials.cluster_id}: restore the directory as it was"
             )
@@ -150,7 +150,7 @@ class Replica:
                 await asyncio.to_thread(self.machine.load, recovered.snapshot)
             except (OSError, StateFileError) as error:
                 reason = f"{recovered.snapshot.file}: {error.strerror}" if isinstance(error, OSError) else str(error)
-                raise t.JournalError(
+                raise t.WalError(
                     f"the snapshot cannot be loaded: {reason}; "
                     f"{what_to_do(self.node_id, last_configuration(recovered))}"
                 ) from None
@@ -199,7 +199,7 @@ class Replica:
         self.driver = Driver(self.raft, self._after_step)
         self.machine.post = self.driver.post
         self.proposals = Proposals(self.raft, self.driver.post)
-        self.watch = Watch(self.raft, self.transport)
+        self.watch = PeerHealth(self.raft, self.transport)
         self._follow_configuration()
         self.transport.start(sockets)
         self._running = True

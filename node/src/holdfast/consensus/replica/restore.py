@@ -56,7 +56,7 @@ async def _copied(raft: Raft, driver: Driver, leading: Leadership, size: int, pr
         if raft.leadership is not leading:
             raise t.NotLeaderError("leadership was lost while the snapshot was copied; nothing was changed")
         if full := leading.without_room():
-            raise t.NoRoomError(
+            raise t.NoSpaceError(
                 f"the disks of {', '.join(full)} have no room for the {size:,} bytes of the snapshot; make room there and "
                 "restore it again; nothing was changed"
             )

@@ -15,7 +15,7 @@ from collections.abc import Callable, Collection, Coroutine
 from typing import Any
 
 from holdfast.consensus.transport.reject_log import refusals
-from holdfast.eventloop.fair_share import Rounds
+from holdfast.eventloop.fair_share import FairScheduler
 
 MAX_HANDSHAKES = 256
 PER_ADDRESS = 192  # of them; the rest is always there for others
@@ -89,7 +89,7 @@ class Acceptor:
         self._sockets: list[socket.socket] = []
         self._tasks: set[asyncio.Task[None]] = set()
         self._handshakes = Handshakes(members)
-        self._rounds = Rounds()
+        self._rounds = FairScheduler()
 
     def start(self, sockets: list[socket.socket]) -> None:
         """Accept on these; they are closed by `stop`."""

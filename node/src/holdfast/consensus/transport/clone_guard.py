@@ -30,7 +30,7 @@ def pack(met: Met) -> bytes:
     return packed
 
 
-class Lives:
+class CloneGuard:
     """What connected servers say of whom they are connected to."""
 
     def __init__(self) -> None:

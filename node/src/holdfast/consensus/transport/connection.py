@@ -47,7 +47,7 @@ class Connection(asyncio.Protocol):
     def __init__(self, owner: Owner, dialled: str | None) -> None:
         self._owner = owner
         self.dialled = dialled
-        self._cutter = frames.Cutter(MAX_HELLO)
+        self._cutter = frames.FrameSplitter(MAX_HELLO)
         self._timer: asyncio.TimerHandle | None = None
         self.transport: Any = None
         self._next: StreamConnection | None = None  # whose connection it is from now on

@@ -13,7 +13,7 @@ import ssl
 from dataclasses import dataclass
 from pathlib import Path
 
-from holdfast.consensus.types import JournalError
+from holdfast.consensus.types import WalError
 from holdfast.consensus.wal.repair_hints import what_to_do
 
 NAME = "identity.json"
@@ -47,14 +47,12 @@ class Credentials:
             try:
                 path.read_bytes()
             except OSError as error:
-                raise JournalError(
-                    f"{path} cannot be read: {error.strerror}; restore it; {what_to_do('', None)}"
-                ) from None
+                raise WalError(f"{path} cannot be read: {error.strerror}; restore it; {what_to_do('', None)}") from None
         try:
             context.load_verify_locations(cadata=self.ca_pem)
             context.load_cert_chain(self.certificate, self.key)
         except (ssl.SSLError, ValueError):
-            raise JournalError(
+            raise WalError(
                 f"{self.certificate}, {self.key.name} and the CA in {NAME} beside them are damaged or do not belong together: "
                 f"restore them; {what_to_do('', None)}"
             ) from None
@@ -159,4 +157,4 @@ def load(folder: Path) -> Credentials | None:
         return None
     except (OSError, ValueError, KeyError, TypeError) as error:
         reason = getattr(error, "strerror", None) or str(error) or type(error).__name__
-        raise JournalError(f"{path} cannot be used ({reason}): restore it; {what_to_do('', None)}") from None
+        raise WalError(f"{path} cannot be used ({reason}): restore it; {what_to_do('', None)}") from None

@@ -21,7 +21,7 @@ def frame(kind: int, payload: bytes | memoryview) -> bytes:
     return HEADER.pack(len(payload), kind) + payload
 
 
-class Cutter:
+class FrameSplitter:
     """Cuts frames of at most `limit` bytes (without the header) out of a stream; holds at most one that is not complete."""
 
     __slots__ = ("_buffer", "limit")

@@ -13,7 +13,7 @@ from holdfast.consensus.transport.codec import WireError
 MAX = 1000  # servers in a frame
 
 
-class Links:
+class PeerMap:
     """Of one server; what a peer said is forgotten when its connection ends.
 
     A server that comes up with another address is dialled at its old one, and its own entry of whom it dials may be old too: after

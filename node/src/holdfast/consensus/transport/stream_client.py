@@ -16,10 +16,10 @@ from holdfast.consensus.transport.streams import (
     NOT_LEADER,
     PER_PEER,
     PIECE,
-    Incoming,
+    BufferedBody,
+    IncomingBody,
     StreamConnection,
     StreamError,
-    Whole,
 )
 
 _GREETING = 3.0  # seconds from the end of the handshake to the other server's hello
@@ -27,7 +27,7 @@ _AT_ONCE = 4  # connections that are made: of many at once none would be there i
 _IDLE = 30.0  # seconds that a connection is kept without a request
 
 
-class Answer:
+class ResponseBody:
     """The body of an answer: an asynchronous iterator of bytes, to be read to its end or closed.
 
     Raises StreamError when it will not be complete, and what the request's body has raised.
@@ -35,11 +35,11 @@ class Answer:
 
     __slots__ = ("_asking", "_incoming")
 
-    def __init__(self, asking: Asking, incoming: Incoming) -> None:
+    def __init__(self, asking: ClientConnection, incoming: IncomingBody) -> None:
         self._asking = asking
         self._incoming = incoming
 
-    def __aiter__(self) -> Answer:
+    def __aiter__(self) -> ResponseBody:
         return self
 
     async def __anext__(self) -> bytes:
@@ -51,7 +51,7 @@ class Answer:
             self._asking.fail(StreamError("the answer is no longer wanted", sent=True))
 
 
-class Asking(StreamConnection):
+class ClientConnection(StreamConnection):
     """One connection."""
 
     def __init__(self, peer: str, pool: Pool) -> None:
@@ -59,7 +59,7 @@ class Asking(StreamConnection):
         self._pool = pool
         self._limit: asyncio.TimerHandle | None = None
         self._head: asyncio.Future[bytes] | None = None  # until the answer's head
-        self._incoming: Incoming | None = None  # until the answer's END
+        self._incoming: IncomingBody | None = None  # until the answer's END
         self._sending = False  # until the request's END
         self._sender: asyncio.Task[None] | None = None
         self._greeted = False  # the certificate was checked; it has not said yet that it accepts requests
@@ -106,25 +106,25 @@ class Asking(StreamConnection):
         else:
             raise WireError(f"frame of kind {kind} instead of a greeting")
 
-    async def ask(self, head: bytes, body: AsyncIterator[bytes], time_left: float | None) -> tuple[bytes, Answer]:
+    async def ask(self, head: bytes, body: AsyncIterator[bytes], time_left: float | None) -> tuple[bytes, ResponseBody]:
         """Ask; head and body of the answer. Raises StreamError, and what `body` raises; the request has ended then."""
         if self.transport.is_closing():
             raise StreamError(f"the connection to {self.peer} broke", sent=False)
         packed = streams.pack_request(head, time_left)
         self.idle_since = None
         answered = self._head = self._loop.create_future()
-        incoming = self._incoming = Incoming(self.flow)
+        incoming = self._incoming = IncomingBody(self.flow)
         self._sending = True
         if time_left is not None:
             self._limit = self._loop.call_later(time_left, self._expire, time_left)
-        if isinstance(body, Whole) and len(body.piece) <= PIECE:
+        if isinstance(body, BufferedBody) and len(body.piece) <= PIECE:
             self._sending = False
             self.put_whole(packed, body.piece)
         else:
             self.put(frames.HEAD, packed)
             self._sender = asyncio.create_task(self._send(body))
         try:
-            return await answered, Answer(self, incoming)
+            return await answered, ResponseBody(self, incoming)
         except asyncio.CancelledError:
             self.fail(StreamError("the answer is no longer wanted", sent=True))
             raise
@@ -192,11 +192,11 @@ class Pool:
         self.hello = hello
         self._dial = dial
         self._closed = ""  # why
-        self._connections: set[Asking] = set()
-        self._idle: list[Asking] = []
-        self._waiting: deque[asyncio.Future[Asking]] = deque()
+        self._connections: set[ClientConnection] = set()
+        self._idle: list[ClientConnection] = []
+        self._waiting: deque[asyncio.Future[ClientConnection]] = deque()
         self._dials: set[asyncio.Task[None]] = set()
-        self._outdated: set[Asking] = set()
+        self._outdated: set[ClientConnection] = set()
 
     def renew(self) -> None:
         """Use the connections that there are for no further request."""
@@ -204,7 +204,7 @@ class Pool:
         for connection in list(self._idle):
             connection.transport.abort()
 
-    async def ask(self, head: bytes, body: AsyncIterator[bytes], time_left: float | None) -> tuple[bytes, Answer]:
+    async def ask(self, head: bytes, body: AsyncIterator[bytes], time_left: float | None) -> tuple[bytes, ResponseBody]:
         """Ask the server; head and body of the answer. The head has at most MAX_HEAD bytes.
 
         `time_left`: seconds in which the whole answer is of use, None without a limit. Raises StreamError, and what `body` raises.
@@ -228,8 +228,8 @@ class Pool:
             raise StreamError(f"there was no connection to {self.peer} in {time_left:.0f} s", sent=False) from None
         return await connection.ask(head, body, None if end is None else max(0.0, end - loop.time()))
 
-    async def _connection(self, loop: asyncio.AbstractEventLoop) -> Asking:
-        waiter: asyncio.Future[Asking] = loop.create_future()
+    async def _connection(self, loop: asyncio.AbstractEventLoop) -> ClientConnection:
+        waiter: asyncio.Future[ClientConnection] = loop.create_future()
         self._waiting.append(waiter)
         self._dial_more()
         try:
@@ -247,7 +247,7 @@ class Pool:
             task.add_done_callback(self._dialled)
 
     async def _connect(self) -> None:
-        connection = Asking(self.peer, self)
+        connection = ClientConnection(self.peer, self)
         try:
             await self._dial(connection)
             self._connections.add(connection)
@@ -273,7 +273,7 @@ class Pool:
             if not waiter.done():
                 waiter.set_exception(StreamError(reason, sent=False))
 
-    def release(self, connection: Asking) -> None:
+    def release(self, connection: ClientConnection) -> None:
         """A connection has nothing to do."""
         if connection in self._outdated:
             connection.transport.abort()
@@ -286,7 +286,7 @@ class Pool:
         connection.idle_since = asyncio.get_running_loop().time()
         self._idle.append(connection)
 
-    def gone(self, connection: Asking) -> None:
+    def gone(self, connection: ClientConnection) -> None:
         """A connection is lost."""
         self._connections.discard(connection)
         self._outdated.discard(connection)

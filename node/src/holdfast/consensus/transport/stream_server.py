@@ -16,10 +16,10 @@ from holdfast.consensus.transport.streams import (
     NOT_LEADER,
     PER_PEER,
     PIECE,
-    Incoming,
+    BufferedBody,
+    IncomingBody,
     StreamConnection,
     StreamError,
-    Whole,
 )
 from holdfast.consensus.types import NotLeaderError
 
@@ -42,18 +42,18 @@ class StreamServer:
     def __init__(self, admit: Callable[[str], None], handler: Handler) -> None:
         self.admit = admit
         self.handler = handler
-        self._connections: set[_Serving] = set()
+        self._connections: set[_ServerConnection] = set()
         self._tasks: set[asyncio.Task[None]] = set()
 
     def connection(self, peer: str) -> StreamConnection:
         """The protocol of one more connection from `peer`. Raises WireError when it has enough of them."""
         if sum(connection.peer == peer for connection in self._connections) >= 2 * PER_PEER:
             raise WireError(f"{peer} has {2 * PER_PEER} connections for requests already")
-        connection = _Serving(peer, self)
+        connection = _ServerConnection(peer, self)
         self._connections.add(connection)
         return connection
 
-    def gone(self, connection: _Serving) -> None:
+    def gone(self, connection: _ServerConnection) -> None:
         """A connection is lost."""
         self._connections.discard(connection)
 
@@ -97,13 +97,13 @@ class StreamServer:
         await asyncio.gather(*tasks, return_exceptions=True)
 
 
-class _Serving(StreamConnection):
+class _ServerConnection(StreamConnection):
     """One connection: the request that is under way, if any."""
 
     def __init__(self, peer: str, owner: StreamServer) -> None:
         super().__init__(peer)
         self._owner = owner
-        self._body: Incoming | None = None  # of the request, until its END
+        self._body: IncomingBody | None = None  # of the request, until its END
         self._task: asyncio.Task[None] | None = None  # until the answer's END
         self._answered: float | None = None  # since when the rest of a request is only thrown away
         self.idle_since = self._loop.time()
@@ -130,7 +130,7 @@ class _Serving(StreamConnection):
             if len(head) > MAX_HEAD:
                 raise WireError(f"head of {len(head)} bytes")
             self.idle_since = None
-            self._body = Incoming(self.flow)
+            self._body = IncomingBody(self.flow)
             self._task = self._owner.spawn(self._serve(head, self._body, time_left))
         elif kind == frames.DATA and self._body is not None:
             self._body.put(payload)
@@ -148,7 +148,7 @@ class _Serving(StreamConnection):
         elif self._task is None:
             self._answered = now
 
-    async def _serve(self, head: bytes, body: Incoming, time_left: float | None) -> None:
+    async def _serve(self, head: bytes, body: IncomingBody, time_left: float | None) -> None:
         code = NOT_LEADER
         try:
             async with asyncio.timeout(time_left):
@@ -177,7 +177,7 @@ class _Serving(StreamConnection):
     async def _answer(self, head: bytes, body: AsyncIterator[bytes]) -> None:
         if len(head) > MAX_HEAD:
             raise StreamError(f"the head of the answer has {len(head)} bytes", sent=True)
-        if isinstance(body, Whole) and len(body.piece) <= PIECE:
+        if isinstance(body, BufferedBody) and len(body.piece) <= PIECE:
             self.put_whole(head, body.piece)
             return
         self.put(frames.HEAD, head)

@@ -44,7 +44,7 @@ class StreamError(Exception):
         self.sent = sent
 
 
-class Incoming:
+class IncomingBody:
     """A body as it comes in: an asynchronous iterator of bytes for one reader. Raises what `fail` was given."""
 
     __slots__ = ("_ended", "_error", "_flow", "_pieces", "_size", "_waiter")
@@ -98,7 +98,7 @@ class Incoming:
         if self._waiter is not None and not self._waiter.done():
             self._waiter.set_result(None)
 
-    def __aiter__(self) -> Incoming:
+    def __aiter__(self) -> IncomingBody:
         return self
 
     async def __anext__(self) -> bytes:
@@ -123,7 +123,7 @@ def _ignore(_full: bool) -> None:
     return None
 
 
-class Whole:
+class BufferedBody:
     """A body of one piece: an asynchronous iterator that never waits, so that a small request needs no task to be sent."""
 
     __slots__ = ("piece",)
@@ -131,7 +131,7 @@ class Whole:
     def __init__(self, piece: bytes = b"") -> None:
         self.piece = piece
 
-    def __aiter__(self) -> Whole:
+    def __aiter__(self) -> BufferedBody:
         return self
 
     async def __anext__(self) -> bytes:
@@ -159,7 +159,7 @@ class StreamConnection(asyncio.BufferedProtocol, abc.ABC):
     def __init__(self, peer: str) -> None:
         self.peer = peer
         self.transport: Any = None
-        self._cutter = frames.Cutter(LIMIT)
+        self._cutter = frames.FrameSplitter(LIMIT)
         self._out: list[bytes] = []
         self._out_size = 0
         self._flushing = False

@@ -24,7 +24,7 @@ from holdfast.consensus.transport.accept import Acceptor
 from holdfast.consensus.transport.connection import HELLO_TIMEOUT, Connection
 from holdfast.consensus.transport.frames import ADDRESSES, FORWARD, HELLO, LINKS, LIVES, RAFT, REPLY, REQUEST
 from holdfast.consensus.transport.hello import Hello, common_names, shown_mark
-from holdfast.consensus.transport.peer_map import Links
+from holdfast.consensus.transport.peer_map import PeerMap
 from holdfast.consensus.transport.stream_client import Pool
 from holdfast.consensus.transport.stream_server import StreamServer
 from holdfast.consensus.transport.streams import PER_PEER, StreamConnection
@@ -78,8 +78,8 @@ class Transport:
         self._later: dict[str, float] = {}  # peer -> loop time before which it is not dialled again
         self.addresses: dict[str, str] = {}
         self.peers: dict[str, Hello] = {}
-        self._links = Links(hello.node_id)
-        self._lives = clone_guard.Lives()
+        self._links = PeerMap(hello.node_id)
+        self._lives = clone_guard.CloneGuard()
         self._unreached: dict[str, float] = {}  # peer -> since when it is not connected; inf once that is logged
         self._connections: dict[str, list[Connection]] = {}
         self._pending: set[Connection] = set()

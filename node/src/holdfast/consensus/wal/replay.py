@@ -21,16 +21,16 @@ from holdfast.consensus.types import (
     FORMAT,
     MEMBERSHIP,
     Configuration,
-    DamageError,
+    CorruptionError,
     Entry,
-    JournalError,
     NewerFormatError,
     Recovered,
     Snapshot,
+    WalError,
 )
 from holdfast.consensus.wal.repair_hints import last_configuration, what_to_do
-from holdfast.consensus.wal.resource_errors import ShortageError, with_reserve
-from holdfast.consensus.wal.tail_marker import NAME, Newest, NewestFile
+from holdfast.consensus.wal.resource_errors import ResourceExhaustedError, with_reserve
+from holdfast.consensus.wal.tail_marker import NAME, TailMarker, TailMarkerFile
 from holdfast.consensus.wal.writer import (
     COMMIT,
     CUT,
@@ -74,39 +74,37 @@ def recover(disk: Disk, segment_size: int, reads: int = FORMAT) -> tuple[Wal, Re
     scan = _Scan(Recovered([]), reads)
     try:
         return _recover(disk, segment_size, scan)
-    except DamageError as error:
+    except CorruptionError as error:
         found = scan.result
-        raise JournalError(f"{error}; {what_to_do(found.node_id, last_configuration(found))}") from None
+        raise WalError(f"{error}; {what_to_do(found.node_id, last_configuration(found))}") from None
 
 
 def _recover(disk: Disk, segment_size: int, scan: _Scan) -> tuple[Wal, Recovered]:
     names = sorted(name for name in disk.list() if name.startswith("wal-"))
     for name in names:
         if not _SEGMENT.fullmatch(name):
-            raise JournalError(
-                f"{name} is not a journal file, but its name begins like one: move it out of the directory"
-            )
+            raise WalError(f"{name} is not a journal file, but its name begins like one: move it out of the directory")
     unfinished = ""
     for name in names:
         try:
             data = disk.read(name)
         except OSError as error:
-            raise DamageError(f"{name} cannot be read: {error.strerror or error}; repair the disk first") from None
+            raise CorruptionError(f"{name} cannot be read: {error.strerror or error}; repair the disk first") from None
         last = name == names[-1]
         if last and len(names) > 1 and not _has_head(name, data):
             # The segment was being created when the power went: nothing in it was ever durable. A flush in it would
             # prove the contrary, for the head is durable before the first one begins.
             if _durable_beyond(int(name[4:-4]), data, 0) is not None:
-                raise DamageError(
+                raise CorruptionError(
                     f"{name}: offset 0 is damaged but entries after it were durable: the disk has lost data"
                 )
             unfinished = name
             break
         _scan_segment(scan, name, data)
     result = scan.result
-    file = NewestFile(disk)
+    file = TailMarkerFile(disk)
     if not names and NAME not in disk.list():
-        raise DamageError("the Raft journal has no segments: restore the files of its directory")
+        raise CorruptionError("the Raft journal has no segments: restore the files of its directory")
     _check_end(disk, scan.segments, file.read())
     latest = last_configuration(result)
     if latest is not None and latest.format > scan.reads:
@@ -135,7 +133,7 @@ def _recover(disk: Disk, segment_size: int, scan: _Scan) -> tuple[Wal, Recovered
     return log, result
 
 
-def _check_end(disk: Disk, segments: list[Segment], newest: Newest) -> None:
+def _check_end(disk: Disk, segments: list[Segment], newest: TailMarker) -> None:
     """Refuse a journal that ends before the place up to which it is known to have been durable."""
     name = segment_name(newest.sequence)
     last, end = (segments[-1].sequence, segments[-1].end) if segments else (0, 0)
@@ -143,13 +141,15 @@ def _check_end(disk: Disk, segments: list[Segment], newest: Newest) -> None:
         return
     size = disk.size(name) if name in disk.list() else None
     if size is None:
-        raise DamageError(
+        raise CorruptionError(
             f"{name}, the newest segment of the Raft journal, is missing, and entries with it: restore it"
         )
     if size < newest.size:
-        raise DamageError(f"{name}: offset {size} is its end, but it had {newest.size} bytes: restore the whole file")
+        raise CorruptionError(
+            f"{name}: offset {size} is its end, but it had {newest.size} bytes: restore the whole file"
+        )
     if newest.sequence > last or end < newest.end:
-        raise DamageError(
+        raise CorruptionError(
             f"{name}: offset {end if newest.sequence == last else 0} is damaged but was durable up to offset {newest.end}: "
             "the disk has lost data"
         )
@@ -168,7 +168,7 @@ def _settle_tail(disk: Disk, segment: Segment, last_flush: int) -> None:
     with_reserve(disk, lambda: disk.write(name, last_flush, data))
     try:
         with_reserve(disk, lambda: disk.write(name, segment.end, bytes(segment.size - segment.end)))
-    except ShortageError:  # the next flush begins another segment then, and what is behind these is never read
+    except ResourceExhaustedError:  # the next flush begins another segment then, and what is behind these is never read
         with_reserve(disk, lambda: disk.write(name, segment.end, bytes(min(RECORD.size, segment.size - segment.end))))
         segment.size = segment.end
     disk.sync(name)
@@ -201,7 +201,7 @@ def _scan_segment(scan: _Scan, name: str, data: bytes) -> None:
     sequence = int(name[4:-4])
     if scan.segments and sequence != scan.segments[-1].sequence + 1:
         missing = segment_name(scan.segments[-1].sequence + 1)
-        raise DamageError(f"journal segment {missing} is missing (the next one found is {name}): restore it")
+        raise CorruptionError(f"journal segment {missing} is missing (the next one found is {name}): restore it")
     end, prev_index = 0, 1
     scan.last_flush = 0
     for offset, kind, payload, after in _records(sequence, data):
@@ -213,20 +213,20 @@ def _scan_segment(scan: _Scan, name: str, data: bytes) -> None:
             elif kind == FLUSH:
                 scan.last_flush = offset
             elif kind not in KINDS:
-                raise JournalError(
+                raise WalError(
                     f"{name}: offset {offset}: a record of kind {kind}, which this version does not know: install the version "
                     "that wrote it; nothing was changed"
                 )
             else:
                 _apply(scan.result, kind, payload)
         except (ValueError, TypeError, struct.error, msgpack.UnpackException) as error:
-            raise DamageError(f"{name}: offset {offset}: {error}") from None
+            raise CorruptionError(f"{name}: offset {offset}: {error}") from None
         end = after
     if end == 0:
-        raise DamageError(f"{name}: offset 0: no readable header: restore the file")
+        raise CorruptionError(f"{name}: offset 0: no readable header: restore the file")
     damaged = _durable_beyond(sequence, data, end)
     if damaged is not None:
-        raise DamageError(
+        raise CorruptionError(
             f"{name}: offset {end} is damaged but was durable up to offset {damaged}: the disk has lost data"
         )
     scan.segments.append(Segment(sequence, prev_index, end, len(data)))
@@ -252,7 +252,7 @@ def _on_head(scan: _Scan, name: str, payload: memoryview) -> int:
     if fields[0] > scan.reads:
         raise NewerFormatError(fields[0], scan.reads)
     if fields[0] < BASE:
-        raise JournalError(
+        raise WalError(
             f"{name}: offset 0: written by a version before the first release, which this one does not read: save a "
             "snapshot with that version and restore it into a new cluster; nothing was changed"
         )
@@ -260,7 +260,7 @@ def _on_head(scan: _Scan, name: str, payload: memoryview) -> int:
         fields[:12]
     )
     if segment_name(sequence) != name:
-        raise DamageError(
+        raise CorruptionError(
             f"{name}: offset 0 says it is {segment_name(sequence)}: the files were mixed up; restore them"
         )
     result = scan.result
@@ -271,12 +271,12 @@ def _on_head(scan: _Scan, name: str, payload: memoryview) -> int:
         result.entries.append(Entry(b"\x01", prev_index, prev_term))
         result.cluster_id, result.node_id = cluster_id, node_id
     elif (cluster_id, node_id) != (result.cluster_id, result.node_id):
-        raise DamageError(
+        raise CorruptionError(
             f"{name}: offset 0: it belongs to another server or cluster ({node_id} of {cluster_id}, the segments before it to "
             f"{result.node_id} of {result.cluster_id}): restore the right files"
         )
     elif result.entries[-1].index != prev_index or result.entries[-1].term != prev_term:
-        raise DamageError(
+        raise CorruptionError(
             f"{name}: offset 0 continues after entry {prev_index}, but {segment_name(scan.segments[-1].sequence)} ends with "
             f"entry {result.entries[-1].index} at offset {scan.segments[-1].end}: entries are lost"
         )
@@ -328,7 +328,7 @@ def _apply(result: Recovered, kind: int, payload: memoryview) -> None:
 def _check(result: Recovered, first: str) -> None:
     base = result.entries[0].index
     if base > 1 and (result.snapshot is None or result.snapshot.index < base):
-        raise DamageError(
+        raise CorruptionError(
             f"{first}: offset 0: the journal starts after entry {base} but no snapshot covers what was before"
         )
     result.commit = max(1, min(result.commit, result.entries[-1].index))

@@ -20,7 +20,7 @@ _ROOM = frozenset((errno.ENOSPC, errno.EDQUOT, errno.EFBIG))
 _OTHERS = frozenset((errno.EMFILE, errno.ENFILE, errno.ENOMEM))
 
 
-class ShortageError(OSError):
+class ResourceExhaustedError(OSError):
     """Nothing was promised and nothing lost: the same can be tried again."""
 
 
@@ -47,4 +47,4 @@ def with_reserve(disk: Disk, action: Callable[[], T]) -> T:
     except OSError as error:
         if not is_shortage(error):
             raise
-        raise ShortageError(error.errno, error.strerror) from None
+        raise ResourceExhaustedError(error.errno, error.strerror) from None

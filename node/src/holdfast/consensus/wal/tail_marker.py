@@ -15,7 +15,7 @@ from dataclasses import dataclass
 import msgpack
 
 from holdfast.consensus.interfaces import Disk
-from holdfast.consensus.types import DamageError
+from holdfast.consensus.types import CorruptionError
 from holdfast.consensus.wal.resource_errors import with_reserve
 
 NAME = "newest"
@@ -24,7 +24,7 @@ _FRAME = struct.Struct("<II")  # length and CRC of what follows
 
 
 @dataclass(frozen=True, slots=True, order=True)
-class Newest:
+class TailMarker:
     """`sequence` of the newest segment, the offset `end` up to which it was durable at least, and its `size` in bytes."""
 
     sequence: int
@@ -32,30 +32,30 @@ class Newest:
     size: int
 
 
-class NewestFile:
+class TailMarkerFile:
     """Reads and writes it; one thread at a time."""
 
     def __init__(self, disk: Disk) -> None:
         self._disk = disk
         self._place = 0  # the next write goes there
-        self.said: Newest | None = None
+        self.said: TailMarker | None = None
 
-    def read(self) -> Newest:
+    def read(self) -> TailMarker:
         """What was written last. Raises DamageError when that is not known."""
         try:
             data = self._disk.read(NAME)
         except FileNotFoundError:
-            raise DamageError(f"{NAME} is missing, which says where the Raft journal ends: restore it") from None
+            raise CorruptionError(f"{NAME} is missing, which says where the Raft journal ends: restore it") from None
         except OSError as error:
-            raise DamageError(f"{NAME} cannot be read: {error.strerror or error}; repair the disk first") from None
+            raise CorruptionError(f"{NAME} cannot be read: {error.strerror or error}; repair the disk first") from None
         found = [(newest, place) for place in (0, _PLACE) if (newest := _unpack(data[place : place + _PLACE]))]
         if not found:
-            raise DamageError(f"{NAME} is damaged, which says where the Raft journal ends: restore it")
+            raise CorruptionError(f"{NAME} is damaged, which says where the Raft journal ends: restore it")
         self.said, place = max(found)
         self._place = _PLACE - place
         return self.said
 
-    def write(self, newest: Newest) -> None:
+    def write(self, newest: TailMarker) -> None:
         """Make it durable, unless it was said already. Raises OSError, which is final as for the journal: see `Wal.write`."""
         if newest == self.said:
             return
@@ -65,19 +65,19 @@ class NewestFile:
         self._disk.sync(NAME)
         self.said, self._place = newest, _PLACE - self._place
 
-    def create(self, newest: Newest) -> None:
+    def create(self, newest: TailMarker) -> None:
         """A new file; its name is durable with the next `sync_dir`."""
         self._disk.create(NAME, 2 * _PLACE)
         self.write(newest)
 
 
-def _unpack(data: bytes) -> Newest | None:
+def _unpack(data: bytes) -> TailMarker | None:
     try:
         length, crc = _FRAME.unpack_from(data)
         packed = data[_FRAME.size : _FRAME.size + length]
         if not length or zlib.crc32(packed) != crc:
             return None
         sequence, end, size, *_ = msgpack.unpackb(packed)
-        return Newest(int(sequence), int(end), int(size))
+        return TailMarker(int(sequence), int(end), int(size))
     except (struct.error, ValueError, TypeError, msgpack.UnpackException):
         return None

@@ -24,8 +24,14 @@ import msgpack
 
 from holdfast.consensus.interfaces import Disk
 from holdfast.consensus.types import BASE, Entry, Snapshot
-from holdfast.consensus.wal.resource_errors import RESERVE, ShortageError, is_shortage, lacks_room, with_reserve
-from holdfast.consensus.wal.tail_marker import Newest, NewestFile
+from holdfast.consensus.wal.resource_errors import (
+    RESERVE,
+    ResourceExhaustedError,
+    is_shortage,
+    lacks_room,
+    with_reserve,
+)
+from holdfast.consensus.wal.tail_marker import TailMarker, TailMarkerFile
 
 FORMAT = BASE  # of a segment's head
 HEAD, ENTRY, META, COMMIT, CUT, SNAP, RESET, REMOVED, FLUSH, LEADER_COMMIT = KINDS = range(1, 11)
@@ -127,7 +133,9 @@ class Wal:
     (`capacity` peeks at the current segment's end, which may be one flush old, and makes a spare under the same lock as `prepare`).
     """
 
-    def __init__(self, disk: Disk, head: Head, segments: list[Segment], segment_size: int, newest: NewestFile) -> None:
+    def __init__(
+        self, disk: Disk, head: Head, segments: list[Segment], segment_size: int, newest: TailMarkerFile
+    ) -> None:
         self._disk = disk
         self._newest = newest
         self._head = head  # state after every record buffered so far
@@ -219,7 +227,7 @@ class Wal:
         """As `write`; False: something is `lacking`, and the same batch has to be tried again later."""
         try:
             self.write(batch)
-        except ShortageError as error:
+        except ResourceExhaustedError as error:
             self.full, self.lacking = lacks_room(error), error.strerror or str(error)
             return False
         self.full, self.lacking = False, ""
@@ -324,7 +332,7 @@ class Wal:
     def note_end(self) -> None:
         """Make durable how far the journal goes. Raises OSError as `write`."""
         segment = self._segments[-1]
-        self._newest.write(Newest(segment.sequence, segment.end, segment.size))
+        self._newest.write(TailMarker(segment.sequence, segment.end, segment.size))
 
     def _drop(self, index: int) -> None:
         """Recycle segments whose entries are all below `index` (the next segment then starts at or below it)."""
@@ -362,7 +370,7 @@ def create(
     parts = [record(1, HEAD, Head(cluster_id, node_id).pack(1)), record(1, META, msgpack.packb([term, None]))]
     parts += [record(1, ENTRY, ENTRY_HEAD.pack(e.index, e.term) + e.command) for e in entries]
     data = b"".join(parts)
-    NewestFile(disk).create(Newest(1, len(data), segment_size))
+    TailMarkerFile(disk).create(TailMarker(1, len(data), segment_size))
     disk.create("new-" + name, segment_size)
     disk.write("new-" + name, 0, data)
     disk.sync("new-" + name)

@@ -11,16 +11,16 @@ import asyncio
 import logging
 from collections.abc import Awaitable, Iterable
 
-from holdfast.audit.types import Written
-from holdfast.core.request import AuditDevice, Outcome, Request, Token, Where
+from holdfast.audit.types import PendingWrite
+from holdfast.core.request import AuditDevice, AuthRequirement, Outcome, Request, ServedBy
 from holdfast.logical.response import ApiError, Operation
-from holdfast.telemetry.rate_limit import Rationed
+from holdfast.telemetry.rate_limit import RateLimitedLog
 
 _CARRIED = b"x-holdfast-audited-"  # before their names, of which some mean something between servers
 _FAILED = "an audit device failed, and no other has written, so {}; the server's log has the cause"
 
 
-class AuditPoint:
+class AuditBroker:
     """The devices of a server; none while it is sealed. All are told everything, and one that has written is enough.
 
     Without devices it costs nothing: look at `devices` and `Request.audited` before a call.
@@ -30,7 +30,7 @@ class AuditPoint:
         self.devices: list[AuditDevice] = []  # replaced, not changed: requests that are under way have the former ones
         self.headers: dict[str, bool] = {}  # of requests that are written down too, in lower case: whether hashed
         self.request_failures = self.response_failures = 0  # entries that no device has written
-        self._log = Rationed(logging.getLogger("holdfast.audit"), level=logging.ERROR)
+        self._log = RateLimitedLog(logging.getLogger("holdfast.audit"), level=logging.ERROR)
 
     async def request(self, request: Request) -> None:
         """Tell the devices. Raises ApiError 500 when none has written."""
@@ -64,9 +64,9 @@ class AuditPoint:
         found = ((name, request.headers.get(before + name.encode())) for name in self.headers)
         return {name: value for name, value in found if value is not None}
 
-    async def _any(self, calls: Iterable[Awaitable[Written | None]]) -> bool:
+    async def _any(self, calls: Iterable[Awaitable[PendingWrite | None]]) -> bool:
         """Whether one device has written. The others are not waited for: they go on by themselves."""
-        pending: set[Written] = set()
+        pending: set[PendingWrite] = set()
         written = False
         for call in calls:
             try:
@@ -88,9 +88,15 @@ class AuditPoint:
 
 def _is_exempt(request: Request) -> bool:
     route = request.route
-    return route is not None and route.where is Where.HERE and Token.NONE in (route.token, request.asks)
+    return (
+        route is not None
+        and route.served_by is ServedBy.HERE
+        and AuthRequirement.NONE in (route.token, request.auth_requirement)
+    )
 
 
 def _is_scrape(request: Request) -> bool:
     """What a server says of itself is recorded where that can be, and answered anyway: it is how a failed device is noticed."""
-    return request.route is not None and request.route.where is Where.HERE and request.operation is Operation.READ
+    return (
+        request.route is not None and request.route.served_by is ServedBy.HERE and request.operation is Operation.READ
+    )

@@ -8,42 +8,42 @@ import logging
 from collections.abc import Iterable, Sequence
 from functools import partial
 
-from holdfast.audit.types import AuditSettings, Device, Sink, Written
-from holdfast.core.audit.broker import AuditPoint
-from holdfast.core.audit.format import Entries, MountOf, probe
+from holdfast.audit.types import AuditSettings, DeviceConfig, PendingWrite, Sink
+from holdfast.core.audit.broker import AuditBroker
+from holdfast.core.audit.format import EntryFormatter, MountOf, probe
 from holdfast.core.audit.hashing import Salt
 from holdfast.core.request import Outcome, Request
-from holdfast.telemetry.rate_limit import Rationed
+from holdfast.telemetry.rate_limit import RateLimitedLog
 
 _LOGGER = logging.getLogger("holdfast.audit")
 _CLOSING = 1.0  # seconds that the end of the process waits for lines that another device has written already
 
 
-class Running:
+class EnabledDevice:
     """A device in use; an `AuditDevice`. One that this server cannot have fails at every entry, and says why."""
 
-    def __init__(self, device: Device, salt: Salt | None, owner: Devices, mount_of: MountOf) -> None:
+    def __init__(self, device: DeviceConfig, salt: Salt | None, owner: Devices, mount_of: MountOf) -> None:
         self.device, self.salt = device, salt
         self._sink: Sink | None = None
         self._lacks = "its salt is not stored yet"
         self._told = ""  # the failure that was logged last
-        self._log = Rationed(_LOGGER, burst=10, rate=0.2, level=logging.ERROR)
+        self._log = RateLimitedLog(_LOGGER, burst=10, rate=0.2, level=logging.ERROR)
         self._retired = False
-        self.last: Written | None = None
+        self.last: PendingWrite | None = None
         if salt is not None:
             try:
                 self._sink, style = owner.settings.parts(device)
-                self._entries = Entries(salt, style, mount_of, owner.point)
+                self._entries = EntryFormatter(salt, style, mount_of, owner.point)
             except ValueError as error:
                 self._lacks = str(error)
 
-    async def request(self, request: Request) -> Written:
+    async def request(self, request: Request) -> PendingWrite:
         """See `AuditDevice`."""
         if self._sink is None:
             return self._failed()
         return self._write(self._sink, await self._entries.request(request))
 
-    async def response(self, request: Request, outcome: Outcome) -> Written:
+    async def response(self, request: Request, outcome: Outcome) -> PendingWrite:
         """See `AuditDevice`. What was refused before its handler gets both entries now."""
         if self._sink is None:
             return self._failed()
@@ -63,20 +63,20 @@ class Running:
         if self._sink is not None:
             self._sink.close()
 
-    def _write(self, sink: Sink, line: Sequence[bytes]) -> Written:
+    def _write(self, sink: Sink, line: Sequence[bytes]) -> PendingWrite:
         self.last = written = sink.write(line)
         written.add_done_callback(self._note)
         if self._retired:
             sink.close()
         return written
 
-    def _failed(self) -> Written:
-        written: Written = asyncio.get_running_loop().create_future()
+    def _failed(self) -> PendingWrite:
+        written: PendingWrite = asyncio.get_running_loop().create_future()
         written.set_result(self._lacks)
         self._note(written)
         return written
 
-    def _note(self, written: Written, *, wrote: bool = True) -> None:
+    def _note(self, written: PendingWrite, *, wrote: bool = True) -> None:
         if written.cancelled() or (failure := written.result()) == self._told or not (failure or wrote):
             return
         self._told = failure
@@ -91,10 +91,10 @@ class Devices:
 
     def __init__(self, settings: AuditSettings | None = None) -> None:
         self.settings = settings or AuditSettings()
-        self.point = AuditPoint()
-        self.running: dict[str, Running] = {}
+        self.point = AuditBroker()
+        self.running: dict[str, EnabledDevice] = {}
 
-    def use(self, wanted: Iterable[tuple[Device, Salt | None]], mount_of: MountOf) -> None:
+    def use(self, wanted: Iterable[tuple[DeviceConfig, Salt | None]], mount_of: MountOf) -> None:
         """Have these at the audit point, and no others. One that stays as it is stays open."""
         before, now = self.running, {}
         for device, salt in wanted:
@@ -102,7 +102,7 @@ class Devices:
             if known is not None and (known.device, known.salt) == (device, salt):
                 now[device.path] = known
             else:
-                now[device.path] = Running(device, salt, self, mount_of)
+                now[device.path] = EnabledDevice(device, salt, self, mount_of)
                 _LOGGER.info("audit device in use", extra={"fields": {"path": device.path, "type": device.type}})
         for path in before.keys() - now.keys():
             _LOGGER.warning("audit device is in use no longer", extra={"fields": {"path": path}})
@@ -112,7 +112,7 @@ class Devices:
         """The server is sealed."""
         self._replace({})
 
-    def _replace(self, now: dict[str, Running]) -> None:
+    def _replace(self, now: dict[str, EnabledDevice]) -> None:
         before, self.running = self.running, now
         if before != now:
             self.point.devices = list(now.values())
@@ -130,7 +130,7 @@ class Devices:
         if last := [running.last for running in self.running.values() if running.last is not None]:
             await asyncio.wait(last, timeout=_CLOSING)
 
-    async def test(self, device: Device) -> None:
+    async def test(self, device: DeviceConfig) -> None:
         """Have a new device write a line. Raises ValueError with a sentence."""
         sink, style = self.settings.parts(device)
         try:

@@ -10,13 +10,13 @@ from collections.abc import Callable, Container, Mapping
 from datetime import UTC, datetime
 from typing import Any, NamedTuple
 
-from holdfast.audit.types import Style
-from holdfast.core.audit.broker import AuditPoint
+from holdfast.audit.types import EntryFormat
+from holdfast.core.audit.broker import AuditBroker
 from holdfast.core.audit.hashing import Salt, hashed
 from holdfast.core.mounts.entry import AUTH_PATH, MountEntry
-from holdfast.core.request import MOST_FIELDS, Outcome, Request, Token
+from holdfast.core.request import MAX_FIELDS, AuthRequirement, Outcome, Request
 from holdfast.logical.numbers import Encoded, encode, encode_line
-from holdfast.logical.response import Answer, Operation, wrapped
+from holdfast.logical.response import Operation, Response, wrapped
 
 MountOf = Callable[[str], MountEntry | None]
 
@@ -36,10 +36,10 @@ class _Data(NamedTuple):
     credential: Callable[[str], bool] | None = None
 
 
-class Entries:
+class EntryFormatter:
     """Makes the lines of one device, in pieces."""
 
-    def __init__(self, salt: Salt, style: Style, mount_of: MountOf, point: AuditPoint) -> None:
+    def __init__(self, salt: Salt, style: EntryFormat, mount_of: MountOf, point: AuditBroker) -> None:
         self._point = point
         self._hash_header = salt.hash  # also where all else is raw
         self._salt = None if style.raw else salt
@@ -56,7 +56,7 @@ class Entries:
 
     async def response(self, request: Request, outcome: Outcome) -> list[bytes]:
         """The entry of its end."""
-        mount, answer = self._mount_of(request.path), outcome.answer or Answer()
+        mount, answer = self._mount_of(request.path), outcome.answer or Response()
         entry = self._entry("response", request, mount, outcome)
         data = {"error": "; ".join(outcome.errors)} if outcome.errors and outcome.status in _KINDS else answer.data
         if data and self._style.elide_lists and request.operation is Operation.LIST:
@@ -77,7 +77,7 @@ class Entries:
             wrap_info=answer.wrap_info and self._wrapping(answer.wrap_info),
         )
         if outcome.errors or outcome.status >= 500:
-            login = request.inner is not None and request.inner.login
+            login = request.mount_route is not None and request.mount_route.login
             entry["error"] = _error(outcome) if login else wrapped(_error(outcome))
         credential = _ISSUED.__contains__ if request.path.startswith(AUTH_PATH) else None
         return await self._line(entry, sent, _Data(data, _clear(mount, "response"), credential))
@@ -96,7 +96,11 @@ class Entries:
         accessor = self._accessor(caller.accessor) if caller is not None else ""
         auth: dict[str, Any] = {"token_type": "default"}
         if caller is not None:
-            counted = bool(caller.num_uses) and request.acl is not None and request.asks is Token.REQUIRED
+            counted = (
+                bool(caller.num_uses)
+                and request.acl is not None
+                and request.auth_requirement is AuthRequirement.REQUIRED
+            )
             allowed = outcome is None or bool(request.audited)
             judged = allowed or (outcome is not None and outcome.status == 403)
             auth = _filled(
@@ -130,15 +134,15 @@ class Entries:
 
     def _sent(self, request: Request, mount: MountEntry | None) -> _Data:
         """Return the data of a request. An unknown name without a value is hashed: a form makes that of a wrongly quoted body."""
-        row, data = request.inner or request.route, request.data
+        row, data = request.mount_route or request.route, request.data
         kinds = {item.name: item.kind for item in row.parameters} if row is not None else {}
-        if self._salt is not None and row is not None and not row.any_fields and len(data) <= MOST_FIELDS:
+        if self._salt is not None and row is not None and not row.any_fields and len(data) <= MAX_FIELDS:
             data = {
                 self._salt.hash(name) if value == "" and name not in kinds else name: value
                 for name, value in data.items()
             }
         # A mistyped path may have been meant for an auth method, and a mistyped name for a credential.
-        routed = request.inner is not None or (request.route is not None and not request.route.mounted)
+        routed = request.mount_route is not None or (request.route is not None and not request.route.mounted)
         clear = _clear(mount, "request")
         if not routed or request.path.startswith(AUTH_PATH):
             return _Data(data, clear, lambda name: kinds.get(name) not in _NO_CREDENTIALS)
@@ -150,7 +154,7 @@ class Entries:
         texts = {name: value.decode(errors="replace") for name, value in self._point.sent(request).items()}
         return {name: [self._hash_header(text) if self._point.headers[name] else text] for name, text in texts.items()}
 
-    def _issued(self, answer: Answer) -> dict[str, Any]:
+    def _issued(self, answer: Response) -> dict[str, Any]:
         """Describe the token that an answer brings."""
         auth = answer.auth or {}
         return _filled(
@@ -181,7 +185,7 @@ class Entries:
         return self._hash(text) if self._style.hmac_accessor else text
 
 
-def probe(style: Style) -> list[bytes]:
+def probe(style: EntryFormat) -> list[bytes]:
     """The line with which a new device is tried."""
     about = {"id": str(uuid.uuid4()), "operation": "update", "namespace": _NAMESPACE, "path": "sys/audit/test"}
     entry = {"time": _time(datetime.now(UTC)), "type": "request", "auth": {"token_type": "default"}, "request": about}

@@ -12,7 +12,7 @@ from collections.abc import Callable, Container, Iterator
 from datetime import datetime
 from typing import Any
 
-from holdfast.eventloop.time_slice import Turns
+from holdfast.eventloop.time_slice import TimeSlicer
 from holdfast.logical import fields
 from holdfast.logical.numbers import Number, decode, encode
 
@@ -59,7 +59,7 @@ async def hashed(
     `credential` tells the top-level fields in which every value is hashed, whatever its type.
     """
     pieces, piece = [], bytearray()
-    with Turns() as rest:
+    with TimeSlicer() as rest:
         for part in _value(data, "", salt, clear, False, credential):
             piece += part
             if not part or len(piece) > _WORK:

@@ -17,7 +17,7 @@ from collections.abc import Callable, Collection
 from dataclasses import replace
 from typing import NamedTuple
 
-from holdfast.audit.types import AuditSettings, Device
+from holdfast.audit.types import AuditSettings, DeviceConfig
 from holdfast.barrier.barrier import Barrier
 from holdfast.barrier.keyring import BarrierError
 from holdfast.core.audit.devices import Devices
@@ -104,7 +104,7 @@ class AuditTable:
         async with self._lock:
             await self._load(barrier)
 
-    async def enable(self, device: Device) -> None:
+    async def enable(self, device: DeviceConfig) -> None:
         """Add a device that has written a first line here. Raises ApiError 400, and StorageError."""
         settings = self._devices.settings
         if not settings.by_api:
@@ -214,7 +214,7 @@ def _check_free(entries: list[MountEntry], path: str) -> None:
         raise ApiError(400, "path already in use")
 
 
-def _as_declared(entries: list[MountEntry], declared: Collection[Device]) -> list[MountEntry]:
+def _as_declared(entries: list[MountEntry], declared: Collection[DeviceConfig]) -> list[MountEntry]:
     """The table as these blocks want it. A name keeps its salt: when its options change, and when it was away for a while."""
     left = {device.path: device for device in declared}
     kept = []
@@ -227,7 +227,7 @@ def _as_declared(entries: list[MountEntry], declared: Collection[Device]) -> lis
     return sorted(kept, key=lambda entry: entry.path)
 
 
-def _entry(device: Device, table: str, identity: str) -> MountEntry:
+def _entry(device: DeviceConfig, table: str, identity: str) -> MountEntry:
     accessor = f"audit_{device.type}_{secrets.token_hex(4)}"
     return MountEntry(
         device.path,
@@ -241,8 +241,8 @@ def _entry(device: Device, table: str, identity: str) -> MountEntry:
     )
 
 
-def _device(entry: MountEntry) -> Device:
-    return Device(entry.path, entry.type, entry.description, entry.options or {}, entry.local)
+def _device(entry: MountEntry) -> DeviceConfig:
+    return DeviceConfig(entry.path, entry.type, entry.description, entry.options or {}, entry.local)
 
 
 def _salt_key(entry: MountEntry) -> str:

@@ -11,7 +11,7 @@ from holdfast.cluster.ca import ClusterCa
 from holdfast.cluster.params import JoinParams
 from holdfast.core.lifecycle import leader_record
 from holdfast.core.lifecycle.initialize import identity
-from holdfast.core.lifecycle.unsealed import Unsealed
+from holdfast.core.lifecycle.unsealed import UnsealedState
 from holdfast.logical.response import ApiError
 from holdfast.storage.types import Backend, StorageError
 
@@ -20,7 +20,7 @@ _SAME = "check that it is the one of the other servers (a directory has to be on
 _NOT_FORMED = "could not bootstrap clustered storage: error bootstrapping cluster"
 
 
-async def with_leader(opened: Unsealed | None, params: JoinParams, *, stored: bool) -> JoinParams:
+async def with_leader(opened: UnsealedState | None, params: JoinParams, *, stored: bool) -> JoinParams:
     """The join, with the address that the leader has left in the storage. Raises ApiError 500 as OpenBao, and StorageError.
 
     `stored`: the storage is initialised.
@@ -39,7 +39,7 @@ async def with_leader(opened: Unsealed | None, params: JoinParams, *, stored: bo
     return replace(params, address=address)
 
 
-async def bootstrap(storage: Backend, opened: Unsealed | None) -> None:
+async def bootstrap(storage: Backend, opened: UnsealedState | None) -> None:
     """Form the cluster with this server as its only voter. Raises ApiError 400 on a sealed server, 500 for a second cluster."""
     cluster = storage.membership
     assert cluster is not None

@@ -25,7 +25,7 @@ from holdfast.core.mounts import entry
 from holdfast.core.policy import store
 from holdfast.logical.response import ApiError
 from holdfast.seals import pgp
-from holdfast.seals.registry import SHARED, seal_of_shares
+from holdfast.seals.registry import SHAMIR, seal_of_shares
 from holdfast.seals.types import (
     KEY_SIZE,
     RECOVERY_CONFIG_KEY,
@@ -59,14 +59,14 @@ _RECOVERY = ("recovery_shares", "recovery_threshold", "recovery_pgp_keys")
 def parse_params(params: dict[str, Any], kind: str) -> tuple[SealConfig, SealConfig | None]:
     """The configuration of the seal that an init request asks for and, with auto-unseal, that of the recovery shares, with types
     checked already; `kind`: of this server's seal. Raises ApiError 400 before anything changes."""
-    own, others = (_UNSEAL, _RECOVERY) if kind == SHARED else (_RECOVERY, _UNSEAL)
+    own, others = (_UNSEAL, _RECOVERY) if kind == SHAMIR else (_RECOVERY, _UNSEAL)
     if unused := [name for name in others if params.get(name)]:
         raise ApiError(400, f"parameters {','.join(unused)} not applicable to seal type {kind}")
     shares, threshold = params.get(own[0]) or 0, params.get(own[1]) or 0
     problem = ""
-    if kind == SHARED and shares < 1:
+    if kind == SHAMIR and shares < 1:
         problem = "shares must be at least one"
-    elif kind == SHARED and threshold < 1:
+    elif kind == SHAMIR and threshold < 1:
         problem = "threshold must be at least one"
     elif shares < 0 or threshold < 0:
         problem = "shares and threshold must not be negative"
@@ -81,13 +81,13 @@ def parse_params(params: dict[str, Any], kind: str) -> tuple[SealConfig, SealCon
     elif params.get(own[2]) and len(params[own[2]]) != shares:
         problem = "count mismatch between number of provided PGP keys and number of shares"
     if problem:
-        raise ApiError(400, f"invalid {'seal' if kind == SHARED else 'recovery'} configuration: {problem}")
+        raise ApiError(400, f"invalid {'seal' if kind == SHAMIR else 'recovery'} configuration: {problem}")
     found = SealConfig(shares, threshold)
-    return (found, None) if kind == SHARED else (SealConfig(1, 1, kind), found)
+    return (found, None) if kind == SHAMIR else (SealConfig(1, 1, kind), found)
 
 
 @dataclass(slots=True)
-class FirstState:
+class InitialState:
     """A new cluster's first state and the secrets that go to the caller once."""
 
     values: dict[str, bytes] = field(repr=False)
@@ -125,7 +125,7 @@ async def create(
     *,
     root_token: str = "",
     dev: bool = False,
-) -> FirstState:
+) -> InitialState:
     """Make keys, shares, root token and every value of the first transaction (ciphertext, but for the seal configuration).
 
     A new key is made and split: that of the seal or, with auto-unseal (`own_seal`), the one that proves its `recovery` shares.
@@ -158,7 +158,7 @@ async def create(
         if recovery.shares:
             values[RECOVERY_KEY_KEY] = await used.wrap(key)
     shares = shamir.split_key(key, split.shares, split.threshold) if split.shares else []
-    return FirstState(values, shares, root_token, recovery is not None)
+    return InitialState(values, shares, root_token, recovery is not None)
 
 
 async def run(

@@ -13,7 +13,7 @@ from collections.abc import Callable
 
 from holdfast.barrier.key_upgrades import KeysReplaced
 from holdfast.barrier.keyring import BarrierError
-from holdfast.core.lifecycle.unsealed import Unsealed
+from holdfast.core.lifecycle.unsealed import UnsealedState
 from holdfast.logical.response import ApiError
 from holdfast.storage.types import HighAvailability, StorageError
 
@@ -27,7 +27,7 @@ class Loader:
     `replaced`: since the state was last loaded, it or its keys were replaced. A new unseal may open it.
     """
 
-    def __init__(self, opened: Unsealed, ha: HighAvailability | None, failed: Callable[[str, bool], None]) -> None:
+    def __init__(self, opened: UnsealedState, ha: HighAvailability | None, failed: Callable[[str, bool], None]) -> None:
         self._opened = opened
         self._ha = ha
         self._failed = failed

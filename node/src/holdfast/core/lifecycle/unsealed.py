@@ -11,7 +11,7 @@ from collections.abc import Awaitable, Callable
 from dataclasses import dataclass, field, replace
 from functools import partial
 
-from holdfast.auth.lockout import Lockouts
+from holdfast.auth.lockout import LockoutConfig
 from holdfast.auth.token.paths import TokenPaths
 from holdfast.auth.token.records import SALT_KEY
 from holdfast.auth.token.store import TokenStore
@@ -21,28 +21,28 @@ from holdfast.barrier.keyring import Keyring
 from holdfast.barrier.memory import Key
 from holdfast.cluster.ca import RAFT_TLS_KEY, CertificateError, ClusterCa
 from holdfast.cluster.challenger import Challenger
-from holdfast.cluster.rotation import Rotation
+from holdfast.cluster.rotation import CaRotation
 from holdfast.core.audit.devices import Devices
 from holdfast.core.audit.table import AuditTable
 from holdfast.core.lifecycle.autopilot_config import AUTOPILOT_KEY, autopilot_config
 from holdfast.core.lifecycle.leader_record import announce
-from holdfast.core.login.issuer import Logins
+from holdfast.core.login.issuer import TokenIssuer
 from holdfast.core.login.lockout import LockedUsers
 from holdfast.core.mounts.entry import MountEntry, read_tables
 from holdfast.core.mounts.table import MountTable
 from holdfast.core.paths import Paths
 from holdfast.core.policy.store import PolicyStore
 from holdfast.core.seal import rekey_response
-from holdfast.core.seal.configured import OwnSeals
+from holdfast.core.seal.configured import ConfiguredSeals
 from holdfast.core.seal.generate_root import RootGeneration
-from holdfast.core.seal.key_holders import Keyholders
-from holdfast.core.seal.migration import SealChange
+from holdfast.core.seal.key_holders import KeyHolders
+from holdfast.core.seal.migration import SealMigration
 from holdfast.core.seal.rekey import Rekey
-from holdfast.core.seal.rotation import DataKeys
+from holdfast.core.seal.rotation import KeyRotation
 from holdfast.core.wrapping import Wrapping
 from holdfast.framework.view import View
-from holdfast.logical.ttl import Limits
-from holdfast.seals.registry import SHARED, seal_of_shares
+from holdfast.logical.ttl import TtlLimits
+from holdfast.seals.registry import SHAMIR, seal_of_shares
 from holdfast.seals.types import (
     SEAL_CONFIG_KEY,
     SEAL_KEY_KEY,
@@ -70,8 +70,8 @@ _TEND = 300.0  # seconds between two rounds of what mounts do in the background
 
 
 @dataclass(frozen=True, slots=True)
-class Contents:
-    """What is kept in memory of the stored state: read by `Unsealed.read`, used from `Unsealed.adopt` on."""
+class CachedState:
+    """What is kept in memory of the stored state: read by `UnsealedState.read`, used from `UnsealedState.adopt` on."""
 
     keyring: Keyring | None = field(repr=False)  # None from `adopt` on: the barrier has it
     keyring_version: Version
@@ -88,7 +88,7 @@ class Contents:
     autopilot: AutopilotConfig
 
 
-class Unsealed:
+class UnsealedState:
     """The open barrier and what is built on it. `used` is the seal that it was unsealed with.
 
     It starts empty: `adopt` gives it what `read` has found, and nothing is served before (core/lifecycle/loader.py).
@@ -100,14 +100,14 @@ class Unsealed:
         cluster: RaftMembership | None,
         keyring: Keyring,
         used: Seal,
-        seals: OwnSeals,
+        seals: ConfiguredSeals,
         paths: Paths,
         devices: Devices,
         *,
         logger: logging.Logger,
         api_addr: str = "",
-        limits: Limits | None = None,
-        lockouts: Lockouts | None = None,
+        limits: TtlLimits | None = None,
+        lockouts: LockoutConfig | None = None,
         ha: HighAvailability | None = None,
         migrate: bool = False,
     ) -> None:
@@ -123,42 +123,44 @@ class Unsealed:
         self._api_addr = api_addr
         self.ca: ClusterCa | None = None
         self.name = self.cluster_id = ""
-        self._contents: Contents | None = None
+        self._contents: CachedState | None = None
         self._tasks: set[asyncio.Task[None]] = set()
         self.barrier = Barrier(storage)
         self.policies = PolicyStore(self.barrier, paths, cluster)
         self.mounts = MountTable(
-            self.barrier, self._retire, limits or Limits(), lambda: self._spawn(self._unmount), self._token_paths
+            self.barrier, self._retire, limits or TtlLimits(), lambda: self._spawn(self._unmount), self._token_paths
         )
         self.tokens = TokenStore(self.barrier, self.mounts)
-        self.logins = Logins(self.mounts, self.tokens, LockedUsers(self.barrier, lockouts or Lockouts()))
+        self.logins = TokenIssuer(self.mounts, self.tokens, LockedUsers(self.barrier, lockouts or LockoutConfig()))
         self.wrapping = Wrapping(self.barrier, self.tokens, self.mounts)
         self.audit = AuditTable(self.barrier, self.mounts, devices, cluster, lambda: ha is None or ha.is_leader())
-        self.data_keys = DataKeys(storage, self.barrier, cluster, logger)
-        self.keyholders = Keyholders(storage, self.seal)
+        self.data_keys = KeyRotation(storage, self.barrier, cluster, logger)
+        self.keyholders = KeyHolders(storage, self.seal)
         self.root_generation = RootGeneration(self.keyholders, self.tokens)
         self.rekey = Rekey(storage, self.keyholders, self.data_keys, self.barrier, self.seal)
         self.recovery_rekey = Rekey(storage, self.keyholders, self.data_keys, self.barrier, self.seal, recovery=True)
-        self._seal_change = SealChange(storage, self.barrier, self.data_keys, seals, cluster, logger, agreed=migrate)
+        self._seal_change = SealMigration(storage, self.barrier, self.data_keys, seals, cluster, logger, agreed=migrate)
         self.challenger: Challenger | None = None
-        self.rotation: Rotation | None = None
+        self.rotation: CaRotation | None = None
         if cluster is not None and ha is not None:
             self.challenger = Challenger(cluster, self.seal_config, self.seal, lambda: self.ca)
-            self.rotation = Rotation(cluster, lambda: self.ca, self._read_ca, self._replace_ca, ha.transfer_leadership)
+            self.rotation = CaRotation(
+                cluster, lambda: self.ca, self._read_ca, self._replace_ca, ha.transfer_leadership
+            )
 
     async def _retire(self, entry: MountEntry) -> None:
         """What a mount has left elsewhere: tokens of logins and of wrapped answers, and lockouts."""
         await self.tokens.revocations.revoke_issued_by(entry.prefix, entry.accessor)
         await self.logins.locked.retire(entry)
 
-    def _token_paths(self, view: View, limits: Limits) -> TokenPaths:
+    def _token_paths(self, view: View, limits: TtlLimits) -> TokenPaths:
         return TokenPaths(view, limits, self.tokens, self.policies.get, self.logins.renewal)
 
     async def _tend(self) -> None:
         await asyncio.sleep(_AGAIN)  # a new leader has more urgent things to do
         while True:
-            await self.mounts.tend()
-            await self.logins.tend()
+            await self.mounts.periodic()
+            await self.logins.periodic()
             await rekey_response.remove_expired(self._storage)
             await asyncio.sleep(_TEND)
 
@@ -177,7 +179,7 @@ class Unsealed:
         used, config = self._used, await self.seal_config()
         if used is None:
             raise BarrierSealed
-        if config is not None and config.type != SHARED:
+        if config is not None and config.type != SHAMIR:
             return await self._seals.usable(config.type)
         key = await self.barrier.secret(SEAL_KEY_KEY)
         seal = used if key is None else seal_of_shares(key)
@@ -202,7 +204,7 @@ class Unsealed:
         except KeysReplaced as error:
             try:
                 config, item = await self.seal_config(), await self._storage.get(UNSEAL_KEYS_KEY)
-                seal = self._used if config is None or config.type == SHARED else await self._seals.usable(config.type)
+                seal = self._used if config is None or config.type == SHAMIR else await self._seals.usable(config.type)
                 if seal is None or item is None:
                     raise
                 root_key = await open_root_key(seal, item.value)
@@ -210,7 +212,7 @@ class Unsealed:
                 raise error from None
         return await follow(self._storage, known.rooted(root_key))
 
-    async def read(self) -> Contents:
+    async def read(self) -> CachedState:
         """What is stored now, with the keyring that is stored now. Changes nothing here but the audit devices.
 
         Raises BarrierError when the keys that are known do not lead to it, ApiError 500 for an unknown form, StorageError.
@@ -227,7 +229,7 @@ class Unsealed:
         ca = await barrier.get(RAFT_TLS_KEY)
         autopilot = autopilot_config(await barrier.get(AUTOPILOT_KEY))
         await self.audit.load(barrier)  # last: whether this server leads is the same for it and for `adopt`
-        return Contents(
+        return CachedState(
             barrier.keyring,
             barrier.opened,
             before,
@@ -248,7 +250,7 @@ class Unsealed:
         if not self._storage.steady:
             await self._storage.read_barrier()
 
-    def adopt(self, contents: Contents, *, went_on: bool) -> bool:
+    def adopt(self, contents: CachedState, *, went_on: bool) -> bool:
         """Take what was read for what is so; False when it is out of date already: read again.
 
         `went_on`: no other server has led since the last time.

@@ -9,22 +9,22 @@ from collections.abc import Collection, Mapping
 
 from holdfast.auth.token.entry import WRAPPING, TokenEntry, auth_body, random_text
 from holdfast.auth.token.store import TokenStore
-from holdfast.auth.types import Authentication, AuthMethod, AuthRequest, Lifetime, LoggedIn, WrongCredentials
+from holdfast.auth.types import Authentication, AuthMethod, AuthRequest, LoginResponse, TokenLifetime, WrongCredentials
 from holdfast.core.login.lockout import LockedUsers, identifier
 from holdfast.core.mounts.table import Mount, MountTable
-from holdfast.logical.response import Answer, ApiError, StandbyError, client_gone, denied
-from holdfast.logical.ttl import Limits, time_to_live
+from holdfast.logical.response import ApiError, Response, StandbyError, client_gone, denied
+from holdfast.logical.ttl import TtlLimits, time_to_live
 from holdfast.storage.types import Version
 
 
-class Logins:
+class TokenIssuer:
     """Of one unsealed server."""
 
     def __init__(self, mounts: MountTable, tokens: TokenStore, locked: LockedUsers) -> None:
         self._mounts = mounts
         self._tokens = tokens
         self.locked = locked
-        self._checks: set[asyncio.Task[Answer | None]] = set()
+        self._checks: set[asyncio.Task[Response | None]] = set()
 
     def stop(self) -> None:
         """This server leads no longer. Who waits for a password to be checked is passed on at once: a standby does not wait long."""
@@ -32,7 +32,7 @@ class Logins:
         for check in self._checks:
             check.cancel()
 
-    async def _checked(self, method: AuthMethod, request: AuthRequest) -> Answer | None:
+    async def _checked(self, method: AuthMethod, request: AuthRequest) -> Response | None:
         check, waiting = asyncio.create_task(method.handle(request)), asyncio.current_task()
         self._checks.add(check)
         try:
@@ -44,7 +44,7 @@ class Logins:
         finally:
             self._checks.remove(check)
 
-    async def login(self, mount: Mount, method: AuthMethod, request: AuthRequest) -> Answer | None:
+    async def login(self, mount: Mount, method: AuthMethod, request: AuthRequest) -> Response | None:
         """The answer of a path that needs no token, with a new one where the method has recognised somebody. Raises ApiError."""
         alias = (claimed := method.alias(request)) and identifier(claimed)
         await self._check(mount, alias)
@@ -60,7 +60,7 @@ class Logins:
         if request.gone():
             raise client_gone()
         self.locked.succeeded(mount.entry, alias)
-        if not isinstance(answer, LoggedIn):
+        if not isinstance(answer, LoginResponse):
             return answer
         entry, warnings = _token_for(answer.who, mount, request.path)
         token = "s." + random_text()
@@ -74,7 +74,7 @@ class Logins:
             await self._tokens.add(token, entry, conditions, values, [below + key for key in deletes])
 
         await (answer.spend(commit) if answer.spend is not None else commit({}, {}, ()))
-        return Answer(
+        return Response(
             auth=auth_body(token, entry),
             warnings=[*(answer.warnings or ()), *warnings] or None,
             display_name=entry.display_name,
@@ -84,12 +84,12 @@ class Logins:
         if alias and await self.locked.locked(mount.entry, alias):
             raise denied()
 
-    async def tend(self) -> None:
+    async def periodic(self) -> None:
         """Background work: remove lockouts that are over."""
         for mount in list(self._mounts.auth.values()):
             await self.locked.tidy(mount.entry)
 
-    async def renewal(self, token: TokenEntry) -> tuple[Limits, Lifetime]:
+    async def renewal(self, token: TokenEntry) -> tuple[TtlLimits, TokenLifetime]:
         """What the mount that has issued `token` allows it now. Raises ApiError 400 when it is not to be renewed."""
         mount = self._mounts.match_auth(token.path)
         if mount is None or not isinstance(mount.engine, AuthMethod) or not token.issued_by(mount.entry.accessor):

@@ -13,10 +13,10 @@ import logging
 import time
 from collections.abc import AsyncIterator
 
-from holdfast.auth.lockout import Failures, Lockouts, Rule
+from holdfast.auth.lockout import FailedLogins, LockoutConfig, LockoutRule
 from holdfast.barrier.barrier import Barrier
 from holdfast.core.mounts.entry import MountEntry
-from holdfast.eventloop.time_slice import Turns
+from holdfast.eventloop.time_slice import TimeSlicer
 from holdfast.storage.batches import batches
 from holdfast.storage.space_freeing import makes_room
 from holdfast.storage.types import ABSENT, PreconditionFailed
@@ -29,23 +29,23 @@ _LOGGER = logging.getLogger("holdfast.core")
 class LockedUsers:
     """Of one unsealed server. Only who exists is counted, so strangers cannot fill the memory."""
 
-    def __init__(self, barrier: Barrier, lockouts: Lockouts) -> None:
+    def __init__(self, barrier: Barrier, lockouts: LockoutConfig) -> None:
         self._barrier = barrier
         self._lockouts = lockouts
-        self._failures: dict[str, dict[str, Failures]] = {}  # by accessor and alias
+        self._failures: dict[str, dict[str, FailedLogins]] = {}  # by accessor and alias
 
     def forget(self) -> None:
         """Another server leads, or the state is another one."""
         self._failures.clear()
 
-    def _rule(self, entry: MountEntry) -> Rule:
+    def _rule(self, entry: MountEntry) -> LockoutRule:
         return self._lockouts.rule(entry.type, entry.config)
 
     async def locked(self, entry: MountEntry, alias: str) -> bool:
         """Whether `alias` is kept out now. Nothing suspends between the look at the count and the answer."""
         rule = self._rule(entry)
         item = await self._barrier.get(_key(entry.accessor, alias))
-        stored = Failures() if item is None else Failures(rule.lockout_threshold, _time_of(item.value))
+        stored = FailedLogins() if item is None else FailedLogins(rule.lockout_threshold, _time_of(item.value))
         return rule.locks(self._failures.get(entry.accessor, {}).get(alias, stored), time.time())
 
     async def failed(self, entry: MountEntry, alias: str) -> None:
@@ -54,7 +54,7 @@ class LockedUsers:
         if rule.disable_lockout:
             return
         known = self._failures.setdefault(entry.accessor, {})
-        failures = known[alias] = rule.one_more(known.get(alias, Failures()), now)
+        failures = known[alias] = rule.one_more(known.get(alias, FailedLogins()), now)
         if rule.locks(failures, now):
             _LOGGER.warning(
                 "failed logins have locked somebody out; see sys/locked-users",
@@ -75,7 +75,7 @@ class LockedUsers:
 
     async def _stored(self, accessor: str) -> AsyncIterator[str]:
         start = len(_key(accessor, ""))
-        with Turns() as rest:
+        with TimeSlicer() as rest:
             async for page in self._barrier.scan(_key(accessor, "")):
                 for key in page:
                     await rest()

@@ -14,7 +14,7 @@ from typing import Any
 
 from holdfast.auth import lockout
 from holdfast.barrier.barrier import Barrier
-from holdfast.eventloop.time_slice import Turns
+from holdfast.eventloop.time_slice import TimeSlicer
 from holdfast.logical.response import ApiError
 from holdfast.storage.types import Item
 
@@ -211,7 +211,7 @@ async def _entries(barrier: Barrier, tables: Iterable[str], prefixes: Iterable[s
     if any(table is not None for table in stored):
         return [MountEntry.from_dict(raw) for table in stored for raw in table or ()]
     found = []
-    with Turns() as rest:
+    with TimeSlicer() as rest:
         for prefix in prefixes:
             async for page in barrier.scan(prefix):
                 for key in page:

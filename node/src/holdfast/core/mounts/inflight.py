@@ -8,7 +8,7 @@ import asyncio
 _LATEST = 10_000  # owners that are remembered after their write
 
 
-class Running:
+class InflightWrites:
     """By owner: the UUID of a mount, or the id of a token's cubbyhole."""
 
     def __init__(self) -> None:

@@ -22,14 +22,14 @@ from holdfast.core.mounts.entry import (
     read_tables,
     whole_table,
 )
-from holdfast.core.mounts.inflight import Running
+from holdfast.core.mounts.inflight import InflightWrites
 from holdfast.core.upgrade_guard import MARK, SAFEGUARDS
 from holdfast.engines.registry import ENGINES
-from holdfast.framework.backend import MountKind
+from holdfast.framework.backend import BackendType
 from holdfast.framework.routes import NO_PARAMS, MountRoute
 from holdfast.framework.view import View
 from holdfast.logical.response import ApiError
-from holdfast.logical.ttl import Limits
+from holdfast.logical.ttl import TtlLimits
 from holdfast.storage.batches import batches
 from holdfast.storage.space_freeing import makes_room
 from holdfast.storage.types import ABSENT, NotLeader, PreconditionFailed, StorageError, Version
@@ -44,8 +44,8 @@ class Mount:
 
     entry: MountEntry
     start: int
-    limits: Limits
-    engine: MountKind | None = None
+    limits: TtlLimits
+    engine: BackendType | None = None
 
 
 class Table(dict[str, Mount]):
@@ -79,9 +79,9 @@ class MountTable:
         self,
         barrier: Barrier,
         retire: Callable[[MountEntry], Awaitable[None]],
-        limits: Limits,
+        limits: TtlLimits,
         interrupted: Callable[[], None],
-        tokens: Callable[[View, Limits], MountKind],
+        tokens: Callable[[View, TtlLimits], BackendType],
     ) -> None:
         """`retire(entry)` ends what an unmounted entry has left elsewhere: its tokens.
 
@@ -96,7 +96,7 @@ class MountTable:
         self.mounts = Table()
         self.auth = Table()
         self.changes = 0
-        self.running = Running()
+        self.running = InflightWrites()
         self._keys: dict[str, str | None] = {}  # where the entry with an accessor is stored; None: it is gone
 
     def adopt(self, mounts: Iterable[MountEntry], auth: Iterable[MountEntry]) -> None:
@@ -135,7 +135,7 @@ class MountTable:
             await self._barrier.transaction(present, puts, list(present))
 
     def _run(self, entry: MountEntry) -> Mount:
-        mount = Mount(entry, len(entry.prefix), Limits())
+        mount = Mount(entry, len(entry.prefix), TtlLimits())
         self._lease(mount)
         view = self._barrier.view(entry.data)
         if entry.prefix == AUTH_PATH + "token/":
@@ -180,14 +180,14 @@ class MountTable:
             return mount, None, NO_PARAMS
         return mount, *mount.engine.routes.find(path[mount.start :])
 
-    async def tend(self) -> None:
+    async def periodic(self) -> None:
         """Have every mount do its background work, one after the other. Raises StorageError."""
         for known in self.all():
             await asyncio.sleep(0)
             if (mount := self.now(known.entry)) is not None and mount.engine is not None:
                 self.running.begin(mount.entry.uuid)
                 try:
-                    await mount.engine.tend()
+                    await mount.engine.periodic()
                 finally:
                     self.running.end(mount.entry.uuid)
 

@@ -7,7 +7,7 @@ import logging
 
 from holdfast.core.request import Request
 from holdfast.logical.response import ApiError, denied
-from holdfast.telemetry.rate_limit import Rationed
+from holdfast.telemetry.rate_limit import RateLimitedLog
 from holdfast.telemetry.redact import MASK, SHORTEST
 
 _LOGGER = logging.getLogger("holdfast.core")
@@ -26,11 +26,11 @@ _DENIED = denied(by_policy=True).errors
 _MAX_TEXT = 300  # characters
 
 
-class Refusals:
+class DenialLog:
     """Of one server."""
 
     def __init__(self) -> None:
-        self._lines = {kind: Rationed(_LOGGER) for kind in (_TOKEN, _NO_TOKEN, _POLICY, _SHARE, _JOIN)}
+        self._lines = {kind: RateLimitedLog(_LOGGER) for kind in (_TOKEN, _NO_TOKEN, _POLICY, _SHARE, _JOIN)}
 
     def note(self, request: Request, error: Exception) -> None:
         """Log how a request ended, if it is of these kinds."""

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from time import perf_counter
 from typing import Protocol
 
-from holdfast.core.request import Request, Token, Where
+from holdfast.core.request import AuthRequirement, Request, ServedBy
 from holdfast.logical.response import Operation
 from holdfast.telemetry.metrics import INTERVAL, Family, Kind, Tally, add, flat, interval_at
 
@@ -18,17 +18,17 @@ _LOOKS = (Operation.READ, Operation.HEADER)
 _USUAL = (200, 204, 400, 403, 404, 500, 503)  # there from the start: Prometheus sees no increase in a new series
 
 
-class Failures(Protocol):
+class AuditFailures(Protocol):
     """How many requests and answers no audit device has recorded."""
 
     request_failures: int
     response_failures: int
 
 
-class Traffic:
+class RequestMetrics:
     """Of one pipeline."""
 
-    def __init__(self, audit: Failures) -> None:
+    def __init__(self, audit: AuditFailures) -> None:
         self._audit = audit
         self._unaudited = Tally(), Tally()  # requests, answers
         self._requests, self._logins = Tally(), Tally()
@@ -42,7 +42,7 @@ class Traffic:
         What a server says of itself does not count: a load balancer is told 429 by every standby, all day.
         """
         route, mount, operation = request.route, request.mount, request.operation
-        if route is not None and route.where is Where.HERE:
+        if route is not None and route.served_by is ServedBy.HERE:
             if operation in _LOOKS:
                 return
             began = None  # init and unseal are no measure of anything
@@ -56,7 +56,9 @@ class Traffic:
         if began is None or route is None:
             add((answers,), now)
             return
-        total = self._logins if mount is not None and request.asks is Token.NONE else self._requests
+        total = (
+            self._logins if mount is not None and request.auth_requirement is AuthRequirement.NONE else self._requests
+        )
         if mount is not None:
             key = operation, mount.entry.table, mount.entry.path
         elif route.handlers and not route.mounted:

@@ -11,19 +11,21 @@ from holdfast.core.request import Request
 from holdfast.framework.routes import MountRequest, MountRoute
 
 
-def narrowed(request: Request, mount: Mount, client: Client | None) -> MountRequest:
+def to_mount_request(request: Request, mount: Mount, client: Client | None) -> MountRequest:
     """What the handlers of `mount` get: secret engines learn nothing of the caller but what tells one from another."""
     operation, path, owner = request.operation, request.path[mount.start :], client.entry.cubbyhole_id if client else ""
     assert operation is not None
     if mount.entry.table != "auth":
-        return MountRequest(operation, path, request.data, owner, request.inner, request.params, exists=request.exists)
+        return MountRequest(
+            operation, path, request.data, owner, request.mount_route, request.params, exists=request.exists
+        )
     sudo = request.acl is not None and request.acl.has_sudo(request.path)
     return AuthRequest(
         operation,
         path,
         request.data,
         owner,
-        request.inner,
+        request.mount_route,
         request.params,
         request.remote_addr,
         request.token,
@@ -34,17 +36,17 @@ def narrowed(request: Request, mount: Mount, client: Client | None) -> MountRequ
     )
 
 
-async def meets(request: Request, client: Client) -> bool | None:
+async def existence_check(request: Request, client: Client) -> bool | None:
     """Whether an update meets something; None where its row does not tell a creation from it."""
-    mount, inner = request.mount, request.inner
-    if mount is None or inner is None or inner.exists is None:
+    mount, mount_route = request.mount, request.mount_route
+    if mount is None or mount_route is None or mount_route.exists is None:
         return None
-    return await inner.exists(mount.engine, narrowed(request, mount, client))
+    return await mount_route.exists(mount.engine, to_mount_request(request, mount, client))
 
 
-def as_judged(acl: Acl, path: str, mount: Mount | None, inner: MountRoute | None) -> tuple[Acl, str]:
+def normalize_for_acl(acl: Acl, path: str, mount: Mount | None, mount_route: MountRoute | None) -> tuple[Acl, str]:
     """Rules and path without case where the mount knows none: else "role/ADMIN" would pass a rule that denies "role/admin"."""
-    segment = inner.caseless_segment() if inner is not None else None
+    segment = mount_route.caseless_segment() if mount_route is not None else None
     if mount is None or segment is None:
         return acl, path
     return acl.without_case(path, mount.entry.prefix.count("/") + segment)

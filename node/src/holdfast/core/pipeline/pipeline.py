@@ -17,21 +17,21 @@ from typing import Any
 from holdfast.auth.token.entry import Client
 from holdfast.core import field_limits
 from holdfast.core.core import HoldfastCore
-from holdfast.core.lifecycle.unsealed import Unsealed
-from holdfast.core.pipeline.denial_log import Refusals
-from holdfast.core.pipeline.metrics import Traffic
-from holdfast.core.pipeline.mount_request import as_judged, meets
+from holdfast.core.lifecycle.unsealed import UnsealedState
+from holdfast.core.pipeline.denial_log import DenialLog
+from holdfast.core.pipeline.metrics import RequestMetrics
+from holdfast.core.pipeline.mount_request import existence_check, normalize_for_acl
 from holdfast.core.policy.acl import Acl
 from holdfast.core.policy.list_filter import filtered
-from holdfast.core.request import Form, Namespaces, Outcome, Request, Token, Where
+from holdfast.core.request import AuthRequirement, BodyFormat, Namespaces, Outcome, Request, ServedBy
 from holdfast.core.router import Route, Router
 from holdfast.core.upgrade_guard import SAFEGUARDS, needs_format
 from holdfast.logical.ignored import warn
-from holdfast.logical.path_spec import TEXT
+from holdfast.logical.path_spec import MAX_STRING_CHARS
 from holdfast.logical.response import (
-    Answer,
     ApiError,
     Operation,
+    Response,
     StandbyError,
     denied,
     unsupported_operation,
@@ -62,8 +62,8 @@ class Pipeline:
         self.core = core
         self.router = router
         self.audit = core.audit.point
-        self.traffic = Traffic(self.audit)
-        self._refusals = Refusals()
+        self.traffic = RequestMetrics(self.audit)
+        self._refusals = DenialLog()
 
     async def head(self, request: Request) -> Route:
         """The first half: fills in `path`, `route`, `params` and `client`. No use of the token is counted.
@@ -72,7 +72,7 @@ class Pipeline:
         """
         operation = request.operation
         if operation is None:
-            logical = self.router.find(self.router.paths.canonical(request.path))[0].form is Form.ENVELOPE
+            logical = self.router.find(self.router.paths.canonical(request.path))[0].form is BodyFormat.ENVELOPE
             if request.method == "OPTIONS" and logical:
                 raise ApiError(400, "cannot handle internal-only request operation")
             raise ApiError(405)
@@ -83,30 +83,30 @@ class Pipeline:
                 raise ApiError(400, "operation unavailable in namespaces")
             raise ApiError(404, "namespaces are not supported; leave the namespace header out")
         request.path, request.params, request.route = path, params, route
-        strict = route.form is not Form.ENVELOPE or operation is Operation.HEADER
+        strict = route.form is not BodyFormat.ENVELOPE or operation is Operation.HEADER
         if strict and operation not in route.handlers and operation is not Operation.HELP:
-            raise unsupported_path() if route.form is Form.STREAM and operation in _LISTS else ApiError(405)
-        if request.wrap_ttl and route.form is not Form.ENVELOPE:
-            if route.form is Form.STREAM or operation not in _READS:
+            raise unsupported_path() if route.form is BodyFormat.STREAM and operation in _LISTS else ApiError(405)
+        if request.wrap_ttl and route.form is not BodyFormat.ENVELOPE:
+            if route.form is BodyFormat.STREAM or operation not in _READS:
                 raise ApiError(
                     400, "the answer of this path cannot be wrapped; send the request without X-Vault-Wrap-TTL"
                 )
             request.wrap_ttl = 0.0  # a status, which clients ask for with the same header as all else
-        if route.where is Where.LEADER:
-            opened = await self.core.ready()
-            request.asks = route.token if route.open is None else self._requirement(route, request)
-            if request.asks is not Token.NONE:
-                request.client = await self._known(opened, request)
+        if route.served_by is ServedBy.LEADER:
+            state = await self.core.ready()
+            request.auth_requirement = route.token if route.open is None else self._requirement(route, request)
+            if request.auth_requirement is not AuthRequirement.NONE:
+                request.client = await self._known(state, request)
         else:
-            request.asks = route.token
+            request.auth_requirement = route.token
         return route
 
-    def _requirement(self, route: Route, request: Request) -> Token:
+    def _requirement(self, route: Route, request: Request) -> AuthRequirement:
         """Return the token requirement on a route with logins. A standby may not know the mount yet, so it asks for none."""
         assert route.open is not None
-        return Token.NONE if not self.core.is_active() or route.open(self.core, request) else route.token
+        return AuthRequirement.NONE if not self.core.is_active() or route.open(self.core, request) else route.token
 
-    async def run(self, request: Request, decode: Decode = _as_it_is) -> Answer | None:
+    async def run(self, request: Request, decode: Decode = _as_it_is) -> Response | None:
         """Both halves, the first only where it has not been run. None: 204 for a write, 404 for a read.
 
         `decode` makes `Request.data` of the body; raises ApiError 400.
@@ -133,7 +133,7 @@ class Pipeline:
         self.traffic.note(request, status, began)
         return response
 
-    async def _record_response(self, request: Request, response: Answer | None, status: int) -> None:
+    async def _record_response(self, request: Request, response: Response | None, status: int) -> None:
         try:
             await self.audit.response(request, Outcome(status, answer=response))
         except ApiError:
@@ -162,35 +162,39 @@ class Pipeline:
             return ApiError(status, *known.errors, request.route.after_failure)
         return known
 
-    async def _run(self, request: Request, decode: Decode) -> Answer | None:
+    async def _run(self, request: Request, decode: Decode) -> Response | None:
         route = request.route or await self.head(request)
         operation = request.operation
         assert operation is not None
         core = self.core
-        opened, follows = None, False
-        if route.where is Where.LEADER:
+        state, follows = None, False
+        if route.served_by is ServedBy.LEADER:
             try:
-                opened = core.serving() or await core.taking_over()
+                state = core.serving() or await core.taking_over()
             except StandbyError:
                 if not self._follows(request, route):
                     raise
-                opened, follows = await core.following(), True
-                if opened.audit.lacking:
+                state, follows = await core.following(), True
+                if state.audit.lacking:
                     raise
-        decoded = route.form is Form.ENVELOPE or route.struct
+        decoded = route.form is BodyFormat.ENVELOPE or route.struct
         if decoded:
             request.data = await decode(request)
-        if route.mounted and opened is not None:
-            request.mount, request.inner, request.params = opened.mounts.locate(request.path)
+        if route.mounted and state is not None:
+            request.mount, request.mount_route, request.params = state.mounts.locate(request.path)
             if request.mount is None and route.commits and operation not in _READS:
                 await core.storage.read_barrier()  # refused only if that is the latest state
-                request.mount, request.inner, request.params = opened.mounts.locate(request.path)
+                request.mount, request.mount_route, request.params = state.mounts.locate(request.path)
             if route.open is not None:  # asked anew: a standby could not tell, and mounts change
-                request.asks = Token.NONE if request.inner is not None and request.inner.login else route.token
-        if decoded and request.body and len(request.body) > TEXT:
-            await field_limits.check(request.inner or route, request.data, core.storage.value_limit)
+                request.auth_requirement = (
+                    AuthRequirement.NONE
+                    if request.mount_route is not None and request.mount_route.login
+                    else route.token
+                )
+        if decoded and request.body and len(request.body) > MAX_STRING_CHARS:
+            await field_limits.check(request.mount_route or route, request.data, core.storage.value_limit)
         client: Client | None = None
-        if opened is not None:
+        if state is not None:
             # A write that ends in a commit needs no round of its own: the commit fails if this node no longer leads. Where
             # none follows, because the request is refused here, the round comes before the refusal; engines do the same.
             current = operation in _READS or not route.commits
@@ -198,13 +202,15 @@ class Pipeline:
                 await core.storage.read_barrier()
             if request.wrap_ttl:
                 needs_format(core.cluster, SAFEGUARDS, "response wrapping")
-            if route.decides is not None and operation in route.handlers:
-                request.asks = await route.decides(core, request)
-            if request.asks is not Token.NONE and (request.token or request.asks is not Token.OPTIONAL):
-                client = await self._admit(opened, request, route, current=current)
-        elif request.asks is Token.REQUIRED:
+            if route.resolve_auth is not None and operation in route.handlers:
+                request.auth_requirement = await route.resolve_auth(core, request)
+            if request.auth_requirement is not AuthRequirement.NONE and (
+                request.token or request.auth_requirement is not AuthRequirement.OPTIONAL
+            ):
+                client = await self._admit(state, request, route, current=current)
+        elif request.auth_requirement is AuthRequirement.REQUIRED:
             await self._admit_here(request, route)
-        if request.wrap_ttl and request.client is None and not (request.inner and request.inner.login):
+        if request.wrap_ttl and request.client is None and not (request.mount_route and request.mount_route.login):
             raise ApiError(
                 400,
                 "only the answer to a token or to a login can be wrapped; send this request without X-Vault-Wrap-TTL",
@@ -214,14 +220,14 @@ class Pipeline:
                 await self._record(request, follows=follows)
             return await self._act(request, route, operation)
         finally:
-            if client is not None and client.spent and opened is not None:
-                await opened.tokens.revoke(client.salted)
+            if client is not None and client.spent and state is not None:
+                await state.tokens.revoke(client.salted)
 
     async def _record(self, request: Request, *, follows: bool) -> None:
         """The audit point before the handler. A standby whose devices fail leaves the request to the leader."""
         if request.operation is Operation.UPDATE and request.client is not None:
             with contextlib.suppress(ApiError):  # the handler will say it
-                request.creates = await meets(request, request.client) is False
+                request.creates = await existence_check(request, request.client) is False
         try:
             await self.audit.request(request)
         except ApiError:
@@ -239,19 +245,19 @@ class Pipeline:
         """Whether this server may answer although it does not lead. Uses of a token are counted by the leader."""
         client = request.client
         return (
-            route.follows is not None
+            route.standby_readable is not None
             and request.operation in _STORED
             and not (request.forwarded or request.wrap_ttl)
             and client is not None
             and not client.entry.num_uses
-            and route.follows(self.core, request)
+            and route.standby_readable(self.core, request)
         )
 
-    async def _act(self, request: Request, route: Route, operation: Operation) -> Answer | None:
+    async def _act(self, request: Request, route: Route, operation: Operation) -> Response | None:
         if operation is Operation.HELP:
-            mount, inner = request.mount, request.inner
-            text = route.help() if mount is None or inner is None else inner.help(mount.entry.prefix)
-            return Answer({"help": text, "see_also": None}, bare=True)
+            mount, mount_route = request.mount, request.mount_route
+            text = route.help() if mount is None or mount_route is None else mount_route.help(mount.entry.prefix)
+            return Response({"help": text, "see_also": None}, bare=True)
         if not route.handlers:
             raise unsupported_path()
         handler = route.handlers.get(operation)
@@ -262,16 +268,16 @@ class Pipeline:
         response = await handler(self.core, request)
         if operation in _LISTS and request.acl is not None and (template := request.acl.shown(request.path)):
             response = await filtered(response, template, request.path, partial(self._sees, request.acl))
-        if route.form is Form.BARE:
+        if route.form is BodyFormat.BARE:
             if response is not None:
                 response.bare = True
-        elif route.form is Form.ENVELOPE and not route.any_fields:
+        elif route.form is BodyFormat.ENVELOPE and not route.any_fields:
             warn(response, operation, request.data, [item.name for item in route.parameters], request.params)
         if request.wrap_ttl and response is not None and not (response.bare or response.wrap_info):
             return await self._wrapped(response, request)
         return response
 
-    async def _wrapped(self, response: Answer, request: Request) -> Answer:
+    async def _wrapped(self, response: Response, request: Request) -> Response:
         try:
             wrapped = await self.core.unsealed().wrapping.wrap(response, request)
         except StorageError as error:
@@ -286,9 +292,9 @@ class Pipeline:
         """Whether the policies allow to read `path`, or to list it where it ends in "/"."""
         operation = Operation.LIST if path.endswith("/") else Operation.READ
         path = self.router.paths.canonical(path, final_slash=operation is Operation.LIST)
-        mount, inner, _ = self.core.unsealed().mounts.locate(path)
-        acl, path = as_judged(acl, path, mount, inner)
-        return acl.allows(operation, path, {}, sudo=operation in (inner or self.router.find(path)[0]).sudo)
+        mount, mount_route, _ = self.core.unsealed().mounts.locate(path)
+        acl, path = normalize_for_acl(acl, path, mount, mount_route)
+        return acl.allows(operation, path, {}, sudo=operation in (mount_route or self.router.find(path)[0]).sudo)
 
     def _normal(self, request: Request) -> str:
         """The canonical path, checked; listings always end in "/". Raises ApiError 400 for what can never be served."""
@@ -304,18 +310,18 @@ class Pipeline:
             raise ApiError(400, "cannot write to a path ending in '/'")
         return path
 
-    async def _known(self, opened: Unsealed, request: Request) -> Client | None:
+    async def _known(self, state: UnsealedState, request: Request) -> Client | None:
         """The caller, as far as the token goes. A token that this server does not know yet is looked for once more."""
-        if not request.token and request.asks is Token.OPTIONAL:
+        if not request.token and request.auth_requirement is AuthRequirement.OPTIONAL:
             return None
         try:
-            client = await opened.tokens.use(request.token, request.remote_addr, count=False)
+            client = await state.tokens.use(request.token, request.remote_addr, count=False)
         except Unavailable:  # the state that it would be in is being replaced
             client = None
         if client is None and request.token:
             await self._catch_up()
-            opened = await self.core.ready()
-            client = await opened.tokens.use(request.token, request.remote_addr, count=False)
+            state = await self.core.ready()
+            client = await state.tokens.use(request.token, request.remote_addr, count=False)
         if client is None:
             raise denied()
         return client
@@ -339,23 +345,25 @@ class Pipeline:
                     raise
             await asyncio.sleep(_POLL)
 
-    async def _admit(self, opened: Unsealed, request: Request, route: Route, *, current: bool) -> Client:
+    async def _admit(self, state: UnsealedState, request: Request, route: Route, *, current: bool) -> Client:
         """Count the use of the token where rights are needed, and ask the policies.
 
         `current`: what this node has applied is known to be current.
         """
         client = request.client
-        if client is None or client.entry.num_uses or not await opened.tokens.stands(client):
-            client = await opened.tokens.use(request.token, request.remote_addr, count=request.asks is Token.REQUIRED)
+        if client is None or client.entry.num_uses or not await state.tokens.stands(client):
+            client = await state.tokens.use(
+                request.token, request.remote_addr, count=request.auth_requirement is AuthRequirement.REQUIRED
+            )
         if client is None:  # its time is over since the head half
             raise denied()
-        acl = await self._permits(opened, request, route, client)
+        acl = await self._permits(state, request, route, client)
         if acl is None and not current:
             await self.core.storage.read_barrier()
-            acl = await self._permits(opened, request, route, client)
+            acl = await self._permits(state, request, route, client)
         if acl is None:
             if client.spent:
-                await opened.tokens.revoke(client.salted)
+                await state.tokens.revoke(client.salted)
             raise denied(by_policy=True)
         request.client, request.acl = client, acl
         return client
@@ -363,24 +371,24 @@ class Pipeline:
     async def _admit_here(self, request: Request, route: Route) -> None:
         """As `_admit`, on whatever server was asked: a standby judges by what it has applied, and a sealed one does nothing."""
         core = self.core
-        opened = core.opened
-        if opened is None:
+        state = core.unsealed_state
+        if state is None:
             return
         if core.is_active():
-            client = await self._admit(opened, request, route, current=False)
+            client = await self._admit(state, request, route, current=False)
             if client.spent:
-                await opened.tokens.revoke(client.salted)
+                await state.tokens.revoke(client.salted)
             return
         reads = request.operation in _READS  # a scrape comes every few seconds, and needs tokens and policies only
-        opened = await (core.ready() if reads else core.loaded(again=True))
-        known = await opened.tokens.use(request.token, request.remote_addr, count=False)
+        state = await (core.ready() if reads else core.loaded(again=True))
+        known = await state.tokens.use(request.token, request.remote_addr, count=False)
         if known is None and request.token and reads:
             with contextlib.suppress(StorageError):  # without a leader, what is applied here has to do
                 await self._catch_up()
-            known = await opened.tokens.use(request.token, request.remote_addr, count=False)
+            known = await state.tokens.use(request.token, request.remote_addr, count=False)
         if known is None:
             raise denied()
-        if await self._permits(opened, request, route, known) is None:
+        if await self._permits(state, request, route, known) is None:
             raise denied(by_policy=True)
         if known.entry.num_uses:  # each standby would allow as many uses again
             raise ApiError(
@@ -388,19 +396,25 @@ class Pipeline:
             )
         request.client = known
 
-    async def _permits(self, opened: Unsealed, request: Request, route: Route, client: Client) -> Acl | None:
+    async def _permits(self, state: UnsealedState, request: Request, route: Route, client: Client) -> Acl | None:
         """The caller's rights; None when they do not cover the request."""
-        acl = await opened.policies.acl(client.entry.policies)
+        acl = await state.policies.acl(client.entry.policies)
         operation = request.operation
-        if acl.root or request.asks is not Token.REQUIRED or operation is Operation.HELP:
+        if acl.root or request.auth_requirement is not AuthRequirement.REQUIRED or operation is Operation.HELP:
             return acl
         assert operation is not None
-        inner = request.inner
+        mount_route = request.mount_route
         rules, path = (
-            as_judged(acl, request.path, request.mount, inner) if inner and inner.caseless else (acl, request.path)
+            normalize_for_acl(acl, request.path, request.mount, mount_route)
+            if mount_route and mount_route.caseless
+            else (acl, request.path)
         )
-        exists = await meets(request, client) if operation is Operation.UPDATE and rules.asks(operation, path) else None
-        request.exists, row = exists, inner or route
+        exists = (
+            await existence_check(request, client)
+            if operation is Operation.UPDATE and rules.asks(operation, path)
+            else None
+        )
+        request.exists, row = exists, mount_route or route
         allowed = rules.allows(
             operation,
             path,
@@ -413,7 +427,7 @@ class Pipeline:
         return acl if allowed else None
 
 
-def status_of(response: Answer | None, request: Request) -> int:
+def status_of(response: Response | None, request: Request) -> int:
     """The HTTP status of a success, and of a read that found nothing."""
     if response is None:
         return 404 if request.operation in _READS else 204

@@ -9,8 +9,8 @@ from dataclasses import dataclass
 from functools import lru_cache
 from typing import Any
 
-from holdfast.eventloop.time_slice import Turns
-from holdfast.logical.response import Answer, ApiError
+from holdfast.eventloop.time_slice import TimeSlicer
+from holdfast.logical.response import ApiError, Response
 
 # A minus next to a brace, with white space behind it, takes the white space of the text beside the field away, as in Go.
 _SPACE = " \t\r\n"
@@ -115,13 +115,13 @@ def fits_page(data: MutableMapping[str, Any], longest: int, *, required: bool) -
     return True
 
 
-async def filtered(answer: Answer | None, template: str, path: str, sees: Callable[[str], bool]) -> Answer | None:
+async def filtered(answer: Response | None, template: str, path: str, sees: Callable[[str], bool]) -> Response | None:
     """`answer` of a listing with only those keys whose path `sees` allows."""
     data = answer.data if answer is not None else None
     if not isinstance(data, dict) or not isinstance(data.get("keys"), list):
         return answer
     kept = []
-    with Turns() as rest:
+    with TimeSlicer() as rest:
         for key in data["keys"]:
             await rest()  # a policy may have thousands of rules
             if sees(keys_path(template, path, key)):

@@ -19,7 +19,7 @@ from holdfast.core.policy.acl import Acl, Rule
 from holdfast.core.policy.hcl import PolicySyntaxError, decode
 from holdfast.core.policy.parser import parse_policy, read_policy
 from holdfast.core.upgrade_guard import SAFEGUARDS, needs_format
-from holdfast.eventloop.keyed_lock import Queues
+from holdfast.eventloop.keyed_lock import KeyedLock
 from holdfast.logical.response import ApiError
 from holdfast.storage.space_freeing import makes_room
 from holdfast.storage.types import ABSENT, EntryTooLarge, Item, PreconditionFailed, RaftMembership, Version
@@ -170,7 +170,7 @@ class PolicyStore:
         self._barrier = barrier
         self._cluster = cluster
         self._paths = paths
-        self._queues = Queues()  # of those who write a policy, by name
+        self._queues = KeyedLock()  # of those who write a policy, by name
         self._rules: dict[str, _Compiled] = {}
         self._parsing: dict[tuple[str, Version], asyncio.Task[_Compiled]] = {}
         self._logged: set[tuple[str, Version]] = set()

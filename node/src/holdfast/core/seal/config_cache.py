@@ -8,14 +8,14 @@ import contextlib
 import logging
 from collections.abc import Callable
 
-from holdfast.seals.registry import SHARED
+from holdfast.seals.registry import SHAMIR
 from holdfast.seals.types import RECOVERY_CONFIG_KEY, SEAL_CONFIG_KEY, SealConfig, SealError
 from holdfast.storage.types import Item, Storage, StorageError
 
 _POLL = 0.1  # seconds between two looks for a state that is on its way, or for storage that does not answer
 
 
-class Known:
+class SealConfigCache:
     """The seal configuration as it was last read. `stored`: there is one, readable or not; `config`: None for neither.
 
     `holders`: how many shares its keepers have, and need: those that unseal or, with auto-unseal, the recovery shares.
@@ -41,7 +41,7 @@ class Known:
                 break
         self.stored = item is not None
         self.config = self.holders = self._read(item, 1)
-        if self.config is not None and self.config.type != SHARED:
+        if self.config is not None and self.config.type != SHAMIR:
             self.holders = self._read(recovery, 0)
 
     def _read(self, item: Item | None, least: int) -> SealConfig | None:

@@ -11,7 +11,7 @@ from dataclasses import dataclass, field
 from holdfast.auth.token.entry import random_text, root_entry
 from holdfast.auth.token.store import TokenStore
 from holdfast.barrier.memory import Key
-from holdfast.core.seal.key_holders import Keyholders
+from holdfast.core.seal.key_holders import KeyHolders
 from holdfast.core.seal.shares import ShareCollector, check_length
 from holdfast.logical.response import ApiError
 from holdfast.seals import pgp
@@ -45,7 +45,7 @@ class Progress:
 class RootGeneration:
     """At most one attempt at a time. It is in the leader's memory only, and ends with its term."""
 
-    def __init__(self, keyholders: Keyholders, tokens: TokenStore) -> None:
+    def __init__(self, keyholders: KeyHolders, tokens: TokenStore) -> None:
         self._keyholders = keyholders
         self._tokens = tokens
         self._attempt: Attempt | None = None

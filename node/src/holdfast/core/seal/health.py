@@ -8,8 +8,8 @@ import logging
 import time
 
 from holdfast.barrier.memory import wipe
-from holdfast.core.seal.configured import OwnSeals
-from holdfast.seals.registry import SHARED
+from holdfast.core.seal.configured import ConfiguredSeals
+from holdfast.seals.registry import SHAMIR
 from holdfast.seals.types import SEAL_CONFIG_KEY, UNSEAL_KEYS_KEY, SealConfig, SealError
 from holdfast.storage.types import Storage, StorageError
 
@@ -19,7 +19,7 @@ _HEALTHY, _FAILING = 30.0, 5.0  # seconds between two tests
 class SealHealth:
     """Runs from `start` to `stop`, on leaders and standbys alike."""
 
-    def __init__(self, storage: Storage, seals: OwnSeals, logger: logging.Logger) -> None:
+    def __init__(self, storage: Storage, seals: ConfiguredSeals, logger: logging.Logger) -> None:
         self._storage = storage
         self._seals = seals
         self._logger = logger
@@ -60,7 +60,7 @@ class SealHealth:
     async def _test(self) -> None:
         """Do what a restart and a snapshot need. Raises SealError and StorageError."""
         config, root_key = await self._storage.get(SEAL_CONFIG_KEY), await self._storage.get(UNSEAL_KEYS_KEY)
-        if config is None or root_key is None or (kind := SealConfig.from_bytes(config.value).type) == SHARED:
+        if config is None or root_key is None or (kind := SealConfig.from_bytes(config.value).type) == SHAMIR:
             return
         seal = await self._seals.usable(kind)
         await self._seals.check_files(kind)

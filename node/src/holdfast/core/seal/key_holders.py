@@ -7,16 +7,16 @@ from collections.abc import Awaitable, Callable
 
 from holdfast.barrier.memory import Key
 from holdfast.logical.response import ApiError
-from holdfast.seals.registry import SHARED, seal_of_shares
+from holdfast.seals.registry import SHAMIR, seal_of_shares
 from holdfast.seals.types import (
     RECOVERY_CONFIG_KEY,
     RECOVERY_KEY_KEY,
     SEAL_CONFIG_KEY,
     UNSEAL_KEYS_KEY,
     Seal,
-    SealAway,
     SealConfig,
     SealError,
+    SealUnavailable,
     open_root_key,
 )
 from holdfast.storage.types import Storage
@@ -25,7 +25,7 @@ _WRONG = "these shares do not make this cluster's key; begin again with the firs
 _NOBODY = "this cluster has no recovery shares, so nobody can prove to hold enough of them"
 
 
-class Keyholders:
+class KeyHolders:
     """Of the cluster in `storage`; `seal` is its current seal. What is asked is read anew, for a rekey or a restore may have been."""
 
     def __init__(self, storage: Storage, seal: Callable[[], Awaitable[Seal]]) -> None:
@@ -35,7 +35,7 @@ class Keyholders:
     async def unseal(self) -> bool:
         """Whether the shares are those that unseal; recovery shares do not."""
         item = await self._storage.get(SEAL_CONFIG_KEY)
-        return item is not None and _config(item.value).type == SHARED
+        return item is not None and _config(item.value).type == SHAMIR
 
     async def config(self) -> SealConfig:
         """How many shares there are, and how many are needed. Raises ApiError 400 where there are none, and StorageError."""
@@ -70,7 +70,7 @@ class Keyholders:
             raise ApiError(400, _NOBODY)
         try:
             return Key(await (await self._seal()).unwrap(stored.value))
-        except SealAway:
+        except SealUnavailable:
             raise
         except SealError as error:
             raise ApiError(500, f"the seal does not open the recovery key: {error}") from None

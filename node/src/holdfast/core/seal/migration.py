@@ -16,10 +16,10 @@ from typing import NamedTuple
 from holdfast.barrier.barrier import Barrier
 from holdfast.barrier.keyring import Keyring
 from holdfast.barrier.memory import Key
-from holdfast.core.seal.configured import OwnSeals
-from holdfast.core.seal.rotation import DataKeys
+from holdfast.core.seal.configured import ConfiguredSeals
+from holdfast.core.seal.rotation import KeyRotation
 from holdfast.core.upgrade_guard import OTHER_KEYS
-from holdfast.seals.registry import SHARED, seal_of_shares
+from holdfast.seals.registry import SHAMIR, seal_of_shares
 from holdfast.seals.types import (
     RECOVERY_CONFIG_KEY,
     RECOVERY_KEY_KEY,
@@ -37,7 +37,7 @@ _PAUSE = 1.0  # seconds between two looks whether what it waits for has come
 _READ = (SEAL_CONFIG_KEY, UNSEAL_KEYS_KEY, RECOVERY_CONFIG_KEY, RECOVERY_KEY_KEY, SEAL_KEY_KEY)
 
 
-class _NotYet(Exception):
+class _NotReady(Exception):
     """What has to happen first."""
 
 
@@ -49,15 +49,15 @@ class _NewSeal(NamedTuple):
     unseal_key: Key | None
 
 
-class SealChange:
+class SealMigration:
     """Of an unsealed server. `agreed`: its operators have unsealed it for a change to another kind of seal (`migrate`)."""
 
     def __init__(
         self,
         storage: Storage,
         barrier: Barrier,
-        data_keys: DataKeys,
-        seals: OwnSeals,
+        data_keys: KeyRotation,
+        seals: ConfiguredSeals,
         cluster: RaftMembership | None,
         logger: logging.Logger,
         *,
@@ -77,7 +77,7 @@ class SealChange:
         while True:
             try:
                 return await self._once()
-            except (_NotYet, SealError) as error:
+            except (_NotReady, SealError) as error:
                 if str(error) != told:
                     told = str(error)
                     self._logger.warning("the seal is not changed yet: %s", told)
@@ -91,18 +91,18 @@ class SealChange:
             return
         config, kind = SealConfig.from_bytes(stored[SEAL_CONFIG_KEY].value), self._seals.kind
         if config.type == kind:
-            if kind == SHARED or await self._current(stored):
+            if kind == SHAMIR or await self._current(stored):
                 return
         elif not (self._agreed and self._seals.changes_from(config.type)):
             return
         self._wait_for_the_others()
-        seal, puts, unseal_key = await (self._to_shares(stored) if kind == SHARED else self._to_auto(stored, config))
+        seal, puts, unseal_key = await (self._to_shares(stored) if kind == SHAMIR else self._to_auto(stored, config))
 
         async def values(keyring: Keyring) -> dict[str, bytes]:
             inside = {SEAL_KEY_KEY: keyring.encrypt(SEAL_KEY_KEY, unseal_key)} if unseal_key is not None else {}
             return {**puts, **inside, UNSEAL_KEYS_KEY: await seal_root_key(seal, keyring.root_key)}
 
-        unused = (RECOVERY_CONFIG_KEY, RECOVERY_KEY_KEY) if kind == SHARED else (SEAL_KEY_KEY, RECOVERY_KEY_KEY)
+        unused = (RECOVERY_CONFIG_KEY, RECOVERY_KEY_KEY) if kind == SHAMIR else (SEAL_KEY_KEY, RECOVERY_KEY_KEY)
         before = {key: stored[key].version if key in stored else ABSENT for key in _READ}
         why = "the seal has a new key" if config.type == kind else "the seal was migrated"
         await self._data_keys.change(
@@ -111,7 +111,7 @@ class SealChange:
         await self._data_keys.settle()
         what = f"its new key {self._mark()}" if config.type == kind else f"the seal {kind}, instead of {config.type}"
         self._logger.info("the root key is protected by %s", what)
-        if kind == SHARED:
+        if kind == SHAMIR:
             self._logger.warning(
                 "the recovery keys are the unseal keys now, and the old seal can read them from an old snapshot: "
                 "run a rekey to shut the old seal out"
@@ -130,12 +130,12 @@ class SealChange:
         if self._cluster is None:
             return
         if self._cluster.format < OTHER_KEYS:
-            raise _NotYet("the upgrade has to be finished first (holdfast operator raft finish-upgrade)")
+            raise _NotReady("the upgrade has to be finished first (holdfast operator raft finish-upgrade)")
         state = self._cluster.autopilot_state()
         able = {server.node_id for server in state.servers if self._mark() in server.seals} if state else set()
         lacking = sorted(server.node_id for server in self._cluster.servers() if server.node_id not in able)
         if lacking:
-            raise _NotYet(
+            raise _NotReady(
                 f"{', '.join(lacking)} cannot open {self._mark()} yet: give each of these servers the seal block of this one and "
                 "restart it, or remove it from the cluster"
             )
@@ -143,7 +143,7 @@ class SealChange:
     async def _to_auto(self, stored: Mapping[str, Item], config: SealConfig) -> _NewSeal:
         """The keepers of the unseal shares keep recovery shares then, and those of recovery shares keep them."""
         seal = await self._seals.usable(self._seals.kind)
-        if config.type == SHARED:
+        if config.type == SHAMIR:
             holders, key = config, await self._barrier.secret(SEAL_KEY_KEY)
         else:
             holders, key = _holders(stored), await self._recovery_key(stored, await self._seals.usable(config.type))
@@ -159,7 +159,7 @@ class SealChange:
         old = SealConfig.from_bytes(stored[SEAL_CONFIG_KEY].value)
         key = await self._recovery_key(stored, await self._seals.usable(old.type))
         if key is None:
-            raise _NotYet("there are no recovery shares, which would become the unseal shares: make some first")
+            raise _NotReady("there are no recovery shares, which would become the unseal shares: make some first")
         return _NewSeal(seal_of_shares(key), {SEAL_CONFIG_KEY: _holders(stored).to_bytes()}, key)
 
     async def _recovery_key(self, stored: Mapping[str, Item], seal: Seal) -> Key | None:

@@ -21,8 +21,8 @@ from holdfast.barrier.barrier import Barrier
 from holdfast.barrier.keyring import BarrierError, Keyring
 from holdfast.barrier.memory import Buffer, Key
 from holdfast.core.seal import rekey_response
-from holdfast.core.seal.key_holders import Keyholders
-from holdfast.core.seal.rotation import DataKeys
+from holdfast.core.seal.key_holders import KeyHolders
+from holdfast.core.seal.rotation import KeyRotation
 from holdfast.core.seal.shares import ShareCollector, check_length
 from holdfast.logical.response import ApiError, client_gone
 from holdfast.seals import pgp
@@ -49,7 +49,7 @@ _KEPT = ("shares", "nonce", "fingerprints", "backup", "digest")  # the fields of
 
 
 @dataclass(frozen=True, slots=True)
-class Wanted:
+class RekeyConfig:
     """The new shares: how many, for whom (`pgp_keys`, base64), and whether they are shown before they count (`verify`)."""
 
     shares: int
@@ -86,7 +86,7 @@ class Attempt:
     `backup` is stored only when those shares become valid.
     """
 
-    wanted: Wanted
+    wanted: RekeyConfig
     unseal: bool
     fingerprints: list[str]
     nonce: str = field(default_factory=lambda: str(uuid.uuid4()))
@@ -98,7 +98,7 @@ class Attempt:
 
 
 @dataclass(frozen=True, slots=True)
-class Made:
+class RekeyResult:
     """The result of an attempt: its new shares in hex, encrypted if that was asked for. There are none for a new root key.
 
     `verification`: the nonce with which they have to be shown. `certain`: they are valid, or will be once they were shown.
@@ -114,7 +114,7 @@ class Made:
     certain: bool = True
 
     @classmethod
-    def of(cls, attempt: Attempt, shares: Sequence[bytes], key: Key | None = None) -> Made:
+    def of(cls, attempt: Attempt, shares: Sequence[bytes], key: Key | None = None) -> RekeyResult:
         """Return the result of `attempt`."""
         texts = [share.hex() for share in shares]
         return cls(
@@ -122,10 +122,10 @@ class Made:
         )
 
 
-async def made_before(storage: Storage, share: Key, nonce: str) -> Made | None:
+async def made_before(storage: Storage, share: Key, nonce: str) -> RekeyResult | None:
     """Return the result of the last rekey if this share and nonce completed it. Raises StorageError."""
     stored: dict[str, Any] | None = await rekey_response.read(storage, share, nonce)
-    return None if stored is None else Made(*(stored[name] for name in _KEPT))
+    return None if stored is None else RekeyResult(*(stored[name] for name in _KEPT))
 
 
 class Rekey:
@@ -138,8 +138,8 @@ class Rekey:
     def __init__(
         self,
         storage: Storage,
-        keyholders: Keyholders,
-        data_keys: DataKeys,
+        keyholders: KeyHolders,
+        data_keys: KeyRotation,
         barrier: Barrier,
         seal: Callable[[], Awaitable[Seal]],
         *,
@@ -166,7 +166,7 @@ class Rekey:
                 return 0
             raise
 
-    async def begin(self, wanted: Wanted, gone: Callable[[], bool], *, known: bool = False) -> Made | None:
+    async def begin(self, wanted: RekeyConfig, gone: Callable[[], bool], *, known: bool = False) -> RekeyResult | None:
         """Begin an attempt. `known`: a token permits it; the first recovery shares need no others then, and are returned.
 
         Raises ApiError 400.
@@ -181,7 +181,7 @@ class Rekey:
                     400,
                     "pgp_keys, backup and require_verification are for shares, and with auto-unseal there are none here",
                 )
-            wanted = Wanted(1, 1)
+            wanted = RekeyConfig(1, 1)
         wanted.check()
         fingerprints = await asyncio.to_thread(_fingerprints, wanted.pgp_keys)
         async with self._one_at_a_time:
@@ -212,7 +212,7 @@ class Rekey:
             attempt.shown.reset()
             attempt.key = None
 
-    async def add(self, share: Key, nonce: str, gone: Callable[[], bool]) -> Made | None:
+    async def add(self, share: Key, nonce: str, gone: Callable[[], bool]) -> RekeyResult | None:
         """Take one of the present shares; with the last one that is needed the new ones are made.
 
         A repeat of that last request returns the same shares. `gone` tells whether the client has closed its connection.
@@ -309,12 +309,12 @@ class Rekey:
             raise ApiError(400, "no rotation in progress")
         return self.attempt
 
-    async def _make(self, attempt: Attempt, last: Key | None, gone: Callable[[], bool]) -> Made:
+    async def _make(self, attempt: Attempt, last: Key | None, gone: Callable[[], bool]) -> RekeyResult:
         """Make the new shares. `last` is the share that has completed the attempt."""
         wanted = attempt.wanted
         if not (attempt.unseal or self._recovery):
             await self._store(attempt, None)
-            return Made.of(attempt, [])
+            return RekeyResult.of(attempt, [])
         key = Key.random(KEY_SIZE)
         shares = await asyncio.to_thread(shamir.split_key, key, wanted.shares, wanted.threshold)
         if wanted.pgp_keys:
@@ -326,8 +326,8 @@ class Rekey:
                 attempt.backup = json.dumps({"Nonce": attempt.nonce, "Keys": kept}).encode()
         if wanted.verify:
             attempt.key, attempt.verification = key, str(uuid.uuid4())
-            return Made.of(attempt, shares)
-        made = Made.of(attempt, shares, key)
+            return RekeyResult.of(attempt, shares)
+        made = RekeyResult.of(attempt, shares, key)
         fields = {name: getattr(made, name) for name in _KEPT}
         response = rekey_response.encrypt(fields, last, attempt.nonce) if last is not None else b""
         try:

@@ -27,7 +27,7 @@ _GRACE = 120.0  # seconds for which all servers must have been here since a rota
 _LONGEST = 86_400.0  # seconds after a rotation when it is removed in any case
 
 
-class DataKeys:
+class KeyRotation:
     """`cluster`: the servers that have to follow, where they are known."""
 
     def __init__(

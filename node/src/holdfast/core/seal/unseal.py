@@ -12,14 +12,14 @@ from collections.abc import Awaitable, Callable
 from holdfast.barrier.keyring import KEYRING_KEY, BarrierError, Keyring
 from holdfast.barrier.memory import Key
 from holdfast.core.errors import translate
-from holdfast.core.seal.config_cache import Known
-from holdfast.core.seal.configured import OwnSeals
-from holdfast.core.seal.key_holders import Keyholders
+from holdfast.core.seal.config_cache import SealConfigCache
+from holdfast.core.seal.configured import ConfiguredSeals
+from holdfast.core.seal.key_holders import KeyHolders
 from holdfast.core.seal.shares import ShareCollector
 from holdfast.core.upgrade_guard import OTHER_KEYS, needs_format
 from holdfast.logical.response import ApiError
-from holdfast.seals.registry import SHARED, seal_of_shares
-from holdfast.seals.types import UNSEAL_KEYS_KEY, Seal, SealAway, SealConfig, SealError, open_root_key
+from holdfast.seals.registry import SHAMIR, seal_of_shares
+from holdfast.seals.types import UNSEAL_KEYS_KEY, Seal, SealConfig, SealError, SealUnavailable, open_root_key
 from holdfast.storage.types import Backend, HighAvailability, RaftMembership, StorageError
 
 WRONG_SHARES = "unable to retrieve stored keys: invalid key: failed to decrypt keys from storage"
@@ -40,13 +40,15 @@ _STANDS = 10.0  # seconds without anything new after which the data of a cluster
 POLL = 0.05
 
 
-class Opener:
+class Unsealer:
     """How a sealed server comes to the seal that opens its data: by itself with auto-unseal, or with the shares that are entered.
 
     `trouble`: why it stays sealed although nobody has to enter anything, "" else.
     """
 
-    def __init__(self, storage: Backend, seals: OwnSeals, known: Known, logger: logging.Logger) -> None:
+    def __init__(
+        self, storage: Backend, seals: ConfiguredSeals, known: SealConfigCache, logger: logging.Logger
+    ) -> None:
         self._storage = storage
         self._seals = seals
         self._known = known
@@ -84,7 +86,7 @@ class Opener:
                 self.trouble = _CHANGING if self.changing else ""
                 reason = self.trouble
             except (
-                SealAway
+                SealUnavailable
             ) as error:  # it may name files and addresses, which are not for everybody who asks for the status
                 reason, self.trouble = str(error), f"its seal {self._seals.kind} cannot be used now; its log says why"
             except (ApiError, SealError) as error:
@@ -98,7 +100,7 @@ class Opener:
     async def by_itself(self) -> Seal | None:
         """The seal, None where operators have to enter shares. Raises SealError."""
         config = self._known.config
-        if config is None or config.type == SHARED or self.changing:
+        if config is None or config.type == SHAMIR or self.changing:
             return None
         return await self._seals.usable(config.type)
 
@@ -107,7 +109,7 @@ class Opener:
 
         Recovery shares open nothing: they have the seal asked again, which an operator has closed or is about to change.
         """
-        shared = config.type == SHARED
+        shared = config.type == SHAMIR
         holders = config if shared else self._known.holders
         if holders is None or not holders.shares:
             raise ApiError(400, _NO_CHANGE if self.changing else _NO_SHARES)
@@ -125,7 +127,7 @@ class Opener:
         async def current() -> Seal:
             return seal
 
-        await Keyholders(self._storage, current).prove(key)
+        await KeyHolders(self._storage, current).prove(key)
         return seal
 
 
@@ -140,7 +142,7 @@ async def open_keyring(storage: Backend, used: Seal) -> Keyring:
         raise ApiError(503, "the cluster's data has not arrived here yet; try again")
     try:
         root_key = await open_root_key(used, stored.value)
-    except SealAway:
+    except SealUnavailable:
         raise
     except SealError as error:
         raise ApiError(400, f"{WRONG_SHARES}: {error}") from None
@@ -162,7 +164,7 @@ async def open_arriving(
             return await unseal()
         except (
             ApiError,
-            SealAway,
+            SealUnavailable,
         ):  # the seal is right: what is here is from before a restore, which the log has further on
             applied = cluster.applied_index if cluster is not None else seen
             if applied != seen:

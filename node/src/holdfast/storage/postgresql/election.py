@@ -22,7 +22,7 @@ from holdfast.storage.postgresql.failures import reason
 from holdfast.storage.postgresql.settings import PostgresSettings
 from holdfast.storage.postgresql.statements import Statements
 from holdfast.storage.postgresql.table import process_name
-from holdfast.storage.types import Body, Event, ForwardHandler, Leader, NotCarried
+from holdfast.storage.types import Body, Event, ForwardHandler, ForwardingUnsupported, Leader
 
 log = logging.getLogger("holdfast.storage.postgresql")
 
@@ -126,7 +126,7 @@ class Election:
 
     async def forward(self, head: bytes, body: Body, time_left: float | None) -> tuple[bytes, Body]:
         """See `HighAvailability.forward`."""
-        raise NotCarried("servers with ha_enabled do not talk to each other")
+        raise ForwardingUnsupported("servers with ha_enabled do not talk to each other")
 
     def on_forward(self, handler: ForwardHandler) -> None:
         """See `HighAvailability.on_forward`: nothing is ever sent on."""

@@ -10,7 +10,7 @@ from dataclasses import replace
 from itertools import combinations
 
 from holdfast.consensus.raft import autopilot as pure
-from holdfast.consensus.replica.peer_health import Watch
+from holdfast.consensus.replica.peer_health import PeerHealth
 from holdfast.consensus.replica.replica import Replica
 from holdfast.consensus.types import Role
 from holdfast.eventloop import clock
@@ -41,7 +41,7 @@ class Autopilot:
         self._since = self._began = self._ended = now
         self._silent = {}
 
-    def _settings(self, watch: Watch) -> pure.Settings:
+    def _settings(self, watch: PeerHealth) -> pure.Settings:
         config = self.config
         return pure.Settings(
             config.cleanup_dead_servers,
@@ -53,7 +53,7 @@ class Autopilot:
             watch.election_timeout,
         )
 
-    def _observe(self, watch: Watch) -> Mapping[str, pure.Health]:
+    def _observe(self, watch: PeerHealth) -> Mapping[str, pure.Health]:
         """Health of the others; notes since when each is well."""
         rules = self._settings(watch)
         for peer, health in watch.health().items():
@@ -143,7 +143,7 @@ class Autopilot:
             return True
         return False
 
-    def _note_links(self, watch: Watch) -> None:
+    def _note_links(self, watch: PeerHealth) -> None:
         """Log which voters have lost each other; the leader's own links are logged by its transport."""
         apart = (
             frozenset(self._pairs_apart(watch)) if clock.now() - self._since > _ALIVE else frozenset[tuple[str, str]]()
@@ -153,7 +153,7 @@ class Autopilot:
             log.warning("two voters have no connection to each other", extra={"fields": fields})
         self._apart = apart
 
-    def _pairs_apart(self, watch: Watch) -> list[tuple[str, str]]:
+    def _pairs_apart(self, watch: PeerHealth) -> list[tuple[str, str]]:
         here = sorted(v for v in watch.configuration.voters if v == self._node_id or watch.connected(v))
         return [pair for pair in combinations(here, 2) if not watch.linked(*pair)]
 

@@ -9,12 +9,12 @@ from typing import Any
 
 from holdfast.consensus import types as t
 from holdfast.consensus.replica.replica import Replica
-from holdfast.eventloop.time_slice import Turns
+from holdfast.eventloop.time_slice import TimeSlicer
 from holdfast.state.machine import ReplacingError
 from holdfast.storage.directory import DataLock
 from holdfast.storage.raft.failures import translate
 from holdfast.storage.raft.leadership import Leadership
-from holdfast.storage.raft.lifecycle import Life, exit_now
+from holdfast.storage.raft.lifecycle import RaftLifecycle, exit_now
 from holdfast.storage.raft.membership import Membership
 from holdfast.storage.raft.requests import Requests
 from holdfast.storage.raft.settings import RaftSettings
@@ -56,7 +56,7 @@ class RaftStorage:
         """`lock`: on the data directory; it is released when the storage has stopped."""
         self.settings = settings
         self._lock = lock
-        self._life = Life(settings, on_fatal)
+        self._life = RaftLifecycle(settings, on_fatal)
         requests = Requests(self._life)
         self.high_availability = Leadership(self._life, requests)
         self.membership = Membership(self._life, requests)
@@ -124,7 +124,7 @@ class RaftStorage:
     async def list(self, prefix: str, after: str = "", limit: int = 0) -> list[str]:
         """See `Storage.list`; up to PAGE children are of one moment."""
         found: list[str] = []
-        with Turns() as rest:
+        with TimeSlicer() as rest:
             while True:
                 wanted = min(PAGE, limit - len(found)) if limit else PAGE
                 try:

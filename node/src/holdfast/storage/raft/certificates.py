@@ -16,9 +16,9 @@ from holdfast.consensus import types as t
 from holdfast.consensus.replica.replica import Replica
 from holdfast.consensus.transport.transport import TransportError
 from holdfast.storage.raft.failures import translated
-from holdfast.storage.raft.lifecycle import Life
+from holdfast.storage.raft.lifecycle import RaftLifecycle
 from holdfast.storage.raft.requests import Requests
-from holdfast.storage.types import Event, Holding, StorageError
+from holdfast.storage.types import CertificateFingerprints, Event, StorageError
 
 log = logging.getLogger("holdfast.storage.raft")
 
@@ -33,14 +33,14 @@ def _nobody(_node_id: str, _request: str) -> str:
 class Certificates:
     """Both parts: that of each server, and the leader's."""
 
-    def __init__(self, life: Life, requests: Requests) -> None:
+    def __init__(self, life: RaftLifecycle, requests: Requests) -> None:
         self._life = life
         self._requests = requests
         self._replica: Replica | None = None
         self._followed: tuple[str, ...] = ()  # CAs with which there is nothing to do any more
         self._round: asyncio.Task[None] | None = None
         self._told = ""
-        self._holdings: dict[str, Holding] = {}
+        self._holdings: dict[str, CertificateFingerprints] = {}
         self._sign: Callable[[str, str], str] = _nobody
         requests.on(_VERB, self._hear)
         life.attend(self)
@@ -52,7 +52,7 @@ class Certificates:
         """See `PortCertificates.trusted`."""
         return self._replica.configuration.ca if self._replica is not None else ()
 
-    def holdings(self) -> Mapping[str, Holding]:
+    def holdings(self) -> Mapping[str, CertificateFingerprints]:
         """See `PortCertificates.holdings`."""
         return self._holdings
 
@@ -70,7 +70,7 @@ class Certificates:
 
     async def _hear(self, peer: str, arguments: list[Any]) -> str:
         trusted, issuer, request, *_ = arguments
-        self._holdings[peer] = Holding(tuple(map(str, trusted)), str(issuer))
+        self._holdings[peer] = CertificateFingerprints(tuple(map(str, trusted)), str(issuer))
         return self._sign(peer, str(request))
 
     # -- every server's part

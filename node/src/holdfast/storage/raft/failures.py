@@ -15,7 +15,7 @@ T = TypeVar("T")
 _KINDS: tuple[tuple[type[t.ConsensusError], type[StorageError]], ...] = (
     (t.NotLeaderError, NotLeader),
     (t.UnknownOutcomeError, OutcomeUnknown),
-    (t.NoRoomError, NoSpace),
+    (t.NoSpaceError, NoSpace),
     (t.RefusedError, MembershipRefused),
 )
 

@@ -13,15 +13,15 @@ import logging
 from typing import Any
 
 from holdfast.consensus.replica.replica import Replica
-from holdfast.consensus.transport.stream_client import Answer, Pool
+from holdfast.consensus.transport.stream_client import Pool, ResponseBody
 from holdfast.consensus.transport.stream_server import StreamServer
 from holdfast.consensus.transport.streams import StreamError
 from holdfast.consensus.transport.transport import REQUEST_TIMEOUT, TransportError
 from holdfast.consensus.types import NotLeaderError
 from holdfast.state.machine import ReplacingError
-from holdfast.storage.raft.lifecycle import Life
+from holdfast.storage.raft.lifecycle import RaftLifecycle
 from holdfast.storage.raft.requests import Requests
-from holdfast.storage.types import Body, ForwardHandler, NotLeader, OutcomeUnknown, Unavailable, Whole
+from holdfast.storage.types import Body, BufferedBody, ForwardHandler, NotLeader, OutcomeUnknown, Unavailable
 
 READ_INDEX, SMALL = "read_index", "forward"
 _SMALL = 32_768  # bytes of head and body together
@@ -39,7 +39,7 @@ class _Body:
 
     __slots__ = ("_answer", "_leader")
 
-    def __init__(self, answer: Answer, leader: str) -> None:
+    def __init__(self, answer: ResponseBody, leader: str) -> None:
         self._answer = answer
         self._leader = leader
 
@@ -60,7 +60,7 @@ class _Body:
 class Forwarding:
     """Both ends: asks the leader this server follows, and runs `handler` for the members when this server leads."""
 
-    def __init__(self, life: Life, requests: Requests) -> None:
+    def __init__(self, life: RaftLifecycle, requests: Requests) -> None:
         self.handler: ForwardHandler | None = None
         self._life = life
         self._requests = requests
@@ -89,7 +89,12 @@ class Forwarding:
     async def forward(self, head: bytes, body: Body, time_left: float | None) -> tuple[bytes, Body]:
         """See `HighAvailability.forward`."""
         leader, replica = self._follows(), self._life.need()
-        if isinstance(body, Whole) and body.piece and len(head) + len(body.piece) <= _SMALL and replica.leader_answers:
+        if (
+            isinstance(body, BufferedBody)
+            and body.piece
+            and len(head) + len(body.piece) <= _SMALL
+            and replica.leader_answers
+        ):
             return await self._forward_small(leader, head, body.piece, time_left)
         pool = self._pools.get(leader)
         if pool is None:
@@ -114,7 +119,7 @@ class Forwarding:
             raise NotLeader(f"the leader {leader} could not be reached: {error}") from None
         if not done:
             raise NotLeader(str(answer)) if done is False else OutcomeUnknown(str(answer))
-        return answer[0], Whole(answer[1])
+        return answer[0], BufferedBody(answer[1])
 
     def _follows(self) -> str:
         replica = self._replica
@@ -217,7 +222,7 @@ class Forwarding:
         answer, limit = bytearray(), asyncio.timeout(time_left)  # nobody waits any more then
         try:
             async with limit:
-                answer_head, body = await self.handler(head, Whole(piece))
+                answer_head, body = await self.handler(head, BufferedBody(piece))
                 async for part in body:
                     answer += part
         except NotLeader:  # nothing was done

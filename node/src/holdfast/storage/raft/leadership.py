@@ -11,7 +11,7 @@ from holdfast.consensus import types as t
 from holdfast.consensus.replica.replica import Replica
 from holdfast.storage.raft.failures import translated
 from holdfast.storage.raft.forwarding import Forwarding
-from holdfast.storage.raft.lifecycle import Life
+from holdfast.storage.raft.lifecycle import RaftLifecycle
 from holdfast.storage.raft.requests import Requests
 from holdfast.storage.types import Body, Event, ForwardHandler, Leader
 
@@ -23,7 +23,7 @@ _HOLD_OFF = 10.0  # seconds without a campaign after step-down (reference/api.md
 class Leadership:
     """Implements `HighAvailability`."""
 
-    def __init__(self, life: Life, requests: Requests) -> None:
+    def __init__(self, life: RaftLifecycle, requests: Requests) -> None:
         self.node_id = life.settings.node_id
         self._life = life
         self._forwarding = Forwarding(life, requests)

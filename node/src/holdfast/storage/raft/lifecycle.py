@@ -40,7 +40,7 @@ async def _refuse(_peer: str, _body: bytes) -> bytes:
     raise NotLeader("this server does not accept requests")
 
 
-class Attendant(Protocol):
+class ReplicaListener(Protocol):
     """Works with the replica while there is one."""
 
     def attach(self, replica: Replica) -> None:
@@ -56,10 +56,10 @@ class Attendant(Protocol):
         """Called a few times a second."""
 
 
-class Life:
+class RaftLifecycle:
     """`replica` is there while this server is in a cluster.
 
-    `serve` answers requests of other servers; `tend` is called a few times a second while Raft runs.
+    `serve` answers requests of other servers; `periodic` is called a few times a second while Raft runs.
     """
 
     def __init__(self, settings: RaftSettings, on_fatal: Callable[[str], None]) -> None:
@@ -67,9 +67,9 @@ class Life:
         self.replica: Replica | None = None
         self.eligible = False
         self.serve: Callable[[str, bytes], Awaitable[bytes]] = _refuse
-        self.tend: Callable[[Replica], Awaitable[None]] = _nothing
+        self.periodic: Callable[[Replica], Awaitable[None]] = _nothing
         self._on_fatal = on_fatal
-        self._attendants: list[Attendant] = []
+        self._attendants: list[ReplicaListener] = []
         self._listeners: list[Callable[[Event], None]] = []
         self._sockets: list[socket.socket] = []  # of the cluster port, until Raft runs
         self._task: asyncio.Task[None] | None = None
@@ -95,7 +95,7 @@ class Life:
         """True when this server leads and its state is complete."""
         return self.replica is not None and self.replica.leads
 
-    def attend(self, attendant: Attendant) -> None:
+    def attend(self, attendant: ReplicaListener) -> None:
         """From now on `attendant` follows the replica."""
         self._attendants.append(attendant)
 
@@ -216,7 +216,7 @@ class Life:
                 self.replica.look()
                 for attendant in self._attendants:
                     attendant.look()
-                await self.tend(self.replica)
+                await self.periodic(self.replica)
 
     async def bootstrap(self, identity: Identity) -> None:
         """See `RaftMembership.bootstrap`. What an initialisation that never finished left behind is replaced."""

@@ -19,7 +19,7 @@ from holdfast.eventloop import clock
 from holdfast.storage.raft.autopilot import Autopilot
 from holdfast.storage.raft.certificates import Certificates
 from holdfast.storage.raft.failures import translated
-from holdfast.storage.raft.lifecycle import Life
+from holdfast.storage.raft.lifecycle import RaftLifecycle
 from holdfast.storage.raft.requests import NOT_LEADER, Requests
 from holdfast.storage.types import (
     AutopilotConfig,
@@ -40,7 +40,7 @@ _REMOVE, _DEMOTE = "remove", "demote"
 class Membership:
     """Implements `RaftMembership`."""
 
-    def __init__(self, life: Life, requests: Requests) -> None:
+    def __init__(self, life: RaftLifecycle, requests: Requests) -> None:
         self.node_id = life.settings.node_id
         self.cluster_addr = life.settings.cluster_addr
         self._life = life
@@ -50,7 +50,7 @@ class Membership:
         requests.on(_REMOVE, lambda _, arguments: self._remove_here(str(arguments[0])))
         requests.on(_DEMOTE, lambda _, arguments: self._demote_here(str(arguments[0])))
         life.subscribe(self._note_leadership)
-        life.tend = self._tend
+        life.periodic = self._tend
 
     # -- what is known
 

@@ -13,7 +13,7 @@ from typing import Any
 import msgpack
 
 from holdfast.consensus.transport.transport import REQUEST_TIMEOUT
-from holdfast.storage.raft.lifecycle import Life
+from holdfast.storage.raft.lifecycle import RaftLifecycle
 from holdfast.storage.types import NotLeader, OutcomeUnknown, StorageError
 
 log = logging.getLogger("holdfast.storage.raft")
@@ -27,7 +27,7 @@ Handler = Callable[
 class Requests:
     """The handlers by verb, and both ends of a request."""
 
-    def __init__(self, life: Life) -> None:
+    def __init__(self, life: RaftLifecycle) -> None:
         self._life = life
         self._handlers: dict[str, Handler] = {}
         life.serve = self._serve

@@ -16,7 +16,7 @@ from holdfast.consensus.wal.resource_errors import lacks_room
 from holdfast.state.leaves import DiscardedError, Frozen
 from holdfast.state.machine import ReplacingError
 from holdfast.storage.raft.failures import translated
-from holdfast.storage.raft.lifecycle import Life
+from holdfast.storage.raft.lifecycle import RaftLifecycle
 from holdfast.storage.types import NoSpace, Server, SnapshotSource, StorageError, Unavailable
 
 
@@ -51,7 +51,7 @@ class Source:
 class RaftSnapshots:
     """Implements `Snapshots`."""
 
-    def __init__(self, life: Life, servers: Callable[[], tuple[Server, ...]]) -> None:
+    def __init__(self, life: RaftLifecycle, servers: Callable[[], tuple[Server, ...]]) -> None:
         self._life = life
         self._servers = servers
 

@@ -13,7 +13,7 @@ from holdfast.hcl.block import Block
 from holdfast.hcl.errors import ConfigError
 from holdfast.hcl.read import Reader, scalars, unknown
 from holdfast.storage.directory import DataLock
-from holdfast.storage.member import RetryJoin, Surroundings
+from holdfast.storage.member import BackendContext, RetryJoin
 from holdfast.storage.types import Backend
 
 if TYPE_CHECKING:
@@ -42,7 +42,7 @@ class FileConfig:
         """See `StorageConfig.describe`."""
         return f"file (path: {self.path})"
 
-    def open(self, _: Surroundings) -> Backend:
+    def open(self, _: BackendContext) -> Backend:
         """Lock the directory. Raises StorageError."""
         from holdfast.storage.file import FileStorage
 

@@ -11,7 +11,7 @@ from typing import ClassVar
 from holdfast.hcl.block import Block
 from holdfast.hcl.read import unknown
 from holdfast.storage.inmem import InmemStorage
-from holdfast.storage.member import RetryJoin, Surroundings
+from holdfast.storage.member import BackendContext, RetryJoin
 
 
 @dataclass(frozen=True, slots=True)
@@ -27,7 +27,7 @@ class InmemConfig:
         """See `StorageConfig.describe`."""
         return "inmem"
 
-    def open(self, _: Surroundings) -> InmemStorage:
+    def open(self, _: BackendContext) -> InmemStorage:
         """See `StorageConfig.open`."""
         return InmemStorage()
 

@@ -13,7 +13,7 @@ from holdfast.hcl import values as v
 from holdfast.hcl.block import Block
 from holdfast.hcl.errors import ConfigError
 from holdfast.hcl.read import Reader, scalars, unknown
-from holdfast.storage.member import RetryJoin, Surroundings
+from holdfast.storage.member import BackendContext, RetryJoin
 from holdfast.storage.postgresql.settings import PostgresSettings
 from holdfast.storage.postgresql.statements import named, same_place
 from holdfast.storage.types import Backend, StorageError
@@ -79,7 +79,7 @@ class PostgresConfig:
 
         return self.table(leads_of(raft))
 
-    def open(self, surroundings: Surroundings) -> Backend:
+    def open(self, surroundings: BackendContext) -> Backend:
         """As `table`."""
         from holdfast.storage.database import Database
         from holdfast.storage.shared import Shared

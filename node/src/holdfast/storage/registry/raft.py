@@ -17,7 +17,7 @@ from holdfast.hcl.block import Block, as_blocks, from_plain
 from holdfast.hcl.errors import ConfigError
 from holdfast.hcl.read import Reader, scalars, unknown
 from holdfast.storage.directory import DataLock, checked_id, node_id_of
-from holdfast.storage.member import RetryJoin, Surroundings
+from holdfast.storage.member import BackendContext, RetryJoin
 from holdfast.storage.raft.settings import TRANSACTION, RaftSettings
 from holdfast.storage.types import Backend
 
@@ -85,11 +85,11 @@ class RaftConfig:
         """See `StorageConfig.describe`."""
         return f"raft (path: {self.path})"
 
-    def open(self, surroundings: Surroundings) -> Backend:
+    def open(self, surroundings: BackendContext) -> Backend:
         """Lock the data directory. Raises StorageError."""
         return self.open_raft(surroundings)
 
-    def open_raft(self, surroundings: Surroundings) -> RaftStorage:
+    def open_raft(self, surroundings: BackendContext) -> RaftStorage:
         """As `open`."""
         from holdfast.storage.raft.backend import RaftStorage  # pysyncobj is loaded only where Raft runs
 
@@ -100,7 +100,7 @@ class RaftConfig:
             lock.release()
             raise
 
-    def _settings(self, surroundings: Surroundings) -> RaftSettings:
+    def _settings(self, surroundings: BackendContext) -> RaftSettings:
         accepted = {field.name for field in dataclasses.fields(RaftSettings)}
         options: dict[str, Any] = {}
         for name in _OPTIONS:

@@ -9,7 +9,7 @@ from typing import ClassVar
 
 from holdfast.hcl.block import Block
 from holdfast.hcl.errors import ConfigError
-from holdfast.storage.member import RetryJoin, ShareableConfig, StorageConfig, Surroundings
+from holdfast.storage.member import BackendContext, RetryJoin, ShareableConfig, StorageConfig
 from holdfast.storage.registry.raft import RaftConfig
 from holdfast.storage.types import Backend
 
@@ -33,7 +33,7 @@ class SharedConfig:
         """See `StorageConfig.describe`."""
         return f"{self.data.describe()}, ha_storage {self.raft.describe()}"
 
-    def open(self, surroundings: Surroundings) -> Backend:
+    def open(self, surroundings: BackendContext) -> Backend:
         """Lock Raft's directory. Raises StorageError."""
         from holdfast.storage.shared import Shared
 

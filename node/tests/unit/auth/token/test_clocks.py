@@ -11,7 +11,7 @@ import pytest
 
 from holdfast.auth.token import expiry
 from holdfast.auth.token import records as tokens
-from holdfast.auth.token.expiry import Expiries, WallClock
+from holdfast.auth.token.expiry import ExpiryQueue, WallClock
 from tests.stores import keys_of
 
 
@@ -61,7 +61,7 @@ async def test_what_is_known_of_expiries_does_not_grow(dev: Any) -> None:
 
 
 def test_expiries() -> None:
-    known = Expiries()
+    known = ExpiryQueue()
     assert known.put(5.0, "a")
     assert not known.put(7.0, "b")
     assert not known.put(6.0, "a"), "it is looked at before that"

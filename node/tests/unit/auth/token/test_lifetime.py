@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from holdfast.auth.token.expiry import Expiries
+from holdfast.auth.token.expiry import ExpiryQueue
 from holdfast.eventloop.time_slice import free_in_turns, sorted_in_turns
 from holdfast.storage.inmem import InmemStorage
 from holdfast.storage.types import Unavailable
@@ -175,7 +175,7 @@ async def test_a_token_that_is_renewed_during_its_removal_stays(
 
 
 def test_expiries_keep_their_order_while_they_are_cleaned_up() -> None:
-    known, kept = Expiries(), []
+    known, kept = ExpiryQueue(), []
     for number in range(6000):
         due = float(number * 7919 % 6007)
         known.put(due, str(number))

@@ -111,7 +111,7 @@ def test_single_changes_that_are_accepted_have_overlapping_majorities(steps: lis
 def test_history_against_a_list_of_every_index(steps: list[tuple[str, int]]) -> None:
     """The model keeps which configuration is in force at every index of the log."""
     names = iter(range(10_000))
-    history = membership.History(0, config("a"))
+    history = membership.ConfigurationHistory(0, config("a"))
     model: dict[int, Configuration] = {0: config("a")}
     base = 0
     for verb, index in steps:

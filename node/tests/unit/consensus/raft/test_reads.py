@@ -8,14 +8,14 @@ import random
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from holdfast.consensus.raft.reads import Lease, Questions, Reads
+from holdfast.consensus.raft.reads import Lease, PendingReads, ReadIndexRequests
 from holdfast.consensus.types import Timing
 
 
 @settings(max_examples=300, deadline=None)
 @given(st.lists(st.sampled_from(["add", "start", "confirm", "apply", "commit", "fail"]), max_size=40))
 def test_every_read_is_answered_once_and_never_too_early(steps: list[str]) -> None:
-    reads, answers = Reads(), {}
+    reads, answers = PendingReads(), {}
     arrived: dict[int, int] = {}  # read → rounds begun when it arrived
     wanted: dict[int, int] = {}  # read → commit index of its round
     begun, confirmed, commit, applied = 0, 0, 0, 0
@@ -55,7 +55,7 @@ def test_every_read_is_answered_once_and_never_too_early(steps: list[str]) -> No
 
 
 def test_one_round_at_a_time_serves_all_who_wait() -> None:
-    reads, out = Reads(), []
+    reads, out = PendingReads(), []
     for number in range(3):
         reads.add(lambda ok, number=number: out.append((number, ok)))  # type: ignore[misc]
     reads.start(1, 5)
@@ -119,7 +119,7 @@ def test_without_the_option_there_is_no_lease() -> None:
 
 
 def test_covered_reads_wait_until_their_index_is_applied() -> None:
-    reads = Reads()
+    reads = PendingReads()
     answers: list[bool] = []
     reads.covered(7, answers.append)
     reads.release(6)
@@ -132,7 +132,7 @@ def test_covered_reads_wait_until_their_index_is_applied() -> None:
 
 
 def test_a_lost_question_is_asked_again_for_all_who_waited_for_it() -> None:
-    questions, out = Questions(random.Random(1)), []
+    questions, out = ReadIndexRequests(random.Random(1)), []
     questions.add(lambda ok: out.append(("a", ok)))
     first = questions.ask(0.0)
     questions.add(lambda ok: out.append(("b", ok)))
@@ -151,4 +151,4 @@ def test_a_lost_question_is_asked_again_for_all_who_waited_for_it() -> None:
 
 
 def test_processes_number_their_questions_differently() -> None:
-    assert len({Questions(random.Random(seed)).ask(0.0) for seed in range(100)}) == 100
+    assert len({ReadIndexRequests(random.Random(seed)).ask(0.0) for seed in range(100)}) == 100

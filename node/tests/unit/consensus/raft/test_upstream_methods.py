@@ -43,7 +43,11 @@ def running(wanted: set[str]) -> set[str]:
             if inspect.isfunction(method):
                 patch.setattr(SyncObj, name, watched(name.removeprefix("_SyncObj"), method))
         for name, private in pysyncobj_adapter.CALLS.items():  # the seam has taken hold of these already
-            patch.setattr(pysyncobj_adapter.Seam, name, watched(f"__{private}", getattr(pysyncobj_adapter.Seam, name)))
+            patch.setattr(
+                pysyncobj_adapter.SyncObjAdapter,
+                name,
+                watched(f"__{private}", getattr(pysyncobj_adapter.SyncObjAdapter, name)),
+            )
         for seed in range(1, 41):
             scenario.run(seed)
             if seed >= 5 and seen >= wanted | {"__init__"}:

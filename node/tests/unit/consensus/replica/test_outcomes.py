@@ -15,8 +15,8 @@ from holdfast.consensus.replica import proposals
 from holdfast.consensus.replica.proposals import Proposals
 from holdfast.consensus.replica.replica import Replica
 from holdfast.consensus.transport import frames, streams
-from holdfast.consensus.transport.stream_client import Asking, Pool
-from holdfast.consensus.transport.streams import StreamError, Whole
+from holdfast.consensus.transport.stream_client import ClientConnection, Pool
+from holdfast.consensus.transport.streams import BufferedBody, StreamError
 from holdfast.consensus.types import Configuration, Member, NotLeaderError, RefusedError, Role, UnknownOutcomeError
 
 REASONS = range(1, 12)  # pysyncobj's FAIL_REASON has eight
@@ -119,20 +119,20 @@ class Line(asyncio.Transport):
         return 0
 
 
-def asking() -> Asking:
+def asking() -> ClientConnection:
     """A connection that has been greeted."""
 
     async def dial(_connection: Any) -> None:
         raise OSError("nobody there")
 
     hello: Any = None
-    connection = Asking("n1", Pool("n1", hello, dial))
+    connection = ClientConnection("n1", Pool("n1", hello, dial))
     connection.transport = Line()
     connection.ready.set_result(None)
     return connection
 
 
-def abort(code: int) -> Callable[[Asking], None]:
+def abort(code: int) -> Callable[[ClientConnection], None]:
     return lambda connection: connection.on_frame(frames.ABORT, streams.pack_abort(code, "why"))
 
 
@@ -146,9 +146,11 @@ def abort(code: int) -> Callable[[Asking], None]:
         (abort(streams.NOT_LEADER + 1), True),
     ],
 )
-async def test_a_request_that_has_left_may_have_been_heard(happens: Callable[[Asking], Any], sent: bool) -> None:
+async def test_a_request_that_has_left_may_have_been_heard(
+    happens: Callable[[ClientConnection], Any], sent: bool
+) -> None:
     connection = asking()
-    asked = asyncio.create_task(connection.ask(b"head", Whole(b"body"), None))
+    asked = asyncio.create_task(connection.ask(b"head", BufferedBody(b"body"), None))
     await asyncio.sleep(0)
     happens(connection)
     with pytest.raises(StreamError) as failure:
@@ -160,8 +162,8 @@ async def test_a_request_for_which_there_is_no_connection_was_not_sent() -> None
     connection = asking()
     connection.transport.abort()
     with pytest.raises(StreamError) as failure:
-        await connection.ask(b"head", Whole(b"body"), None)
+        await connection.ask(b"head", BufferedBody(b"body"), None)
     assert not failure.value.sent
     with pytest.raises(StreamError) as failure:
-        await connection._pool.ask(b"head", Whole(b"body"), 5.0)
+        await connection._pool.ask(b"head", BufferedBody(b"body"), 5.0)
     assert not failure.value.sent

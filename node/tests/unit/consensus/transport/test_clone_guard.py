@@ -9,14 +9,14 @@ import msgpack
 import pytest
 
 from holdfast.consensus.transport import clone_guard
-from holdfast.consensus.transport.clone_guard import Lives
+from holdfast.consensus.transport.clone_guard import CloneGuard
 from holdfast.consensus.transport.codec import WireError
 
 
 def test_who_has_been_connected_for_longer_counts(monkeypatch: pytest.MonkeyPatch) -> None:
     time = SimpleNamespace(now=100.0)
     monkeypatch.setattr(clone_guard, "clock", SimpleNamespace(now=lambda: time.now))
-    known = Lives()
+    known = CloneGuard()
     assert not known.other("n2", 1)
     known.heard("n3", clone_guard.pack({"n2": (1, 60.0), "n4": (7, 1.0)}))
     assert known.other("n2", 2)
@@ -41,4 +41,4 @@ def test_who_has_been_connected_for_longer_counts(monkeypatch: pytest.MonkeyPatc
 )
 def test_malformed_frames_are_refused(said: bytes) -> None:
     with pytest.raises(WireError):
-        Lives().heard("n3", said)
+        CloneGuard().heard("n3", said)

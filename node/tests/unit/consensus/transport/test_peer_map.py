@@ -7,11 +7,11 @@ import msgpack
 import pytest
 
 from holdfast.consensus.transport.codec import WireError
-from holdfast.consensus.transport.peer_map import Links
+from holdfast.consensus.transport.peer_map import PeerMap
 
 
 def test_two_servers_are_linked_when_both_say_so() -> None:
-    links = Links("n1")
+    links = PeerMap("n1")
     links.heard("n2", msgpack.packb(["n1", "n3"]))
     assert not links.between("n2", "n3", {"n2", "n3"})
     links.heard("n3", msgpack.packb(["n1", "n2"]))
@@ -22,7 +22,7 @@ def test_two_servers_are_linked_when_both_say_so() -> None:
 
 
 def test_a_server_that_moved_is_dialled_where_others_have_it_too() -> None:
-    links = Links("n1")
+    links = PeerMap("n1")
     assert [links.where("n3", "a:1") for _ in range(2)] == ["a:1", "a:1"]
     links.heard_addresses("n2", msgpack.packb({"n3": "b:1"}))
     assert {links.where("n3", "a:1") for _ in range(2)} == {"a:1", "b:1"}
@@ -35,7 +35,7 @@ def test_a_server_that_moved_is_dialled_where_others_have_it_too() -> None:
     "payload", [b"", b"\xc1", msgpack.packb(1), msgpack.packb([1]), msgpack.packb({"n1": 1}), b"\x81\x01\xa1a"]
 )
 def test_malformed_frames_are_refused(payload: bytes) -> None:
-    links = Links("n1")
+    links = PeerMap("n1")
     for hear in (links.heard, links.heard_addresses):
         with pytest.raises(WireError):
             hear("n2", payload)

@@ -5,12 +5,12 @@ from __future__ import annotations
 
 import pytest
 
-from holdfast.consensus.transport.reject_log import Refusals
+from holdfast.consensus.transport.reject_log import RejectLog
 
 
 def test_a_burst_is_logged_and_the_rest_is_counted(caplog: pytest.LogCaptureFixture) -> None:
     time = [100.0]
-    refusals = Refusals(burst=3, rate=0.5, now=lambda: time[0])
+    refusals = RejectLog(burst=3, rate=0.5, now=lambda: time[0])
     for number in range(10):
         refusals.note("n9", f"address {number}", "no reason")
     assert [record.fields["address"] for record in caplog.records] == ["address 0", "address 1", "address 2"]  # type: ignore[attr-defined]

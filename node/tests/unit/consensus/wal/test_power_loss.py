@@ -25,7 +25,7 @@ from holdfast.consensus.replica.driver import Driver
 from holdfast.consensus.replica.fsm import StateMachine
 from holdfast.consensus.replica.replica import Addresses, Replica
 from holdfast.consensus.transport.accept import listening
-from holdfast.consensus.types import ConsensusError, JournalError, Timing
+from holdfast.consensus.types import ConsensusError, Timing, WalError
 from holdfast.consensus.wal import writer
 from holdfast.consensus.wal.disk import FileDisk
 from holdfast.state import files
@@ -260,7 +260,7 @@ def test_the_checks_see_what_is_missing(name: str, tmp_path: Path, monkeypatch: 
             folder.mkdir()
             asyncio.run(two_lives(monkeypatch, folder, 3 if BROKEN[name][0] is Driver else 1))
 
-    with pytest.raises((AssertionError, JournalError)):
+    with pytest.raises((AssertionError, WalError)):
         lives()
 
 

@@ -8,7 +8,7 @@ from collections.abc import Callable
 
 import pytest
 
-from holdfast.consensus.types import Entry, JournalError
+from holdfast.consensus.types import Entry, WalError
 from holdfast.consensus.wal import replay, writer
 from holdfast.consensus.wal.tail_marker import NAME
 from tests.sim.disk import SimDisk
@@ -65,9 +65,7 @@ def test_a_journal_without_its_end_is_refused_and_stays_as_it_is(entries: int, l
     LOSSES[loss](disk, names)
     before = {name: disk.read(name) for name in disk.list()}
     for _ in range(2):  # nor does a second try get further
-        with pytest.raises(
-            JournalError, match=rf"{names[-1]}.*(restore|has lost data).*; if the cluster works without"
-        ):
+        with pytest.raises(WalError, match=rf"{names[-1]}.*(restore|has lost data).*; if the cluster works without"):
             replay.recover(disk, SEGMENT)
     assert {name: disk.read(name) for name in disk.list()} == before
 
@@ -79,7 +77,7 @@ def test_an_earlier_copy_of_the_newest_segment_is_refused() -> None:
     write(log, 4, 3)
     log.note_end()
     disk.write(name, 0, earlier)
-    with pytest.raises(JournalError, match=f"{name}: offset .* the disk has lost data"):
+    with pytest.raises(WalError, match=f"{name}: offset .* the disk has lost data"):
         replay.recover(disk, SEGMENT)
 
 
@@ -87,10 +85,10 @@ def test_without_the_file_nobody_knows_whether_the_journal_is_whole() -> None:
     disk, _ = journal(60)
     pristine = disk.read(NAME)
     disk.remove(NAME)
-    with pytest.raises(JournalError, match="newest is missing, which says where the Raft journal ends: restore it"):
+    with pytest.raises(WalError, match="newest is missing, which says where the Raft journal ends: restore it"):
         replay.recover(disk, SEGMENT)
     disk.create(NAME, len(pristine))
-    with pytest.raises(JournalError, match="newest is damaged"):
+    with pytest.raises(WalError, match="newest is damaged"):
         replay.recover(disk, SEGMENT)
     for place in (0, 4096):  # the power went in the middle of a write: the other place still stands
         disk.write(NAME, 0, pristine)
@@ -109,5 +107,5 @@ def test_a_segment_that_was_begun_and_not_yet_noted_is_no_loss() -> None:
     disk.write(NAME, 0, noted)
     assert replay.recover(disk, SEGMENT)[1].entries[-1].index == last + 20
     disk.remove(begun[-1])  # it is noted again since
-    with pytest.raises(JournalError, match=f"{begun[-1]}.* is missing"):
+    with pytest.raises(WalError, match=f"{begun[-1]}.* is missing"):
         replay.recover(disk, SEGMENT)

@@ -16,9 +16,9 @@ from collections.abc import Callable
 
 import pytest
 
-from holdfast.consensus.types import Configuration, Entry, JournalError, Recovered, Snapshot
+from holdfast.consensus.types import Configuration, Entry, Recovered, Snapshot, WalError
 from holdfast.consensus.wal import replay, writer
-from holdfast.consensus.wal.resource_errors import ShortageError
+from holdfast.consensus.wal.resource_errors import ResourceExhaustedError
 from tests.sim.disk import PowerLoss, SimDisk
 
 SEGMENT = 2048
@@ -182,7 +182,7 @@ def test_the_check_itself_sees_a_disk_that_lies_about_syncs(lose: bool) -> None:
         disk.power_loss()
         try:
             recovered = replay.recover(disk, SEGMENT)[1]
-        except JournalError:
+        except WalError:
             lost += 1
             continue
         lost += contents_of(recovered) not in work.model.history[max(0, work.synced - 1) :]
@@ -236,7 +236,7 @@ def test_a_disk_that_is_full_now_and_then_loses_nothing() -> None:
         try:
             log, recovered = replay.recover(disk, SEGMENT)
             restarted += disk.capacity < 1 << 40
-        except ShortageError:
+        except ResourceExhaustedError:
             disk.capacity = 1 << 40
             log, recovered = replay.recover(disk, SEGMENT)
         assert contents_of(recovered) in work.model.history[max(0, work.synced - 1) :], seed
@@ -294,7 +294,7 @@ def test_bit_rot_in_every_region_is_refused_with_file_and_offset() -> None:
     for name in names:
         for offset in range(0, end_of(disk, name), 3):
             disk.rot(name, offset)
-            with pytest.raises(JournalError) as caught:
+            with pytest.raises(WalError) as caught:
                 replay.recover(disk, SEGMENT)
             said = str(caught.value)
             assert re.match(r"wal-\d{16}\.seg: offset \d+", said), said
@@ -331,7 +331,7 @@ def test_a_damaged_last_flush_is_a_torn_one_until_it_was_noted() -> None:
     disk.write(names[-1], 0, before)
     log.note_end()
     disk.rot(names[-1], end_of(disk, names[-1]) - 1)
-    with pytest.raises(JournalError, match="the disk has lost data"):
+    with pytest.raises(WalError, match="the disk has lost data"):
         replay.recover(disk, SEGMENT)
 
 
@@ -342,16 +342,14 @@ def test_damage_in_the_only_segment_names_the_offset() -> None:
         log.write(log.take())
     start = next(o for o, kind, _, _ in replay._records(1, disk.read(writer.segment_name(1))) if kind == writer.ENTRY)
     disk.rot(writer.segment_name(1), start + 12)
-    with pytest.raises(
-        JournalError, match=rf"{writer.segment_name(1)}: offset {start} is damaged but was durable up to"
-    ):
+    with pytest.raises(WalError, match=rf"{writer.segment_name(1)}: offset {start} is damaged but was durable up to"):
         replay.recover(disk, SEGMENT)
 
 
 def test_a_rotten_head_of_the_newest_segment_is_damage_not_an_unfinished_creation() -> None:
     disk, names = several_segments()
     disk.rot(names[-1], 12)
-    with pytest.raises(JournalError, match=f"{names[-1]}: offset 0 is damaged"):
+    with pytest.raises(WalError, match=f"{names[-1]}: offset 0 is damaged"):
         replay.recover(disk, SEGMENT)
     assert names[-1] in disk.list()
 
@@ -368,11 +366,11 @@ def test_missing_and_mixed_up_files() -> None:
     disk, names = several_segments()
     content = disk.read(names[2])
     disk.remove(names[2])
-    with pytest.raises(JournalError, match=f"{names[2]} is missing .*{names[3]}"):
+    with pytest.raises(WalError, match=f"{names[2]} is missing .*{names[3]}"):
         replay.recover(disk, SEGMENT)
     disk.create(names[2], SEGMENT)
     disk.write(names[2], 0, disk.read(names[1]))
-    with pytest.raises(JournalError, match=names[2]):  # its records are seeded with another sequence number
+    with pytest.raises(WalError, match=names[2]):  # its records are seeded with another sequence number
         replay.recover(disk, SEGMENT)
     disk.write(names[2], 0, content)
     replay.recover(disk, SEGMENT)
@@ -381,7 +379,7 @@ def test_missing_and_mixed_up_files() -> None:
         log.entry(Entry(b"\x00other" * 40, index, 9))
         log.write(log.take())
     disk.write(names[2], 0, other.read(names[2]))
-    with pytest.raises(JournalError, match="entries are lost"):
+    with pytest.raises(WalError, match="entries are lost"):
         replay.recover(disk, SEGMENT)
 
 
@@ -393,17 +391,17 @@ def test_a_segment_of_another_server_is_refused() -> None:
     new = writer.segment_name(sequence + 1)
     disk.create(new, SEGMENT)
     disk.write(new, 0, writer.record(sequence + 1, writer.HEAD, head.pack(sequence + 1)))
-    with pytest.raises(JournalError, match=f"{new}: offset 0: it belongs to another server or cluster"):
+    with pytest.raises(WalError, match=f"{new}: offset 0: it belongs to another server or cluster"):
         replay.recover(disk, SEGMENT)
 
 
 def test_no_segments_and_stray_files() -> None:
     disk = SimDisk(random.Random(1))
-    with pytest.raises(JournalError, match="no segments"):
+    with pytest.raises(WalError, match="no segments"):
         replay.recover(disk, SEGMENT)
     disk, names = several_segments()
     disk.create(names[0] + ".bak", 0)
-    with pytest.raises(JournalError, match=r"\.bak is not a journal file"):
+    with pytest.raises(WalError, match=r"\.bak is not a journal file"):
         replay.recover(disk, SEGMENT)
 
 
@@ -411,7 +409,7 @@ def test_a_log_whose_snapshot_is_missing_is_refused() -> None:
     disk, names = several_segments()
     for name in names[:2]:
         disk.remove(name)
-    with pytest.raises(JournalError, match="no snapshot covers what was before"):
+    with pytest.raises(WalError, match="no snapshot covers what was before"):
         replay.recover(disk, SEGMENT)
 
 

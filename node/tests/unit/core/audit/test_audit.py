@@ -15,13 +15,13 @@ from typing import Any
 import pytest
 
 from holdfast.audit.registry import DEVICES
-from holdfast.audit.types import AuditSettings, Device
+from holdfast.audit.types import AuditSettings, DeviceConfig
 from holdfast.core.audit import table as audit_table_module
 from holdfast.core.audit.hashing import Salt, hashed
 from holdfast.core.request import Request
 from holdfast.core.router import Route, Router
 from holdfast.logical.numbers import Encoded, Number
-from holdfast.logical.response import Answer, Operation, StandbyError
+from holdfast.logical.response import Operation, Response, StandbyError
 from holdfast.storage.types import NotLeader
 
 BY_API = AuditSettings(by_api=True, prefixing=True, kinds=DEVICES)
@@ -36,7 +36,7 @@ def entries(path: Path) -> list[Any]:
 
 
 def declaring(path: Path) -> AuditSettings:
-    return replace(BY_API, declared=(Device("main/", "file", "", {"file_path": str(path)}),))
+    return replace(BY_API, declared=(DeviceConfig("main/", "file", "", {"file_path": str(path)}),))
 
 
 async def enable(node: Any, path: Path | str, name: str = "main", **options: str) -> tuple[int, Any]:
@@ -154,8 +154,8 @@ async def test_a_wrapped_answer(node: Any, log: Path, accessors: bool) -> None:
     info = {"ttl": 60, "token": "t", "accessor": "a", "creation_path": "kv/a", "wrapped_accessor": "w"}
     hashes = {name: await hash_of(node, str(info[name])) for name in ("token", "accessor", "wrapped_accessor")}
 
-    async def handler(*_: Any) -> Answer:
-        return Answer(wrap_info=info)
+    async def handler(*_: Any) -> Response:
+        return Response(wrap_info=info)
 
     answering(node, handler)
     await node.pipeline.run(Request(Operation.READ, "sys/mine", {}, node.token, wrap_ttl=60.0))
@@ -168,11 +168,11 @@ async def test_a_wrapped_answer(node: Any, log: Path, accessors: bool) -> None:
 async def test_a_request_has_its_end_when_the_server_is_sealed_or_deposed(node: Any, log: Path, sealed: bool) -> None:
     await enable(node, log)
 
-    async def handler(core: Any, _: Request) -> Answer:
+    async def handler(core: Any, _: Request) -> Response:
         if not sealed:
             raise NotLeader("not leader")
         await core.seal()
-        return Answer({"word": "hush"})
+        return Response({"word": "hush"})
 
     answering(node, handler)
     if sealed:
@@ -199,7 +199,7 @@ async def test_one_device_is_enough_and_none_is_not(node: Any, log: Path) -> Non
     for path in ("sys/seal-status", "sys/health", "sys/leader", "sys/init"):
         assert (await node.call("GET", path))[0] == 200
     node.core.audit.settings = declaring(log)  # the way out
-    node.core.opened.audit.look()
+    node.core.unsealed_state.audit.look()
     while (answer := await node.call("GET", "kv/a"))[0] == 500:
         await asyncio.sleep(0.01)
     assert answer[1]["data"] == {"n": 1}
@@ -239,7 +239,7 @@ async def test_who_may_enable_a_device(node: Any, log: Path) -> None:
 
 async def test_table_and_salt_are_stored_as_openbao_does(node: Any, log: Path) -> None:
     await enable(node, log)
-    barrier = node.core.opened.barrier
+    barrier = node.core.unsealed_state.barrier
     value = (await barrier.get("core/audit")).value
     table = json.loads(gzip.decompress(value[1:]))
     (entry,) = table["entries"]

@@ -10,7 +10,7 @@ from typing import Any
 import pytest
 
 from holdfast.auth import passwords
-from holdfast.auth.lockout import Failures, Lockouts, Rule
+from holdfast.auth.lockout import FailedLogins, LockoutConfig, LockoutRule
 from holdfast.core.login.lockout import PREFIX
 
 RIGHT, WRONG = "a password", "another one"
@@ -44,7 +44,7 @@ async def logins(node: Any, *tried: str, name: str = "ann", address: str = "127.
     ],
 )
 def test_the_count(failed: tuple[int, ...], now: float, locked: bool) -> None:
-    rule, failures = Rule(3, 10, 60), Failures()
+    rule, failures = LockoutRule(3, 10, 60), FailedLogins()
     for moment in failed:
         failures = rule.one_more(failures, 1000 + moment)
     assert rule.locks(failures, 1000 + now) is locked
@@ -53,16 +53,24 @@ def test_the_count(failed: tuple[int, ...], now: float, locked: bool) -> None:
 @pytest.mark.parametrize(
     ("lockouts", "own", "rule"),
     [
-        (Lockouts(), {}, Rule(5, 900, 900)),
-        (Lockouts({"all": Rule(2)}), {}, Rule(2)),
-        (Lockouts({"all": Rule(2), "userpass": Rule(3), "approle": Rule(4)}), {}, Rule(3)),
-        (Lockouts({"all": Rule(2, 7)}), {"lockout_threshold": 9, "lockout_counter_reset": 10**9}, Rule(9, 7, 1)),
-        (Lockouts(), {"disable_lockout": True}, Rule(disable_lockout=True)),
-        (Lockouts(disabled=False), {"disable_lockout": True}, Rule()),
-        (Lockouts(disabled=True), {}, Rule(disable_lockout=True)),
+        (LockoutConfig(), {}, LockoutRule(5, 900, 900)),
+        (LockoutConfig({"all": LockoutRule(2)}), {}, LockoutRule(2)),
+        (
+            LockoutConfig({"all": LockoutRule(2), "userpass": LockoutRule(3), "approle": LockoutRule(4)}),
+            {},
+            LockoutRule(3),
+        ),
+        (
+            LockoutConfig({"all": LockoutRule(2, 7)}),
+            {"lockout_threshold": 9, "lockout_counter_reset": 10**9},
+            LockoutRule(9, 7, 1),
+        ),
+        (LockoutConfig(), {"disable_lockout": True}, LockoutRule(disable_lockout=True)),
+        (LockoutConfig(disabled=False), {"disable_lockout": True}, LockoutRule()),
+        (LockoutConfig(disabled=True), {}, LockoutRule(disable_lockout=True)),
     ],
 )
-def test_who_says_what(lockouts: Lockouts, own: Any, rule: Rule) -> None:
+def test_who_says_what(lockouts: LockoutConfig, own: Any, rule: LockoutRule) -> None:
     assert lockouts.rule("userpass", {"user_lockout_config": own}) == rule
 
 
@@ -76,12 +84,12 @@ async def test_a_lockout_outlasts_the_process_and_ends(node: Any, restart: Any, 
     await again.unseal(node.keys)
     clocks.passed += 890
     assert await logins(again, RIGHT) == [403]
-    await again.core.unsealed().logins.tend()
+    await again.core.unsealed().logins.periodic()
     assert (await again.done("GET", "sys/locked-users"))["data"]["total"] == 1
     clocks.passed += 10
     assert await logins(again, RIGHT) == [200]
     assert (await again.done("GET", "sys/locked-users"))["data"]["total"] == 0
-    await again.core.unsealed().logins.tend()
+    await again.core.unsealed().logins.periodic()
     assert await again.stored(PREFIX) == {}
     await again.core.shutdown()
 

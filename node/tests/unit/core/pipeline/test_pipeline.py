@@ -10,10 +10,10 @@ import pytest
 
 from holdfast.api.table import router
 from holdfast.core.pipeline import pipeline
-from holdfast.core.request import Form, Outcome, Request, Token, Where
+from holdfast.core.request import AuthRequirement, BodyFormat, Outcome, Request, ServedBy
 from holdfast.core.router import Route, Router
 from holdfast.logical.path_spec import Parameter
-from holdfast.logical.response import Answer, ApiError, Operation, StandbyError
+from holdfast.logical.response import ApiError, Operation, Response, StandbyError
 from holdfast.storage.types import Unavailable
 
 
@@ -117,10 +117,10 @@ async def test_a_download_that_cannot_be_recorded_is_closed(dev: Any, recorder: 
 
     stream, recorder.broken = Stream(), True
 
-    async def handler(core: Any, request: Request) -> Answer:
-        return Answer(stream=stream)
+    async def handler(core: Any, request: Request) -> Response:
+        return Response(stream=stream)
 
-    rows = (Route("sys/file", {Operation.READ: handler}, "A file.", form=Form.STREAM),)
+    rows = (Route("sys/file", {Operation.READ: handler}, "A file.", form=BodyFormat.STREAM),)
     dev.pipeline.router = Router(rows, dev.pipeline.router.mounts)
     with pytest.raises(ApiError):
         await dev.pipeline.run(Request(Operation.READ, "sys/file", {}, dev.token))
@@ -177,7 +177,7 @@ async def test_a_standby_waits_for_a_state_that_is_being_replaced(
 ) -> None:
     """A token cannot be looked up meanwhile; it is neither refused nor let through for that."""
     leader.cluster.world.elect(None)
-    tokens, left = leader.core.opened.tokens, rounds
+    tokens, left = leader.core.unsealed_state.tokens, rounds
     known = tokens.use
     replacing = Unavailable("the data is being replaced by a snapshot: try again in a moment")
 
@@ -223,7 +223,7 @@ def test_every_row_says_what_it_is() -> None:
         assert route.summary.endswith("."), route.path
         assert route.help().startswith(route.path)
         assert len({item.name for item in route.parameters}) == len(route.parameters), route.path
-        assert route.token is not Token.NONE or route.limit or route.where is Where.HERE, route.path
+        assert route.token is not AuthRequirement.NONE or route.limit or route.served_by is ServedBy.HERE, route.path
 
 
 def test_rows_are_found_by_their_paths() -> None:
@@ -259,8 +259,8 @@ async def test_help_comes_from_the_row(dev: Any) -> None:
 async def test_one_row_makes_an_endpoint(dev: Any) -> None:
     """What a newcomer adds: a handler and a row; limits, token, policies, sudo and help come with it."""
 
-    async def greet(core: Any, request: Request) -> Answer:
-        return Answer({"hello": request.params["who"], "age": request.data.get("age")})
+    async def greet(core: Any, request: Request) -> Response:
+        return Response({"hello": request.params["who"], "age": request.data.get("age")})
 
     row = Route(
         "sys/greet/:who",

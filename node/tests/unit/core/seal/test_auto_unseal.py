@@ -15,7 +15,7 @@ from holdfast.api.status import seal_status
 from holdfast.barrier import shamir
 from holdfast.barrier.keyring import KEYRING_KEY, BarrierError, Keyring
 from holdfast.barrier.memory import Key
-from holdfast.core.seal.configured import OwnSeals
+from holdfast.core.seal.configured import ConfiguredSeals
 from holdfast.seals.registry import seal_of_shares
 from holdfast.seals.types import (
     RECOVERY_CONFIG_KEY,
@@ -39,10 +39,10 @@ def quick(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("holdfast.core.seal.migration._PAUSE", 0.01)
 
 
-def seals(*keys: bytes, old: bool = False) -> OwnSeals:
+def seals(*keys: bytes, old: bool = False) -> ConfiguredSeals:
     """As a configuration with `seal "pocket"` says; `old`: with disabled = true."""
     settings = PocketSettings(keys)
-    return OwnSeals(None, settings) if old else OwnSeals(settings)
+    return ConfiguredSeals(None, settings) if old else ConfiguredSeals(settings)
 
 
 async def initialised(node: Any) -> dict[str, Any]:

@@ -11,7 +11,7 @@ import pytest
 
 from holdfast.api.status import health_status, seal_status
 from holdfast.core.seal import health as seal_health_module
-from holdfast.seals.types import SEAL_CONFIG_KEY, SealAway, SealConfig
+from holdfast.seals.types import SEAL_CONFIG_KEY, SealConfig, SealUnavailable
 from tests.http_stub import eventually
 from tests.pocket import Pocket, PocketSettings
 
@@ -38,7 +38,7 @@ async def test_a_dead_seal_is_reported_until_it_works_again(
     node: Any, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture, broken: str
 ) -> None:
     async def fail(*_: Any) -> None:
-        raise SealAway("/secret/place is away")
+        raise SealUnavailable("/secret/place is away")
 
     caplog.set_level(logging.INFO)
     assert await milliseconds(node) == [0]

@@ -9,13 +9,13 @@ import pytest
 
 from holdfast.barrier import shamir
 from holdfast.barrier.memory import Key
-from holdfast.core.seal.key_holders import Keyholders
+from holdfast.core.seal.key_holders import KeyHolders
 from holdfast.logical.response import ApiError
 from tests.http_stub import eventually
 
 
 async def test_enough_unseal_shares_prove_it(leader: Any) -> None:
-    holders: Keyholders = leader.core.unsealed().keyholders
+    holders: KeyHolders = leader.core.unsealed().keyholders
     assert (await holders.threshold(), (await holders.config()).shares, await holders.unseal()) == (3, 5, True)
     shares = [Key.from_hex(share) for share in leader.keys]
     await holders.prove(shamir.combine_key(shares[1:4], 3))
@@ -28,7 +28,7 @@ async def test_with_auto_unseal_it_is_the_recovery_shares(pocket: Any) -> None:
     node = await pocket("raft9")
     _, made = await node.call("PUT", "sys/init", {"recovery_shares": 5, "recovery_threshold": 3})
     await eventually(node.core.is_active)
-    holders: Keyholders = node.core.unsealed().keyholders
+    holders: KeyHolders = node.core.unsealed().keyholders
     assert (await holders.threshold(), (await holders.config()).shares, await holders.unseal()) == (3, 5, False)
     shares = [Key.from_hex(share) for share in made["recovery_keys"]]
     await holders.prove(shamir.combine_key(shares[2:], 3))
@@ -42,7 +42,7 @@ async def test_there_may_be_no_recovery_shares(pocket: Any) -> None:
     _, made = await node.call("PUT", "sys/init", {})
     assert "recovery_keys" not in made
     await eventually(node.core.is_active)
-    holders: Keyholders = node.core.unsealed().keyholders
+    holders: KeyHolders = node.core.unsealed().keyholders
     for ask in (holders.threshold, lambda: holders.prove(Key(32))):
         with pytest.raises(ApiError, match="this cluster has no recovery shares") as refused:
             await ask()

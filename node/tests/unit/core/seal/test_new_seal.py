@@ -12,7 +12,7 @@ import pytest
 
 from holdfast.api.status import health_status, seal_status
 from holdfast.config import load_config
-from holdfast.core.seal.configured import OwnSeals
+from holdfast.core.seal.configured import ConfiguredSeals
 from holdfast.core.snapshot_sealer import CurrentSeal
 from holdfast.seals.registry import AUTO
 from holdfast.seals.types import AutoSeal
@@ -39,7 +39,7 @@ def configured(folder: Path, key: str = "07" * 32) -> AutoSeal:
 
 
 async def started(new_node: NewNode, name: str, seal: AutoSeal | None = None) -> Any:
-    node = new_node(name, seals=OwnSeals(seal))
+    node = new_node(name, seals=ConfiguredSeals(seal))
     await node.core.start()
     return node
 
@@ -68,7 +68,7 @@ async def test_a_server_with_such_a_seal_unseals_by_itself(
 
     caplog.set_level(logging.WARNING)
     seal.away.append("the pocket is away")
-    again = await restart(node, seals=OwnSeals(seal))
+    again = await restart(node, seals=ConfiguredSeals(seal))
     await eventually(lambda: "the pocket is away" in caplog.text)
     assert again.core.sealed()
     assert "its seal pocket cannot be used now; its log says why" in seal_status(again.core)["warnings"][0]

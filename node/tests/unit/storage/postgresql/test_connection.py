@@ -11,7 +11,7 @@ from typing import Any
 import psycopg
 import pytest
 
-from holdfast.storage.member import Surroundings
+from holdfast.storage.member import BackendContext
 from holdfast.storage.postgresql.conninfo import conninfo
 from holdfast.storage.postgresql.settings import PostgresSettings
 from holdfast.storage.postgresql.table import PostgresTable
@@ -22,7 +22,7 @@ from tests.stores import keys_of
 
 from .conftest import database, run
 
-SURROUNDINGS = Surroundings((("127.0.0.1", 0),), "", "", "0")
+SURROUNDINGS = BackendContext((("127.0.0.1", 0),), "", "", "0")
 
 
 async def test_the_password_is_in_no_error_no_log_and_no_repr(

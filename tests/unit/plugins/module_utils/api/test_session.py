@@ -7,7 +7,7 @@ import typing as t
 
 import pytest
 
-from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Answer
+from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Response
 from ansible_collections.holdfast.raft.plugins.module_utils._api.models import Node
 from ansible_collections.holdfast.raft.plugins.module_utils._api.session import read_node
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import ApiError, Sealed
@@ -22,9 +22,9 @@ class Standby:
     def __init__(self, said: str) -> None:
         self._said = said
 
-    def get(self, path: str, **_more: t.Any) -> Answer:
+    def get(self, path: str, **_more: t.Any) -> Response:
         if path == "sys/leader" and "does not match" in self._said:
-            return Answer(200, {"ha_enabled": True, "leader_address": "https://n1:8200", "raft_applied_index": 36})
+            return Response(200, {"ha_enabled": True, "leader_address": "https://n1:8200", "raft_applied_index": 36})
         raise Sealed(self._said, 500, self.url, [self._said])
 
 
@@ -41,11 +41,11 @@ def test_it_says_so_of_the_last_share_too() -> None:
     class Sealed:
         url = "https://n2:8200"
 
-        def put(self, path: str, body: dict[str, t.Any]) -> Answer:
+        def put(self, path: str, body: dict[str, t.Any]) -> Response:
             given.append((path, body))
             if len(given) == 2:
                 raise ApiError("500", 500, self.url, ['barrier seal type of "shamir" does not match loaded type of "static"'])
-            return Answer(200, {"sealed": True})
+            return Response(200, {"sealed": True})
 
     shares = ["ab" * 33, "cd" * 33]
     add(t.cast(t.Any, Sealed()), Node(Sealed.url, seal_type="static", migrates=True), shares)

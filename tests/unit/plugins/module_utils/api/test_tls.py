@@ -120,8 +120,8 @@ def test_a_directory_of_cas(lab: Lab, tmp_path: pathlib.Path) -> None:
 
 @pytest.fixture
 def files(tls: pathlib.Path, tmp_path: pathlib.Path) -> pathlib.Path:
-    place = pki_certificate.Place(*(str(path) for path in (tmp_path / "cert", tmp_path / "key", tls / "ca.pem", tls / "ca.key")))
-    pki_certificate.issue(place, pki_certificate.Wanted("client", "ann", (), 30, 1), datetime.datetime.now(datetime.timezone.utc))
+    place = pki_certificate.CertificatePaths(*(str(path) for path in (tmp_path / "cert", tmp_path / "key", tls / "ca.pem", tls / "ca.key")))
+    pki_certificate.issue(place, pki_certificate.CertificateSpec("client", "ann", (), 30, 1), datetime.datetime.now(datetime.timezone.utc))
     certificate, key = (tmp_path / "cert").read_text(), (tmp_path / "key").read_bytes()
     encrypted = load_pem_private_key(key, None).private_bytes(Encoding.PEM, PrivateFormat.PKCS8, BestAvailableEncryption(b"x"))
     (tmp_path / "both").write_text(certificate + key.decode())

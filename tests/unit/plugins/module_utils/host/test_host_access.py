@@ -12,7 +12,7 @@ import typing as t
 import pytest
 
 from ansible_collections.holdfast.raft.plugins.module_utils._host import access as reach
-from ansible_collections.holdfast.raft.plugins.module_utils._host.config import UNIT, Places
+from ansible_collections.holdfast.raft.plugins.module_utils._host.config import UNIT, InstancePaths
 from ansible_collections.holdfast.raft.plugins.module_utils._host.service import Systemd
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed
 from ansible_collections.holdfast.raft.tests.unit.plugins.module_utils.host.test_host_config import options
@@ -24,7 +24,7 @@ TLS = {"version": "1", "extras": [], "path": "", "tls": True, "ca": True}
 
 def told(interpreter: t.Sequence[str] = SYSTEM, unit: bool = True, **given: t.Any) -> str:
     wish = options(**{"user": "daemon", **given})
-    return reach.out_of_reach(wish, Places.of(wish), f"{wish['prefix']}/1-abi", interpreter, unit)
+    return reach.out_of_reach(wish, InstancePaths.of(wish), f"{wish['prefix']}/1-abi", interpreter, unit)
 
 
 @pytest.mark.parametrize(

@@ -17,7 +17,7 @@ from ansible.module_utils.common.arg_spec import ArgumentSpecValidator
 
 from ansible_collections.holdfast.raft.plugins.module_utils._host import config as files
 from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import storage
-from ansible_collections.holdfast.raft.plugins.module_utils._products import OPENBAO, VAULT, Kind
+from ansible_collections.holdfast.raft.plugins.module_utils._products import OPENBAO, VAULT, Product
 from ansible_collections.holdfast.raft.plugins.modules.holdfast_node import SPEC
 from ansible_collections.holdfast.raft.tests.unit.conftest import ROOT
 
@@ -40,7 +40,7 @@ def options(**given: t.Any) -> dict[str, t.Any]:
 def written(directory: pathlib.Path, **given: t.Any) -> pathlib.Path:
     """The configuration for these options."""
     wish = options(config_dir=str(directory), **given)
-    places = files.Places.of(wish)
+    places = files.InstancePaths.of(wish)
     path = directory / "holdfast.hcl"
     path.write_text(files.configuration(wish, places, files.joins(wish, places)))
     return path
@@ -160,7 +160,7 @@ def test_the_environment_and_its_digest() -> None:
 
 def unit(home: str = "/opt/holdfast/1-abi", environment: bool = False, extras: t.Sequence[str] = (), **given: t.Any) -> str:
     wish = options(**given)
-    return files.unit(wish, files.Places.of(wish), "holdfast", home, environment, extras, "0123abcd")
+    return files.unit(wish, files.InstancePaths.of(wish), "holdfast", home, environment, extras, "0123abcd")
 
 
 def test_the_unit() -> None:
@@ -200,7 +200,7 @@ AUDIT = [{"type": "file", "path": "log", "options": {"file_path": "/var/log/open
 
 def test_seal_and_audit_devices_stand_in_the_configuration_and_are_shown_to_nobody() -> None:
     wish = options(seal=SEAL, audit=AUDIT, retry_join=[{"leader_api_addr": "https://n2:8200", "leader_client_key": KEY}])
-    places = files.Places.of(wish, OPENBAO)
+    places = files.InstancePaths.of(wish, OPENBAO)
     text = files.configuration(wish, places, files.joins(wish, places))
     assert text.endswith(
         """
@@ -247,8 +247,8 @@ def test_every_string_reaches_the_server_unchanged(tmp_path: pathlib.Path) -> No
 
 
 @pytest.mark.parametrize("kind", [OPENBAO, VAULT], ids=lambda kind: kind.name)
-def test_the_unit_keeps_keys_out_of_swap_and_names_on_their_line(kind: Kind) -> None:
+def test_the_unit_keeps_keys_out_of_swap_and_names_on_their_line(kind: Product) -> None:
     wish = options(cluster_name="a\nUser=root\\")
-    lines = files.unit(wish, files.Places.of(wish, kind), "bao", "/opt", False, [], "digest").splitlines()
+    lines = files.unit(wish, files.InstancePaths.of(wish, kind), "bao", "/opt", False, [], "digest").splitlines()
     assert "MemorySwapMax=0" in lines
     assert f"Description={kind.name} node n1 of a?User=root?" in lines

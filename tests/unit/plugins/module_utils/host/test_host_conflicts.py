@@ -12,15 +12,15 @@ import pytest
 
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._host import conflicts as neighbours
-from ansible_collections.holdfast.raft.plugins.module_utils._host.config import Places
+from ansible_collections.holdfast.raft.plugins.module_utils._host.config import InstancePaths
 from ansible_collections.holdfast.raft.plugins.module_utils._host.service import Start, Systemd
 
 ME = f"{pathlib.Path('/proc/self/comm').read_text().strip()} (PID {os.getpid()})"
 
 
 @pytest.fixture
-def places(tmp_path: pathlib.Path) -> Places:
-    found = Places(*(str(tmp_path / name) for name in ("etc/config", "lib/data", "run", "log")), unit="holdfast")
+def places(tmp_path: pathlib.Path) -> InstancePaths:
+    found = InstancePaths(*(str(tmp_path / name) for name in ("etc/config", "lib/data", "run", "log")), unit="holdfast")
     for path in (found.config, found.data):
         os.makedirs(path)
     return found
@@ -63,7 +63,7 @@ def test_who_holds_a_port_without_rights(monkeypatch: pytest.MonkeyPatch) -> Non
             assert "which this task may not look at" in neighbours.holder_of(address, pid, configuration)
 
 
-def test_a_unit_that_an_earlier_try_has_left(places: Places, tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_unit_that_an_earlier_try_has_left(places: InstancePaths, tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """It may be enabled, and wait for the port."""
     monkeypatch.setattr(neighbours, "SERVERS", (ME.split()[0],))
     with socket.create_server(("127.0.0.1", 0)) as stranger:
@@ -96,7 +96,7 @@ def test_a_unit_that_an_earlier_try_has_left(places: Places, tmp_path: pathlib.P
         ("etc/config/credentials.json", "{}", ""),
     ],
 )
-def test_what_others_have(places: Places, tmp_path: pathlib.Path, file: str, text: str, says: str) -> None:
+def test_what_others_have(places: InstancePaths, tmp_path: pathlib.Path, file: str, text: str, says: str) -> None:
     for name, data in (("other", "/elsewhere"), ("moved", places.data)):
         (tmp_path / name).write_text(f'  path = "{data}"\n')
     (tmp_path / file).parent.mkdir(parents=True, exist_ok=True)
@@ -116,7 +116,7 @@ class Host:
         return int(command[1] == "start"), f"UnitFileState={self.state}\n" if command[1] == "show" else "", "it failed"
 
 
-def test_a_node_that_is_there_is_looked_for_in_its_own_directories_only(places: Places, tmp_path: pathlib.Path) -> None:
+def test_a_node_that_is_there_is_looked_for_in_its_own_directories_only(places: InstancePaths, tmp_path: pathlib.Path) -> None:
     pathlib.Path(places.configuration).touch()
     (tmp_path / "lib" / "vault.db").touch()
     assert neighbours.others(places, "") == ""
@@ -125,7 +125,7 @@ def test_a_node_that_is_there_is_looked_for_in_its_own_directories_only(places: 
 
 
 @pytest.mark.parametrize(("state", "last"), [("", "stop holdfast"), ("disabled", "stop holdfast"), ("enabled", "")])
-def test_a_first_start_that_fails_is_not_tried_again(places: Places, state: str, last: str) -> None:
+def test_a_first_start_that_fails_is_not_tried_again(places: InstancePaths, state: str, last: str) -> None:
     """By systemd, which would take the port as soon as others leave it."""
     host = Host(state)
     with pytest.raises(RaftError, match="start holdfast failed: it failed"):

@@ -10,9 +10,9 @@ import typing as t
 import pytest
 
 from ansible_collections.holdfast.raft.plugins.module_utils._host import service
-from ansible_collections.holdfast.raft.plugins.module_utils._host.config import Places
+from ansible_collections.holdfast.raft.plugins.module_utils._host.config import InstancePaths
 
-PLACES = Places("/etc/holdfast/default", "/var/lib/holdfast/default", "", "", "holdfast")
+PLACES = InstancePaths("/etc/holdfast/default", "/var/lib/holdfast/default", "", "", "holdfast")
 ENVIRONMENT = "Environment=OTHER=1 HOLDFAST_CONFIG_HASH=0a-1b"
 
 

@@ -16,7 +16,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._api.models import C
 from ansible_collections.holdfast.raft.plugins.module_utils._checks import preflight
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import Refused
 from ansible_collections.holdfast.raft.plugins.module_utils._raft.planner import check_restart
-from ansible_collections.holdfast.raft.plugins.module_utils._raft.restart_check import Sight
+from ansible_collections.holdfast.raft.plugins.module_utils._raft.restart_check import ClusterObservation
 
 
 @dataclasses.dataclass
@@ -52,17 +52,17 @@ class World:
     def has_quorum(self) -> bool:
         return sum(self.machines[name].serves for name in self.voters) > len(self.voters) // 2
 
-    def sight(self) -> Sight:
+    def sight(self) -> ClusterObservation:
         serving = {name: not m.sealed and not m.empty if m.answers else None for name, m in self.machines.items()}
         if not self.has_quorum:
-            return Sight(None, serving, "no leader")
+            return ClusterObservation(None, serving, "no leader")
         leader = next(name for name in self.voters if self.machines[name].serves)
         servers = tuple(
             Server(name, f"{name}:8201", True, name == leader, self.machines[name].serves, permanent_non_voter=False)
             for name in self.voters
         )
         healthy = sum(1 for server in servers if server.healthy)
-        return Sight(ClusterView(servers, max(0, healthy - len(servers) // 2 - 1)), serving)
+        return ClusterObservation(ClusterView(servers, max(0, healthy - len(servers) // 2 - 1)), serving)
 
     def hosts(self) -> list[preflight.Host]:
         return [

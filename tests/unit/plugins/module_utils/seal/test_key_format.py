@@ -11,7 +11,7 @@ import typing as t
 import pytest
 import yaml
 
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import CustodyError
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import KeyStoreError
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_format import check_replaceable, replace_shares
 
 Format = t.Callable[[t.List[bytes], int], str]
@@ -81,5 +81,5 @@ def test_notes_allow_only_the_same_number_of_shares(template: str) -> None:
     count = template.count("{}")
     old, new = template.format(*b64(shares("old", count))).encode(), shares("new", count)
     assert replace_shares(old, new, 1) == template.format(*b64(new)).encode()
-    with pytest.raises(CustodyError, match=r"^keys cannot take 4 new shares .* nothing was changed"):
+    with pytest.raises(KeyStoreError, match=r"^keys cannot take 4 new shares .* nothing was changed"):
         check_replaceable(old, "keys", 4, 2)

@@ -6,7 +6,7 @@ import json
 
 import pytest
 
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import CustodyError
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import KeyStoreError
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import (
     damaged_line,
     from_command,
@@ -89,10 +89,10 @@ def test_a_command() -> None:
     assert from_command(["/bin/echo", "a"]) == b"a read"
     assert from_command(["/bin/true"]) is None
     for argv, text in ((["/bin/false"], "/bin/false read failed with status 1"), (["/no/such"], "/no/such read failed: No such file")):
-        with pytest.raises(CustodyError, match=text):
+        with pytest.raises(KeyStoreError, match=text):
             from_command(argv)
 
 
 def test_a_file_that_is_not_there() -> None:
-    with pytest.raises(CustodyError, match="/no/such cannot be read: No such file or directory"):
+    with pytest.raises(KeyStoreError, match="/no/such cannot be read: No such file or directory"):
         from_file("/no/such")

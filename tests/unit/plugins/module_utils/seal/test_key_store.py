@@ -10,10 +10,10 @@ import stat
 
 import pytest
 
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import CustodyError
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import KeyStoreError
 from ansible_collections.holdfast.raft.plugins.module_utils._seal import key_store
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import shares_in
-from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_store import CommandCustody, FileCustody
+from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_store import CommandKeyStore, FileKeyStore
 
 ANSWER = json.dumps({"keys": ["aa", "bb"], "keys_base64": ["qg==", "uw=="], "root_token": "s.root"}).encode()
 
@@ -25,7 +25,7 @@ def outside(monkeypatch: pytest.MonkeyPatch) -> None:
 
 def test_file(tmp_path: pathlib.Path) -> None:
     path = tmp_path / "secrets" / "init.json"
-    custody = FileCustody(str(path))
+    custody = FileKeyStore(str(path))
     assert custody.read() is None
     custody.prepare()
     assert custody.interrupted()
@@ -40,11 +40,11 @@ def test_file(tmp_path: pathlib.Path) -> None:
 
 def test_killed_after_the_write_the_answer_is_found(tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> None:
     path = tmp_path / "init.json"
-    custody = FileCustody(str(path))
+    custody = FileKeyStore(str(path))
     custody.prepare()
     os.pwrite(custody._fd, ANSWER, 0)  # killed here: neither synced, nor cut to its length, nor named
     custody.release()
-    again = FileCustody(str(path))
+    again = FileKeyStore(str(path))
     assert shares_in(again.read()) == ["qg==", "uw=="]
     assert not path.exists()  # nothing is changed without the lock
     again.lock()
@@ -55,10 +55,10 @@ def test_killed_after_the_write_the_answer_is_found(tmp_path: pathlib.Path, monk
 
 def test_prepared_again_after_an_interruption(tmp_path: pathlib.Path) -> None:
     path = str(tmp_path / "init.json")
-    killed = FileCustody(path)
+    killed = FileKeyStore(path)
     killed.prepare()
     killed.release()
-    custody = FileCustody(path)
+    custody = FileKeyStore(path)
     assert custody.interrupted()
     custody.prepare()
     custody.keep(ANSWER)
@@ -66,7 +66,7 @@ def test_prepared_again_after_an_interruption(tmp_path: pathlib.Path) -> None:
 
 
 def test_refused_by_the_server_nothing_stays(tmp_path: pathlib.Path) -> None:
-    custody = FileCustody(str(tmp_path / "init.json"))
+    custody = FileKeyStore(str(tmp_path / "init.json"))
     custody.prepare()
     custody.abandon()
     assert os.listdir(tmp_path) == ["init.json.lock"]
@@ -74,10 +74,10 @@ def test_refused_by_the_server_nothing_stays(tmp_path: pathlib.Path) -> None:
 
 def test_another_run_is_shut_out(tmp_path: pathlib.Path) -> None:
     path = str(tmp_path / "init.json")
-    first, second = FileCustody(path), FileCustody(path)
+    first, second = FileKeyStore(path), FileKeyStore(path)
     first.prepare()
     for attempt in (second.lock, second.prepare, lambda: second.lock(change=False)):
-        with pytest.raises(CustodyError, match="another run is initialising this cluster"):
+        with pytest.raises(KeyStoreError, match="another run is initialising this cluster"):
             attempt()
     first.keep(ANSWER)
     first.release()
@@ -87,24 +87,24 @@ def test_another_run_is_shut_out(tmp_path: pathlib.Path) -> None:
 
 def test_an_answer_that_waits_is_never_overwritten(tmp_path: pathlib.Path) -> None:
     (tmp_path / "init.json.pending").write_bytes(ANSWER)
-    with pytest.raises(CustodyError, match="never overwritten"):
-        FileCustody(str(tmp_path / "init.json")).prepare()
+    with pytest.raises(KeyStoreError, match="never overwritten"):
+        FileKeyStore(str(tmp_path / "init.json")).prepare()
     assert (tmp_path / "init.json.pending").read_bytes() == ANSWER
 
 
-def named_in(error: pytest.ExceptionInfo[CustodyError]) -> pathlib.Path:
+def named_in(error: pytest.ExceptionInfo[KeyStoreError]) -> pathlib.Path:
     """The file that the message says the shares are in."""
     return pathlib.Path(str(error.value).split("root token are in ")[1].split(" ")[0].rstrip(","))
 
 
 @pytest.mark.parametrize("replaced", [False, True])
 def test_a_pending_file_that_somebody_took_away(tmp_path: pathlib.Path, replaced: bool) -> None:
-    custody = FileCustody(str(tmp_path / "init.json"))
+    custody = FileKeyStore(str(tmp_path / "init.json"))
     custody.prepare()
     (tmp_path / "init.json.pending").unlink()
     if replaced:
         (tmp_path / "init.json.pending").write_text("another's")
-    with pytest.raises(CustodyError, match="was removed by another program") as caught:
+    with pytest.raises(KeyStoreError, match="was removed by another program") as caught:
         custody.keep(ANSWER)
     assert named_in(caught).read_bytes() == ANSWER
     assert stat.S_IMODE(named_in(caught).stat().st_mode) == 0o600
@@ -117,15 +117,15 @@ def test_a_rename_that_fails_leaves_the_answer_where_it_says(tmp_path: pathlib.P
         raise OSError(5, "Input/output error")
 
     path = tmp_path / "init.json"
-    custody = FileCustody(str(path))
+    custody = FileKeyStore(str(path))
     custody.prepare()
     monkeypatch.setattr(os, "replace", refuses)
-    with pytest.raises(CustodyError, match="Input/output error") as caught:
+    with pytest.raises(KeyStoreError, match="Input/output error") as caught:
         custody.keep(ANSWER)
     assert named_in(caught).read_bytes() == ANSWER
     monkeypatch.undo()
     custody.release()
-    again = FileCustody(str(path))
+    again = FileKeyStore(str(path))
     again.lock()
     assert again.read() == ANSWER
     assert path.exists()
@@ -133,10 +133,10 @@ def test_a_rename_that_fails_leaves_the_answer_where_it_says(tmp_path: pathlib.P
 
 def test_a_file_that_appeared_meanwhile_is_kept(tmp_path: pathlib.Path) -> None:
     path = tmp_path / "init.json"
-    custody = FileCustody(str(path))
+    custody = FileKeyStore(str(path))
     custody.prepare()
     path.write_text("another's")
-    with pytest.raises(CustodyError, match="a file of that name exists already") as caught:
+    with pytest.raises(KeyStoreError, match="a file of that name exists already") as caught:
         custody.keep(ANSWER)
     assert named_in(caught).read_bytes() == ANSWER
     assert path.read_text() == "another's"
@@ -144,8 +144,8 @@ def test_a_file_that_appeared_meanwhile_is_kept(tmp_path: pathlib.Path) -> None:
 
 def test_a_place_that_cannot_be_written(tmp_path: pathlib.Path) -> None:
     (tmp_path / "file").write_text("")
-    with pytest.raises(CustodyError, match="nothing was initialised"):
-        FileCustody(str(tmp_path / "file" / "init.json")).prepare()
+    with pytest.raises(KeyStoreError, match="nothing was initialised"):
+        FileKeyStore(str(tmp_path / "file" / "init.json")).prepare()
 
 
 def test_a_full_disk_is_seen_before_the_init(tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -153,17 +153,17 @@ def test_a_full_disk_is_seen_before_the_init(tmp_path: pathlib.Path, monkeypatch
         raise OSError(28, "No space left on device")
 
     monkeypatch.setattr(os, "pwrite", full)
-    with pytest.raises(CustodyError, match="No space left"):
-        FileCustody(str(tmp_path / "init.json")).prepare()
+    with pytest.raises(KeyStoreError, match="No space left"):
+        FileKeyStore(str(tmp_path / "init.json")).prepare()
 
 
 def test_refused_inside_an_execution_environment(tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.undo()
     monkeypatch.setenv("AWX_PRIVATE_DATA_DIR", "/runner")
     assert key_store.in_execution_environment()
-    with pytest.raises(CustodyError, match="execution environment"):
-        FileCustody(str(tmp_path / "init.json")).prepare()
-    FileCustody(str(tmp_path / "init.json"), allow_ephemeral=True).prepare()
+    with pytest.raises(KeyStoreError, match="execution environment"):
+        FileKeyStore(str(tmp_path / "init.json")).prepare()
+    FileKeyStore(str(tmp_path / "init.json"), allow_ephemeral=True).prepare()
 
 
 @pytest.fixture
@@ -176,7 +176,7 @@ def vault(tmp_path: pathlib.Path) -> list[str]:
 
 
 def test_command(vault: list[str]) -> None:
-    custody = CommandCustody(vault)
+    custody = CommandKeyStore(vault)
     assert custody.read() is None
     custody.prepare()
     assert custody.interrupted()
@@ -187,7 +187,7 @@ def test_command(vault: list[str]) -> None:
 
 def test_a_command_is_tried_again(vault: list[str], tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(key_store, "STORE_PAUSES", (0, 0))
-    custody = CommandCustody(vault)
+    custody = CommandKeyStore(vault)
     custody.prepare()
     script = pathlib.Path(vault[0])
     script.write_text(script.read_text().replace("store) ", f"store) test -e {tmp_path}/once || {{ touch {tmp_path}/once; exit 1; }}; "))
@@ -201,10 +201,10 @@ def test_a_command_that_fails_after_the_init_loses_nothing(
     monkeypatch.setattr(key_store, "STORE_PAUSES", (0, 0))
     monkeypatch.setenv("HOME", str(tmp_path / "home"))
     (tmp_path / "home").mkdir()
-    custody = CommandCustody(vault)
+    custody = CommandKeyStore(vault)
     custody.prepare()
     pathlib.Path(vault[0]).write_text("#!/bin/sh\nexit 3\n")
-    with pytest.raises(CustodyError, match="failed with status 3") as caught:
+    with pytest.raises(KeyStoreError, match="failed with status 3") as caught:
         custody.keep(ANSWER)
     assert named_in(caught).parent == tmp_path / "home"
     assert named_in(caught).read_bytes() == ANSWER
@@ -212,25 +212,25 @@ def test_a_command_that_fails_after_the_init_loses_nothing(
 
 
 def test_a_command_that_was_given_shares_meanwhile_keeps_them(vault: list[str]) -> None:
-    first, second = CommandCustody(vault), CommandCustody(vault)
+    first, second = CommandKeyStore(vault), CommandKeyStore(vault)
     assert second.read() is None
     first.prepare()
     first.keep(ANSWER)
     first.release()
-    with pytest.raises(CustodyError, match="another run is initialising this cluster"):
+    with pytest.raises(KeyStoreError, match="another run is initialising this cluster"):
         second.prepare()
     assert second.read() == ANSWER
 
 
 def test_one_run_at_a_time_with_a_command(vault: list[str], monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(key_store, "COMMAND_LOCK_PATIENCE", 0)
-    first, second = CommandCustody(vault), CommandCustody(vault)
+    first, second = CommandKeyStore(vault), CommandKeyStore(vault)
     first.prepare()
-    with pytest.raises(CustodyError, match="run again when it has ended"):
+    with pytest.raises(KeyStoreError, match="run again when it has ended"):
         second.prepare()
 
 
 @pytest.mark.parametrize("argv", [["/bin/false"], ["/bin/true"], ["/no/such/program"]])
 def test_a_command_that_does_not_keep(argv: list[str]) -> None:
-    with pytest.raises(CustodyError):
-        CommandCustody(argv).prepare()
+    with pytest.raises(KeyStoreError):
+        CommandKeyStore(argv).prepare()

@@ -9,7 +9,7 @@ import textwrap
 
 import pytest
 
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import CustodyError
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import KeyStoreError
 from ansible_collections.holdfast.raft.plugins.module_utils._seal import pgp
 
 BINARY = bytes([0x98, 0x33]) + bytes(range(200))
@@ -28,7 +28,7 @@ def test_a_public_key(tmp_path: pathlib.Path, content: bytes) -> None:
 @pytest.mark.parametrize("content", [b"", b"ann", b"ssh-ed25519 AAAAC3 ann", ARMOURED.replace("PUBLIC KEY BLOCK", "MESSAGE").encode()])
 def test_no_public_key(tmp_path: pathlib.Path, content: bytes) -> None:
     (tmp_path / "ann.asc").write_bytes(content)
-    with pytest.raises(CustodyError, match=r"ann\.asc is not a public PGP key: write one with gpg --export"):
+    with pytest.raises(KeyStoreError, match=r"ann\.asc is not a public PGP key: write one with gpg --export"):
         pgp.public_key(str(tmp_path / "ann.asc"))
 
 

@@ -13,7 +13,7 @@ import pytest
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import Refused
 from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST, OPENBAO, VAULT
 from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.archive import check
-from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.metadata import Contents
+from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.metadata import SnapshotContents
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import FIXTURES
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_state import NAMES, Seal
 
@@ -21,8 +21,8 @@ REAL = FIXTURES / "openbao-2.6.2.snap"
 SHARES: list[str] = json.loads((FIXTURES / "openbao-2.6.2.snap.json").read_text())["keys"]
 
 
-def read(state: bytes, piece: int = 1 << 18) -> Contents:
-    contents = Contents("a.snap")
+def read(state: bytes, piece: int = 1 << 18) -> SnapshotContents:
+    contents = SnapshotContents("a.snap")
     for start in range(0, len(state), piece):
         contents.feed(state[start : start + piece])
     contents.finish()
@@ -42,7 +42,7 @@ def test_a_real_state_in_pieces(state: bytes, piece: int) -> None:
 
 
 def test_through_the_archive() -> None:
-    contents = Contents(str(REAL))
+    contents = SnapshotContents(str(REAL))
     check(str(REAL), contents.feed)
     contents.finish()
     assert len(contents.prove(SHARES)) == 3

@@ -7,29 +7,29 @@ import dataclasses
 
 import pytest
 
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.key_summary import Stored, after_migration, backups, verdict
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.key_summary import StoredKeys, after_migration, backups, verdict
 from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import plan
 
-ALL = Stored("/init.json", "/seal.key", "/ca.key", "/old-keys")
+ALL = StoredKeys("/init.json", "/seal.key", "/ca.key", "/old-keys")
 
 
 @pytest.mark.parametrize(
     ("stored", "seal_type", "named"),
     [
-        (Stored(), "", []),
-        (Stored(unused_seal_key="/seal.key"), "shamir", ["/seal.key: a former seal key"]),
-        (Stored(seal_key="/seal.key"), "transit", ["/seal.key: a former seal key", "the key of the seal transit"]),
-        (Stored(seal_key="/seal.key", previous_seal_key="/p.key"), "static", ["/seal.key: seal key", "/p.key: the seal key before it"]),
+        (StoredKeys(), "", []),
+        (StoredKeys(unused_seal_key="/seal.key"), "shamir", ["/seal.key: a former seal key"]),
+        (StoredKeys(seal_key="/seal.key"), "transit", ["/seal.key: a former seal key", "the key of the seal transit"]),
+        (StoredKeys(seal_key="/seal.key", previous_seal_key="/p.key"), "static", ["/seal.key: seal key", "/p.key: the seal key before it"]),
         (
             dataclasses.replace(ALL, seal_key=""),
             "shamir",
             ["/init.json: unseal keys and root token", "/ca.key and ca.pem: the CA", "/old-keys: keys of older snapshots"],
         ),
-        (Stored("/init.json", "/seal.key"), "static", ["/init.json: recovery keys and root token", "/seal.key: seal key"]),
-        (Stored(), "transit", ["the key of the seal transit"]),
+        (StoredKeys("/init.json", "/seal.key"), "static", ["/init.json: recovery keys and root token", "/seal.key: seal key"]),
+        (StoredKeys(), "transit", ["the key of the seal transit"]),
     ],
 )
-def test_backups(stored: Stored, seal_type: str, named: list[str]) -> None:
+def test_backups(stored: StoredKeys, seal_type: str, named: list[str]) -> None:
     assert [line.partition(". Without ")[0] for line in backups(stored, seal_type)] == [f"back up {name}" for name in named]
 
 

@@ -9,7 +9,7 @@ import pytest
 from ansible.errors import AnsibleFilterError, AnsibleUndefinedVariable
 
 from ansible_collections.holdfast.raft.plugins.plugin_utils._controller import Templated
-from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.values import Given
+from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.values import RunVariables
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.variables import SETTINGS
 from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import HOME, plan
 
@@ -122,7 +122,7 @@ def test_a_variable_that_needs_others_which_are_not_there() -> None:
             raise AnsibleUndefinedVariable("'nowhere' is undefined")
         return value
 
-    given = Given(Templated({"holdfast_home": "/a", "holdfast_snapshot_dir": "{{ nowhere }}"}, template))
+    given = RunVariables(Templated({"holdfast_home": "/a", "holdfast_snapshot_dir": "{{ nowhere }}"}, template))
     assert (given.text("holdfast_home"), given.text("holdfast_snapshot_dir", "default")) == ("/a", "default")
 
 

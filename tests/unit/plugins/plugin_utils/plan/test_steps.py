@@ -9,12 +9,12 @@ import typing as t
 import pytest
 
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Found
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import PlanResult
 from ansible_collections.holdfast.raft.plugins.plugin_utils._steps import build, clean, shrink, snapshot
 from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import Servers, plan
 
 URLS = [f"https://n{number}:8200" for number in (1, 2, 3)]
-JUDGED: Found = {
+JUDGED: PlanResult = {
     "initialized": True,
     "automatic": False,
     "seal_type": "",
@@ -49,7 +49,7 @@ JUDGED: Found = {
         ({}, {"limit": ["n2"]}, 1, ["n2"], 1),
     ],
 )
-def test_who_joins(judged: Found, given: dict[str, t.Any], unsettled: int, joining: list[str], voters: int) -> None:
+def test_who_joins(judged: PlanResult, given: dict[str, t.Any], unsettled: int, joining: list[str], voters: int) -> None:
     found = build.build(plan(**given), Servers(raft_preflight={**JUDGED, **judged}), {})
     assert (len(found["unsettled"]), found["joining"], len(found["voters"])) == (unsettled, joining, voters)
 
@@ -69,7 +69,7 @@ def test_a_cluster_that_is_not_there_cannot_grow() -> None:
         ("ca_begin", "", {"ca_rotation": "begin"}),
     ],
 )
-def test_which_certificates_are_made_anew(rotate: str, force: str, options: Found) -> None:
+def test_which_certificates_are_made_anew(rotate: str, force: str, options: PlanResult) -> None:
     ask = Servers(raft_preflight=JUDGED)
     found = build.build(plan("rotate_certificates", holdfast_rotate=rotate, holdfast_force=force), ask, {})
     assert {name: found["pki"].get(name) for name in ("new_keys", "older_than", "ca_rotation") if name in found["pki"]} == options
@@ -94,8 +94,8 @@ OTHERS: dict[str, dict[str, t.Any]] = {"n1": UNIT, "n2": UNIT}
         ({}, {"holdfast_service": "bao", "hosts": {"n1": UNIT, "n2": {}}}, "n2: the service bao cannot be looked at"),
     ],
 )
-def test_what_must_be_done_before_a_restart(judged: Found, given: dict[str, t.Any], text: str) -> None:
-    def restart() -> Found:
+def test_what_must_be_done_before_a_restart(judged: PlanResult, given: dict[str, t.Any], text: str) -> None:
+    def restart() -> PlanResult:
         return build.rolling_restart(plan("rolling_restart", **given), Servers(raft_preflight={**JUDGED, **judged}), {})
 
     if not text:
@@ -110,7 +110,7 @@ def test_a_turn_lasts_as_long_as_a_reboot_begins() -> None:
     assert (found["way"], found["turn"]["seconds"]) == ("restart", 60)
 
 
-def members(*names: str) -> Found:
+def members(*names: str) -> PlanResult:
     """What raft_info says of a cluster."""
     rows = [
         {"node_id": name, "address": f"{name}:8201", "api_address": f"https://{name}:8200", "voter": True, "healthy": True}
@@ -192,7 +192,7 @@ def test_only_the_playbooks_own_snapshots_are_too_many(tmp_path: pathlib.Path) -
         ({"holdfast_token": "s.a"}, [{"failed": True}], False, False),
     ],
 )
-def test_with_which_token_a_restore_goes_on(given: dict[str, t.Any], answers: list[Found], kept: bool, own: bool) -> None:
+def test_with_which_token_a_restore_goes_on(given: dict[str, t.Any], answers: list[PlanResult], kept: bool, own: bool) -> None:
     found = snapshot.restore(plan("restore", **given), Servers(raft_info=list(answers)), {})
     assert (found["kept_token"], found["own_token"]) == (kept, own)
     assert found["api"]["token_file"].endswith("init.json") == (kept or not given)
