@@ -2,5 +2,5 @@
 ---
 bugfixes:
   - node - on Python 3.11.2, the version in Debian 12, valid request bodies above about 150 KB with quotes or non-ASCII text are no longer
-    refused with "failed to decode JSON input".
-  - node - a server whose log is on a full disk exits with status 0 after a clean shutdown, not with 120.
+    rejected with "failed to decode JSON input".
+  - node - a server whose log is on a full disk now exits with status 0 instead of 120 after a clean shutdown.

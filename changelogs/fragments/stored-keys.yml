@@ -1,32 +1,34 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
 minor_changes:
-  - playbooks - C(build), C(grow), C(upgrade), C(rekey) and C(restore) prove the stored keys against the cluster, and fail if they are wrong.
-    The summary names every file to back up.
-  - playbooks - keys for old snapshots are saved in C(holdfast_old_keys_dir), no longer beside the snapshots. C(clean) saves the keys of
-    snapshots that stay.
-  - playbooks - C(holdfast_release_checksum) verifies the release file. A new cluster needs OpenBao 2.4 or Vault 1.10 at least.
-  - modules - files of keys and tokens may be encrypted with Ansible Vault.
-  - holdfast_node - the unit of OpenBao and Vault has C(MemorySwapMax=0). The next C(build) restarts these servers one by one.
-  - playbooks - C(rekey) rotates the static seal key that C(build) made, if C(holdfast_rotate_seal_key=true) is set.
-  - policies - C(holdfast-members) may read C(sys/audit) and ask for its own capabilities, and C(holdfast-rekey) may rotate the root key. Run
-    the playbook C(policies) again.
+  - playbooks - ``build``, ``grow``, ``upgrade``, ``rekey`` and ``restore`` verify the stored keys against the cluster, and fail if they
+    are wrong. The summary lists every file to back up.
+  - playbooks - keys for old snapshots are saved in ``holdfast_old_keys_dir`` instead of next to the snapshots. ``clean`` saves the keys
+    for any snapshots that remain.
+  - playbooks - ``holdfast_release_checksum`` verifies the release file. A new cluster needs at least OpenBao 2.4 or Vault 1.10.
+  - modules - key files and token files can be encrypted with Ansible Vault.
+  - holdfast_node - the OpenBao and Vault units set ``MemorySwapMax=0``. The next ``build`` restarts these servers one at a time.
+  - playbooks - with ``holdfast_rotate_seal_key=true``, ``rekey`` rotates the static seal key that ``build`` generated.
+  - policies - ``holdfast-members`` can read ``sys/audit`` and its own capabilities, and ``holdfast-rekey`` can rotate the root key. Run
+    the ``policies`` playbook again.
 bugfixes:
-  - raft_snapshot - under an automatic seal, a snapshot from before a rekey is refused without its recovery keys. The restore used to leave the
-    stored keys invalid without a word.
-  - raft_snapshot - refuses a snapshot of holdfast for OpenBao or Vault, one of OpenBao for Vault, and one that cannot be identified.
-  - raft_rekey - the key file keeps its format, its other content and its owner, and a symbolic link stays a link.
-  - modules - OpenBao before 2.6 is no longer taken for Vault.
-  - playbooks - a variable that is set but cannot be templated stops the run. It used to count as not given.
-  - playbooks - a changed audit device of OpenBao or Vault is refused before any restart.
-  - playbooks - a removed seal, a wrong seal key, a missing setting, a seal that OpenBao 2.7 has only as a plugin, and a seal before the
-    upgrade is finished are refused before any restart. A stopped server no longer gets a wrong seal key in the place of its own.
-  - playbooks - C(build) heeds C(holdfast_secret_shares) and C(holdfast_secret_threshold) for the recovery keys of a new cluster, and makes
-    the static seal key for a cluster that leaves another automatic seal.
-  - playbooks - a rollback keeps a static seal key that the restart has added. C(build) restarts a server at once if its automatic seal has
-    not opened it and its configuration has changed.
-  - playbooks - OpenBao moves from one automatic seal to another. The last server used to stay sealed, since it waits for recovery keys.
-  - playbooks - C(shrink) names each removed server that it did not stop, and a first C(build) with C(--limit) is refused at once.
-  - playbooks - as in 0.1.0, a restart works with that version's policy C(holdfast-members), each host may have its own
-    C(holdfast_wait_timeout), and C(make cluster) installs C(.venv/bin/holdfast).
-  - holdfast_node - booleans take every word that Ansible takes, and every string reaches the server's configuration unchanged.
+  - raft_snapshot - with auto-unseal, reject a snapshot from before a rekey unless its recovery keys are supplied. The restore used to
+    invalidate the stored keys silently.
+  - raft_snapshot - refuse to restore a holdfast snapshot into OpenBao or Vault, an OpenBao snapshot into Vault, or a snapshot that cannot
+    be identified.
+  - raft_rekey - the key file keeps its format, owner and other content, and a symbolic link stays a link.
+  - modules - OpenBao before 2.6 is no longer mistaken for Vault.
+  - playbooks - a variable that is set but cannot be templated fails the run. It used to be treated as unset.
+  - playbooks - a change to an enabled OpenBao or Vault audit device is rejected before any restart.
+  - playbooks - seal mistakes are rejected before any restart. These are a removed seal, a wrong seal key, a missing setting, a seal that
+    needs a plugin in OpenBao 2.7, and a new seal before an upgrade is finished. A stopped server's seal key is no longer overwritten with
+    a wrong one.
+  - playbooks - ``build`` applies ``holdfast_secret_shares`` and ``holdfast_secret_threshold`` to the recovery keys of a new cluster. It
+    also generates the static seal key when a cluster migrates from another automatic seal.
+  - playbooks - a rollback keeps a static seal key that the restart added. ``build`` restarts a server immediately if auto-unseal has failed
+    and its configuration has changed.
+  - playbooks - OpenBao can migrate from one automatic seal to another. The last server used to stay sealed, waiting for recovery keys.
+  - playbooks - ``shrink`` names each removed server that it did not stop. A first ``build`` with ``--limit`` is rejected immediately.
+  - playbooks - fix three regressions from 0.1.0. Restarts work with that version's ``holdfast-members`` policy, each host can have its own
+    ``holdfast_wait_timeout``, and ``make cluster`` installs ``.venv/bin/holdfast``.
+  - holdfast_node - booleans accept every spelling that Ansible accepts, and strings reach the server's configuration unchanged.
