@@ -1,11 +1,12 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Writes the argument specification and the table of variables of each role, from the documentation of the module that it calls; and
-docs/variables.md, from plugins/plugin_utils/_settings.py.
+"""Generate docs/variables.md, and each role's argument specification and table of variables.
+
+The page comes from plugins/plugin_utils/_settings.py. A role's variables come from the documentation of the module that it calls.
 
     python3 tools/role_docs.py [--check]
 
-With --check nothing is written, and the status is 1 when something would be.
+With --check, write nothing and exit with status 1 if a file is out of date.
 """
 
 from __future__ import annotations
@@ -26,25 +27,25 @@ HEAD = """# SPDX-License-Identifier: GPL-3.0-or-later
 """
 VARIABLES = """<!-- SPDX-License-Identifier: GPL-3.0-or-later -->
 <!-- Written by tools/role_docs.py. -->
-# Variables of the playbooks
+# Playbook variables
 
-Set them in the inventory or with `-e`. Wrong types and likely typing errors are refused before anything changes.
-[access.md](access.md#where-the-playbooks-find-the-token) says where the playbooks look for a token.
+Set these variables in the inventory or with `-e`. The playbooks reject wrong types and likely typos before they change anything.
+For the order in which token sources apply, see [Tokens and policies](tokens-and-policies.md#where-the-playbooks-find-the-token).
 
-The variables `holdfast_node_*` and `holdfast_pki_*` configure the servers and their certificates, and stand in the READMEs of the roles
-[holdfast_node](../roles/holdfast_node/README.md) and [holdfast_pki](../roles/holdfast_pki/README.md). With `holdfast_node_non_voter: true`
-a host joins as a non-voter, whatever way it joins.
+The `holdfast_node_*` and `holdfast_pki_*` variables configure the servers and their certificates. They are documented with the roles
+[holdfast_node](../roles/holdfast_node/README.md) and [holdfast_pki](../roles/holdfast_pki/README.md). A host with
+`holdfast_node_non_voter: true` joins as a non-voter, whichever join method it uses.
 
 """
 TAKEN = """
-## Only for the roles
+## Role variables that the playbooks set
 
-The playbooks set some variables of the roles themselves, so they refuse them in the inventory.
+The playbooks set these role variables themselves, and reject them in the inventory.
 
-| Variable of a role | With playbooks |
+| Role variable | Use instead |
 |---|---|
 """
-# Variables that are no options of the module: where they stand, type and meaning.
+# The type and description of role variables that are not module options.
 MORE = {
     "holdfast_node": {
         "become": ("bool", "Whether the task on the host needs to become another user."),
@@ -58,7 +59,7 @@ MORE = {
     },
 }
 NAMES = {"holdfast_node": {"node_id": "id"}, "holdfast_pki": {"path": "dir", "clients": "client_names"}}
-# Options that a role gives itself.
+# Module options that the role sets itself.
 LEFT_OUT = {
     "holdfast_node": ("seen", "tls_ca_content", "tls_cert_content", "tls_key_content"),
     "holdfast_pki": ("servers", "state", "older_than"),
@@ -66,7 +67,7 @@ LEFT_OUT = {
 
 
 class Dumper(yaml.SafeDumper):
-    """With lists indented, as yamllint wants them."""
+    """A YAML dumper that indents lists, as yamllint requires."""
 
     def increase_indent(self, flow: bool = False, indentless: bool = False) -> None:
         super().increase_indent(flow, False)
@@ -80,7 +81,7 @@ def documentation(module: str) -> dict[str, t.Any]:
 
 
 def options(role: str) -> dict[str, dict[str, t.Any]]:
-    """The role's variables: the module's options under their names, with the role's own defaults."""
+    """Return the module's options under the role's variable names, with the role's defaults."""
     names = NAMES[role]
 
     def variable(found: re.Match[str]) -> str:
@@ -124,33 +125,34 @@ def specification(role: str) -> str:
         "description": [re.sub(r"\b[OM]\(([^)]*)\)", r"C(\1)", text) for text in about["description"] if "P(" not in text],
         "author": ["The holdfast developers"],
         "version_added": "0.1.0",
-        "options": {name: _judged(entry) for name, entry in options(role).items()},
+        "options": {name: _without_template_default(entry) for name, entry in options(role).items()},
     }
     return HEAD.format(role=role) + yaml.dump({"argument_specs": {"main": main}}, Dumper=Dumper, sort_keys=False, width=120)
 
 
-def _judged(entry: dict[str, t.Any]) -> dict[str, t.Any]:
-    """As the tools for documentation take it: the default of a list or a dictionary must be one, and no template."""
+def _without_template_default(entry: dict[str, t.Any]) -> dict[str, t.Any]:
+    """Drop a templated default of a list or dictionary, which the documentation tools would reject."""
     template = entry["type"] in ("list", "dict") and isinstance(entry.get("default"), str)
     return {key: value for key, value in entry.items() if not (template and key == "default")}
 
 
 def table(role: str) -> str:
-    """For the README."""
+    """Render the table of variables for the role's README."""
     rows = ["| Variable | Default | Meaning |", "|---|---|---|"]
     for name, entry in options(role).items():
         text = re.sub(r"\b[VCO]\(([^)]*)\)", r"`\1`", entry["description"])
+        text = re.sub(r"\bM\(([^)]*)\)", r"`\1`", text)
         if "choices" in entry:
             text += f" One of {', '.join(f'`{choice}`' for choice in entry['choices'])}."
         default = entry.get("default", "")
-        rows.append(
-            f"| `{name}` | {f'`{str(default).lower() if isinstance(default, bool) else default}`' if default != '' else ''} | {text} |"
-        )
+        shown = str(default).lower() if isinstance(default, bool) else str(default)
+        cells = [f"`{name}`", f"`{shown}`" if shown else "", text]
+        rows.append("| " + " | ".join(cell.replace("|", r"\|") for cell in cells) + " |")  # A Jinja filter would end the cell.
     return "\n".join(rows) + "\n"
 
 
 def variables() -> str:
-    """docs/variables.md."""
+    """Render docs/variables.md."""
     sys.path.insert(0, str(collections_path()))
     known = importlib.import_module("ansible_collections.holdfast.raft.plugins.plugin_utils._settings")
     rows = ["| Variable | Type | Default | Playbooks | Meaning |", "|---|---|---|---|---|"]

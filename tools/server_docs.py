@@ -1,11 +1,12 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Writes the tables of docs/server.md, from the parsers of the server's configuration in node/. Their names, types and defaults come from
-there; a meaning for each of them stands here.
+"""Generate the tables in docs/server.md.
+
+The names, types and defaults come from the server's configuration parsers. The descriptions are in this file.
 
     python3 tools/server_docs.py [--check]
 
-With --check nothing is written, and the status is 1 when something would be.
+With --check, write nothing and exit with status 1 if the page is out of date.
 """
 
 from __future__ import annotations
@@ -35,11 +36,15 @@ from holdfast.telemetry.metrics import Telemetry
 
 PAGE = ROOT / "docs" / "server.md"
 BEGIN, END = "<!-- settings: written by tools/server_docs.py -->\n", "<!-- end of settings -->"
-KINDS = {v.string: "text", v.boolean: "boolean", v.duration: "duration", v.integer: "number", v.natural: "number"}
+KINDS = {v.string: "string", v.boolean: "boolean", v.duration: "duration", v.integer: "number", v.natural: "number"}
+DISABLED = ("false", "Set to `true` to [migrate away from this seal](seal.md#migrate-the-seal-by-hand)")
 
 
 class Block(t.NamedTuple):
-    """A table. C(keys): how each is read. C(about): what it means, or a default that no class has, and what it means."""
+    """A configuration block.
+
+    `keys` maps each key to its parser. `about` maps it to a description, or to a pair of default and description.
+    """
 
     title: str
     keys: t.Mapping[str, t.Any]
@@ -53,24 +58,24 @@ TOP = Block(
     build.TOP,
     (tree.Config,),
     {
-        "api_addr": ("the address of the listener", "URL at which clients and other servers reach this one"),
-        "cluster_addr": ("`api_addr`, one port higher", "URL at which the other servers reach the cluster port"),
-        "cluster_name": "name of a new cluster",
-        "log_level": "`trace`, `debug`, `info`, `warn` or `error`. Needs no restart",
+        "api_addr": ("the listener's address", "The URL at which clients and other servers reach this server"),
+        "cluster_addr": ("`api_addr`, one port higher", "The URL at which other servers reach the cluster port"),
+        "cluster_name": "The name of a new cluster",
+        "log_level": "`trace`, `debug`, `info`, `warn` or `error`. Reloadable",
         "log_format": "`standard` or `json`",
-        "default_lease_ttl": "lifetime of a token that asks for none. Needs no restart",
-        "max_lease_ttl": "longest lifetime of a token. Needs no restart",
-        "default_max_request_duration": ("90s", "`max_request_duration` of the listeners that set none"),
-        "pid_file": "file for the process id",
+        "default_lease_ttl": "The lifetime of a token that does not request one. Reloadable",
+        "max_lease_ttl": "The maximum lifetime of a token. Reloadable",
+        "default_max_request_duration": ("90s", "The default for each listener's `max_request_duration`"),
+        "pid_file": "The file to write the process ID to",
         "disable_mlock": (
             "",
-            "`false`: the server starts only if it can lock its keys in memory. `true`: it does not try. Without it, it tries",
+            "If `false`, the server starts only if it can lock its keys in memory. If `true`, it does not try. If unset, it tries",
         ),
-        "disable_clustering": ("false", "`true` is refused where servers form a cluster"),
-        "enable_response_header_hostname": "adds `X-Vault-Hostname` to answers",
-        "enable_response_header_raft_node_id": "adds `X-Vault-Raft-Node-ID` to answers",
-        "unsafe_allow_api_audit_creation": ("false", "[audit devices](audit.md) may be enabled by the API. Needs no restart"),
-        "allow_audit_log_prefixing": ("false", "audit devices may have the option `prefix`. Needs no restart"),
+        "disable_clustering": ("false", "`true` is rejected if the servers form a cluster"),
+        "enable_response_header_hostname": "Adds `X-Vault-Hostname` to responses",
+        "enable_response_header_raft_node_id": "Adds `X-Vault-Raft-Node-ID` to responses",
+        "unsafe_allow_api_audit_creation": ("false", "Allows enabling [audit devices](audit.md) through the API. Reloadable"),
+        "allow_audit_log_prefixing": ("false", "Allows the `prefix` option of audit devices. Reloadable"),
     },
     environment.TOP_LEVEL,
 )
@@ -79,33 +84,33 @@ LISTENER = Block(
     {**listener._KEYS, "custom_response_headers": None, **listener._PROXIES},
     (Listener, Proxies),
     {
-        "address": ("127.0.0.1:8200", "where the API listens"),
-        "cluster_address": ("`address`, one port higher", "where the cluster port listens"),
-        "tls_disable": "serves plain HTTP. For tests only",
-        "tls_cert_file": "certificate, with its chain. Needs no restart",
-        "tls_key_file": "key of the certificate. Needs no restart",
+        "address": ("127.0.0.1:8200", "The listen address of the API"),
+        "cluster_address": ("`address`, one port higher", "The listen address of the cluster port"),
+        "tls_disable": "Serves plain HTTP. Use it only for tests",
+        "tls_cert_file": "The certificate and its chain. Reloadable",
+        "tls_key_file": "The certificate's private key. Reloadable",
         "tls_min_version": "`tls12` or `tls13`",
         "tls_max_version": "`tls12` or `tls13`",
-        "tls_cipher_suites": ("OpenSSL's choice", "cipher suites of TLS 1.2"),
-        "tls_client_ca_file": "CA of client certificates",
-        "tls_require_and_verify_client_cert": "refuses clients without a certificate of that CA",
-        "tls_disable_client_certs": "does not ask clients for certificates",
-        "max_request_size": "bytes of a body that comes with a valid token",
-        "max_request_json_memory": "estimated memory of a JSON body, in bytes. Negative: no limit",
-        "max_request_json_strings": "strings in a JSON body. Negative: no limit",
-        "max_request_duration": "time for a request",
-        "http_read_timeout": "time from the first byte of a body to the last",
-        "http_read_header_timeout": "time for the head of a request",
-        "http_write_timeout": ("no limit", "how long a client may take nothing of its answer"),
-        "http_idle_timeout": "how long a connection may wait between requests",
-        "disable_unauthed_generate_root_endpoints": "`false` lets the unseal shares alone "
-        "[make a root token](access.md#the-root-token). Needs no restart",
-        "disable_unauthed_rekey_endpoints": "`false` lets the unseal shares alone make other shares (`sys/rekey`). Needs no restart",
-        "custom_response_headers": ("", "headers by status: `default`, `4xx` or `404`. Needs no restart"),
-        "x_forwarded_for_authorized_addrs": ("", "proxies whose `X-Forwarded-For` names the client: addresses or networks"),
-        "x_forwarded_for_hop_skips": "how many of the last addresses in the header are proxies, too",
-        "x_forwarded_for_reject_not_present": "refuses requests without the header",
-        "x_forwarded_for_reject_not_authorized": "refuses the header of any other address",
+        "tls_cipher_suites": ("OpenSSL's defaults", "The cipher suites for TLS 1.2"),
+        "tls_client_ca_file": "The CA for client certificates",
+        "tls_require_and_verify_client_cert": "Rejects clients without a certificate from that CA",
+        "tls_disable_client_certs": "Does not request client certificates",
+        "max_request_size": "The maximum body size in bytes, for requests with a valid token",
+        "max_request_json_memory": "The maximum estimated memory for a JSON body, in bytes. A negative value means no limit",
+        "max_request_json_strings": "The maximum number of strings in a JSON body. A negative value means no limit",
+        "max_request_duration": "The time limit for a request",
+        "http_read_timeout": "The time limit for reading a body, from its first byte to its last",
+        "http_read_header_timeout": "The time limit for reading the request headers",
+        "http_write_timeout": ("no limit", "How long a client may go without reading its response"),
+        "http_idle_timeout": "How long a connection may be idle between requests",
+        "disable_unauthed_generate_root_endpoints": "If `false`, the unseal keys alone can "
+        "[generate a root token](tokens-and-policies.md#the-root-token). Reloadable",
+        "disable_unauthed_rekey_endpoints": ("true", "If `false`, the unseal keys alone can authorise a rekey (`sys/rekey`). Reloadable"),
+        "custom_response_headers": ("", "Extra headers by status, such as `default`, `4xx` or `404`. Reloadable"),
+        "x_forwarded_for_authorized_addrs": ("", "The addresses or networks of proxies whose `X-Forwarded-For` header is trusted"),
+        "x_forwarded_for_hop_skips": "The number of trailing addresses in that header that are also proxies",
+        "x_forwarded_for_reject_not_present": "Rejects requests without that header",
+        "x_forwarded_for_reject_not_authorized": "Rejects requests that send that header from any other address",
     },
 )
 LISTENER_TELEMETRY = Block(
@@ -113,8 +118,8 @@ LISTENER_TELEMETRY = Block(
     telemetry.LISTENER_KEYS,
     (Listener,),
     {
-        "unauthenticated_metrics_access": "anybody may read [metrics](monitoring.md#who-may-read) here",
-        "disallow_metrics": "nobody may read metrics here",
+        "unauthenticated_metrics_access": "Allows reading [metrics](monitoring.md#access-to-metrics) on this listener without a token",
+        "disallow_metrics": "Disables metrics on this listener",
     },
 )
 TELEMETRY = Block(
@@ -122,10 +127,10 @@ TELEMETRY = Block(
     {**telemetry.KEYS, "usage_gauge_period": v.duration},
     (Telemetry,),
     {
-        "metrics_prefix": "takes the place of `vault` in the names of [metrics](monitoring.md#series)",
-        "enable_hostname_label": "adds the label `host`",
-        "prometheus_retention_time": "`0` turns the form for Prometheus off. Other values have no effect",
-        "usage_gauge_period": "how often tokens are counted. `none`: never",
+        "metrics_prefix": "Replaces `vault` in the names of [metrics](monitoring.md#metrics)",
+        "enable_hostname_label": "Adds the label `host`",
+        "prometheus_retention_time": "`0` disables the Prometheus format. Other values have no effect",
+        "usage_gauge_period": "How often tokens are counted. `none` disables counting",
     },
 )
 LOCKOUT = Block(
@@ -133,10 +138,11 @@ LOCKOUT = Block(
     lockout.KEYS,
     (Rule,),
     {
-        "lockout_threshold": "so many failed logins [lock out](logins.md#lockout). The block's label is `userpass`, `approle` or `all`",
-        "lockout_duration": "for so long",
-        "lockout_counter_reset": "the count begins anew after this time without a failure",
-        "disable_lockout": "nobody is locked out. The variable comes before all blocks and mounts, also with `false`",
+        "lockout_threshold": "The number of failed logins that causes a [lockout](auth-methods.md#lockout). "
+        "Label the block `userpass`, `approle` or `all`",
+        "lockout_duration": "How long a lockout lasts",
+        "lockout_counter_reset": "The time without a failure after which the count is reset",
+        "disable_lockout": "Disables lockouts. The environment variable overrides all blocks and mounts, even if it is `false`",
     },
     {"DISABLE_USER_LOCKOUT": "disable_lockout"},
 )
@@ -146,17 +152,17 @@ RAFT = Block(
     {name: reader for name, reader in raft.RAFT.items() if name not in UNUSED},
     (RaftSettings, raft.RaftConfig),
     {
-        "path": ("needed", "directory of the data"),
+        "path": ("required", "The data directory"),
         "node_id": (
-            "a UUID, kept in `path`",
-            "name of the server in its cluster: up to 255 bytes without control characters. Must never change",
+            "a UUID, stored in `path`",
+            "The server's ID in its cluster: up to 255 bytes, without control characters. It must never change",
         ),
-        "retry_join_as_non_voter": "joins by `retry_join` as a non-voter",
-        "performance_multiplier": "multiplies the times between heartbeats and until an election, for slow networks",
-        "max_entry_size": "bytes of a value",
-        "max_transaction_size": ("8388608, or 8 times `max_entry_size`", "bytes that are written together"),
-        "autopilot_update_interval": "how often autopilot looks at the servers",
-        "lease_reads": "answers reads without asking a majority, and [relies on the clocks](decisions/0006-lease-reads.md)",
+        "retry_join_as_non_voter": "Makes `retry_join` join as a non-voter",
+        "performance_multiplier": "Multiplies the heartbeat interval and the election timeout, for slow networks",
+        "max_entry_size": "The maximum size of a value, in bytes",
+        "max_transaction_size": ("8388608, or 8 times `max_entry_size`", "The maximum size of a transaction, in bytes"),
+        "autopilot_update_interval": "How often autopilot checks the servers",
+        "lease_reads": "Serves reads without contacting a quorum. This [relies on the clocks](decisions/0006-lease-reads.md)",
     },
     environment.RAFT,
 )
@@ -165,20 +171,20 @@ JOIN = Block(
     {**raft.RETRY_JOIN, **dict.fromkeys(raft.RETRY_JOIN_FILES, v.string)},
     (RetryJoin,),
     {
-        "leader_api_addr": "URL of a server of the cluster",
-        "auto_join": "expression that [finds servers](auto-join.md)",
-        "auto_join_scheme": "`http` or `https`, for the servers that it finds",
-        "auto_join_port": "port of those that it finds without one",
-        "leader_tls_servername": "name that the certificates of these servers must have",
-        "leader_ca_cert": "their CA, as PEM",
-        "leader_client_cert": "certificate to show them, as PEM",
-        "leader_client_key": "its key, as PEM",
-        "leader_ca_cert_file": ("", "the same three as files, which win"),
-        "leader_client_cert_file": ("", ""),
-        "leader_client_key_file": ("", ""),
+        "leader_api_addr": "The URL of a cluster member",
+        "auto_join": "An expression for [discovering servers](auto-join.md)",
+        "auto_join_scheme": "The scheme for discovered servers: `http` or `https`",
+        "auto_join_port": "The port for servers that are discovered without one",
+        "leader_tls_servername": "The name to expect in those servers' certificates",
+        "leader_ca_cert": "Their CA, as PEM",
+        "leader_client_cert": "A client certificate to present, as PEM",
+        "leader_client_key": "The client certificate's key, as PEM",
+        "leader_ca_cert_file": ("", "A file that overrides `leader_ca_cert`"),
+        "leader_client_cert_file": ("", "A file that overrides `leader_client_cert`"),
+        "leader_client_key_file": ("", "A file that overrides `leader_client_key`"),
     },
 )
-FILE = Block('`storage "file"`', file._KEYS, (), {"path": ("needed", "directory of the data")})
+FILE = Block('`storage "file"`', file._KEYS, (), {"path": ("required", "The data directory")})
 POSTGRESQL = Block(
     '`storage "postgresql"`',
     {**postgresql._KEYS, **postgresql._HA},
@@ -186,18 +192,18 @@ POSTGRESQL = Block(
     {
         "connection_url": (
             "libpq's variables",
-            "`postgres://user:password@host:5432/database?sslmode=verify-full`, or `key=value` words, as for libpq",
+            "`postgres://user:password@host:5432/database?sslmode=verify-full`, or libpq's `key=value` pairs",
         ),
-        "table": "also `schema.table`. Names are quoted",
-        "max_parallel": "most connections. OpenBao has 128; one event loop needs fewer",
-        "max_idle_connections": "connections that are kept open",
-        "max_connect_retries": "attempts at the start, 1.5 s apart",
-        "skip_create_table": "`true`: the tables are there. If they are not, the error shows the statements that make them",
+        "table": "The table name, or `schema.table`. The server quotes the names",
+        "max_parallel": "The maximum number of connections. OpenBao uses 128, but one event loop needs fewer",
+        "max_idle_connections": "The number of idle connections to keep open",
+        "max_connect_retries": "The number of connection attempts at startup, 1.5 s apart",
+        "skip_create_table": "If `true`, the tables must already exist. Otherwise the error shows the statements that create them",
         "ha_enabled": (
             "false",
-            "several servers use this table, and [one serves](storage.md#several-servers-with-ha_enabled). No effect beside `ha_storage`",
+            "Lets [several servers](storage.md#several-servers-with-ha_enabled) share the table. Ignored with `ha_storage`",
         ),
-        "ha_table": ("openbao_ha_locks", "table of the lock that decides which one. Neither `table` nor `<table>_fence`"),
+        "ha_table": ("openbao_ha_locks", "The table for the leader lock. It must differ from `table` and `<table>_fence`"),
     },
     postgresql._ENVIRONMENT,
 )
@@ -206,15 +212,15 @@ STATIC = Block(
     {**static.SETTINGS, "disabled": v.boolean},
     (),
     {
-        "current_key_id": ("needed", "name of `current_key`, which it keeps for ever. Another key has another name"),
+        "current_key_id": ("required", "The permanent ID of `current_key`. Each key needs its own ID"),
         "current_key": (
-            "needed",
-            "key of 32 bytes: `file://PATH`, `env://NAME`, or itself in hex or base64. A file has it so, or as it is. "
-            "A path may begin with `$CREDENTIALS_DIRECTORY`",
+            "required",
+            "A 32-byte key: `file://PATH`, `env://NAME`, or the key in hex or base64. A file may also contain the raw bytes. A "
+            "path may start with `$CREDENTIALS_DIRECTORY`",
         ),
-        "previous_key_id": ("", "name of `previous_key`"),
-        "previous_key": ("", "the key until now, while [it is changed](#another-key)"),
-        "disabled": ("false", "`true`: the cluster [leaves this seal](#another-seal)"),
+        "previous_key_id": ("", "The ID of `previous_key`"),
+        "previous_key": ("", "The old key, during a [key rotation](rekey.md#rotate-the-seal-key-by-hand)"),
+        "disabled": DISABLED,
     },
     static.VARIABLES,
 )
@@ -223,19 +229,25 @@ TRANSIT = Block(
     {**transit.SETTINGS, "disabled": v.boolean},
     (),
     {
-        "address": ("needed", "URL of the OpenBao or Vault that has the key, or of an agent or proxy, also as `unix:///PATH`"),
-        "token": ("none, for a proxy that adds one", "its token: `file://PATH`, `env://NAME`, or itself. A file may get another one at any time"),
-        "mount_path": ("needed", "mount of its transit engine"),
-        "key_name": ("needed", "name of the key"),
-        "namespace": ("", "namespace of the mount"),
-        "key_id_prefix": ("", "put before the version of the key, where it is stored"),
-        "disable_renewal": ("false", "`true`: somebody else renews the token"),
-        "tls_ca_cert": ("the system's CAs", "file with its CA, as PEM"),
-        "tls_ca_path": ("", "without `tls_ca_cert`: a directory of CAs as PEM, which count beside the system's"),
-        "tls_client_cert": ("", "file with a certificate to show it"),
-        "tls_client_key": ("", "file with the key of that"),
-        "tls_server_name": ("the host of `address`", "name that its certificate must have"),
-        "disabled": ("false", "`true`: the cluster [leaves this seal](#another-seal)"),
+        "address": (
+            "required",
+            "The URL of the OpenBao or Vault that has the key, or of an agent or proxy. `unix:///PATH` is also accepted",
+        ),
+        "token": (
+            "none, for a proxy that adds one",
+            "`file://PATH`, `env://NAME`, or the token itself. You can replace the token in a file at any time",
+        ),
+        "mount_path": ("required", "The mount path of the transit engine"),
+        "key_name": ("required", "The name of the key"),
+        "namespace": ("", "The namespace of the mount"),
+        "key_id_prefix": ("", "A prefix for the stored key version"),
+        "disable_renewal": ("false", "If `true`, the server does not renew the token"),
+        "tls_ca_cert": ("the system's CAs", "A PEM file with the CA for `address`"),
+        "tls_ca_path": ("", "A directory of PEM CAs to trust in addition to the system's. Ignored with `tls_ca_cert`"),
+        "tls_client_cert": ("", "A file with a client certificate"),
+        "tls_client_key": ("", "A file with the client certificate's key"),
+        "tls_server_name": ("the host in `address`", "The name to expect in the remote certificate"),
+        "disabled": DISABLED,
     },
     transit.VARIABLES,
 )
@@ -244,17 +256,17 @@ AWSKMS = Block(
     {**awskms.SETTINGS, "disabled": v.boolean},
     (),
     {
-        "kms_key_id": ("needed", "id, ARN or alias (`alias/NAME`) of the key"),
-        "region": ("as boto3 finds it", "region of the key. Without it `AWS_REGION` and `AWS_DEFAULT_REGION` count"),
-        "endpoint": ("that of the region", "URL of KMS, such as that of a VPC endpoint. `AWS_KMS_ENDPOINT` wins over it"),
+        "kms_key_id": ("required", "The key's ID, ARN or alias (`alias/NAME`)"),
+        "region": ("found by boto3", "The key's region. If unset, `AWS_REGION` and `AWS_DEFAULT_REGION` apply"),
+        "endpoint": ("the region's", "The URL of KMS, such as a VPC endpoint. `AWS_KMS_ENDPOINT` overrides it"),
         "access_key": (
-            "as boto3 finds them",
-            "id of the access key: `file://PATH`, `env://NAME`, or itself. Without it `AWS_ACCESS_KEY_ID`, `AWS_SECRET_ACCESS_KEY` and "
-            "`AWS_SESSION_TOKEN` count, then the shared files and the role of the instance",
+            "found by boto3",
+            "`file://PATH`, `env://NAME`, or the access key ID itself. If unset, `AWS_ACCESS_KEY_ID`, `AWS_SECRET_ACCESS_KEY` "
+            "and `AWS_SESSION_TOKEN` apply, then the shared files, then the instance role",
         ),
-        "secret_key": ("", "its secret, in the same forms"),
-        "session_token": ("", "its session token, in the same forms"),
-        "disabled": ("false", "`true`: the cluster [leaves this seal](#another-seal)"),
+        "secret_key": ("", "The secret access key, in the same forms"),
+        "session_token": ("", "The session token, in the same forms"),
+        "disabled": DISABLED,
     },
     awskms.VARIABLES,
 )
@@ -262,7 +274,7 @@ BLOCKS = (TOP, LISTENER, LISTENER_TELEMETRY, TELEMETRY, LOCKOUT, RAFT, JOIN, FIL
 
 
 def shown(value: t.Any, kind: str) -> str:
-    """A default, as a configuration has it."""
+    """Format a default value as it would appear in a configuration file."""
     if isinstance(value, bool):
         return str(value).lower()
     if kind == "duration" and isinstance(value, (int, float)):
@@ -271,21 +283,21 @@ def shown(value: t.Any, kind: str) -> str:
 
 
 def defaults(settings: t.Iterable[t.Any]) -> dict[str, t.Any]:
-    """Of the classes' fields; the first that has a name counts."""
+    """Collect the defaults of the dataclasses' fields. If several have the same field, the first wins."""
     fields = [field for found in settings for field in dataclasses.fields(found) if field.default is not dataclasses.MISSING]
     return {field.name: field.default for field in reversed(fields)}
 
 
 def table(block: Block) -> str:
-    """One block. Raises SystemExit when the parser has other keys than this file."""
+    """Render one block. Exit if the parser's keys differ from the described keys."""
     if differing := set(block.keys) ^ set(block.about):
-        sys.exit(f"tools/server_docs.py: {block.title}: give a meaning to each key that the parser has: {', '.join(sorted(differing))}")
+        sys.exit(f"tools/server_docs.py: {block.title}: these keys need both a parser and a description: {', '.join(sorted(differing))}")
     known = defaults(block.settings)
-    rows = [f"### {block.title}\n", "| key | type | default | meaning |", "|---|---|---|---|"]
+    rows = [f"### {block.title}\n", "| Key | Type | Default | Meaning |", "|---|---|---|---|"]
     for key, reader in block.keys.items():
         about = block.about[key]
         value = known.get(key, known.get(key.removeprefix("x_forwarded_for_"), ""))
-        kind = KINDS.get(reader) or ("number" if isinstance(value, int) else "text")
+        kind = KINDS.get(reader) or ("number" if isinstance(value, int) else "string")
         default, meaning = about if isinstance(about, tuple) else (shown(value, kind), about)
         names = [f"`BAO_{name}`" for name, target in block.variables.items() if target == key]
         if names:
@@ -295,11 +307,11 @@ def table(block: Block) -> str:
 
 
 def without_effect() -> str:
-    """What OpenBao and Vault know besides."""
+    """Render the section about OpenBao and Vault settings that holdfast does not support."""
     places: tuple[tuple[str, t.Mapping[str, missing.Missing], t.Container[str]], ...] = (
         ("", missing.TOP, build.TOP),
-        (" of a listener", missing.LISTENER, {}),
-        (" of `telemetry` in a listener", missing.LISTENER_TELEMETRY, {}),
+        (" in a listener", missing.LISTENER, {}),
+        (" in a listener's `telemetry`", missing.LISTENER_TELEMETRY, {}),
     )
     refused = [
         f"| `{name}`{place} | {setting.why} |"
@@ -309,25 +321,27 @@ def without_effect() -> str:
     ]
     return "\n".join(
         [
-            "### Settings that holdfast does not have\n",
-            "The server does not start with these settings of OpenBao and Vault, since they ask for a protection:\n",
-            "| setting | why |",
+            "### Unsupported settings\n",
+            "These OpenBao and Vault settings request a protection that holdfast lacks, so the server refuses to start with them:\n",
+            "| Setting | Reason |",
             "|---|---|",
             *refused,
-            f"| `audit` of another type | the [audit devices](audit.md) are: {', '.join(f'`{name}`' for name in DEVICES)} |",
-            "\nAll others have no effect. The log names them at the start, unless holdfast does what they ask for anyway. Of "
-            f'`storage "raft"` these are {", ".join(f"`{name}`" for name in UNUSED)}.',
+            f"| `audit` of another type | the supported [audit devices](audit.md) are: {', '.join(f'`{name}`' for name in DEVICES)} |",
+            "\nAll other unsupported settings are ignored. The server lists them in its log at startup, unless it already "
+            "behaves as they request. "
+            f'In `storage "raft"`, it ignores {", ".join(f"`{name}`" for name in UNUSED)}.',
         ]
     )
 
 
 def page(text: str) -> str:
-    """The page with its tables as they are now."""
+    """Return the page with up-to-date tables."""
     tables = "\n".join([*map(table, BLOCKS), without_effect()])
     return re.sub(f"(?s){re.escape(BEGIN)}.*{re.escape(END)}", lambda _: f"{BEGIN}\n{tables}\n\n{END}", text)
 
 
 def main() -> int:
+    """Write or check the page, and return the exit status."""
     text = PAGE.read_text()
     if page(text) == text:
         return 0

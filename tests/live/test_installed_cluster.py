@@ -29,9 +29,9 @@ def cluster(tmp_path_factory: pytest.TempPathFactory) -> t.Iterator[Installed]:
         found.end()
 
 
-def blocks(language: str) -> list[str]:
-    """The samples of the page about such clusters."""
-    page = pathlib.Path(__file__).resolve().parents[2] / "docs" / "existing-cluster.md"
+def blocks(language: str, name: str = "existing-cluster.md") -> list[str]:
+    """Return the code blocks of a documentation page that are in this language."""
+    page = pathlib.Path(__file__).resolve().parents[2] / "docs" / name
     return re.findall(rf"(?ms)^ *```{language}\n(.*?)^ *```", page.read_text())
 
 
@@ -88,6 +88,7 @@ def test_what_the_page_has_everybody_type(cluster: Installed) -> None:
     assert set(group["vars"]) - {"holdfast_service"} <= set(cluster.variables)
     cluster.settle()
     commands = [line for block in blocks("console") for line in block.splitlines() if line.startswith("ansible")][1:]
+    commands += [block.strip() for block in blocks("console", "backup-and-restore.md") if "state=checked" in block]
     assert len(commands) >= 5
     assert cluster.play("snapshot", "-e", f"holdfast_snapshot_file={cluster.place / 'production.snap'}").status == 0
     for command in commands:
@@ -167,7 +168,7 @@ def test_a_majority_is_lost_for_good(cluster: Installed) -> None:
     assert (done.status, "Without a majority nobody can lead" in done.text) == (2, True), done.text
     cluster.systemctl("stop", left)
     unit = cluster.place / "units" / left
-    (sample,) = blocks("json")
+    (sample,) = blocks("json", "quorum-loss.md")
     (peer,) = json.loads(sample)
     address = json.loads((unit / "server.json").read_text())["cluster_addr"].removeprefix("https://")
     (unit / "data" / "raft" / "peers.json").write_text(json.dumps([{**peer, "id": cluster.hosts[left], "address": address}]))

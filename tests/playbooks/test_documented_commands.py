@@ -15,10 +15,24 @@ from local_cluster import ROOT, LocalCluster, collections_path
 
 pytestmark = pytest.mark.gate
 
-# The servers that a page's reader has; the last page ends with the end of the cluster.
-PAGES = {"README.md": 3, "docs/access.md": 3, "docs/operate.md": 3}
+# The order matters: later pages restore snapshots that earlier ones saved, and the last page removes the cluster.
+TASKS = (
+    "tokens-and-policies",
+    "playbooks",
+    "add-remove-servers",
+    "seal",
+    "rekey",
+    "restart-and-upgrade",
+    "backup-and-restore",
+    "tls-certificates",
+    "quorum-loss",
+    "remove-cluster",
+)
+PAGES = ["README.md", *(f"docs/{task}.md" for task in TASKS)]
+SERVERS = 3
 LATER = {
     "holdfast_shares_file=ann.asc": "the keys of keepers are in test_keepers.py",
+    "holdfast_rotate_seal_key=true": "this cluster has no static seal; test_seal_key_rotation.py does it",
     "holdfast_reboot=true": "the machine of the tests cannot be rebooted; tests/hosts/scenarios/rolling.yml does it",
     "bao operator generate-root": "what is typed depends on what was printed; node/tests/client/test_secrets.py does it",
 }
@@ -53,7 +67,7 @@ class Reader:
         """Builds the cluster that a page has in mind, when it is another page than before."""
         if page != self.page:
             self.page = page
-            self.describe(PAGES[page])
+            self.describe(SERVERS)
             done = self.type("ansible-playbook -i production.yml holdfast.raft.build")
             assert done.returncode == 0, done.stdout + done.stderr
 

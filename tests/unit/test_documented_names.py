@@ -46,5 +46,5 @@ def test_every_playbook_is_in_the_readme() -> None:
 
 
 def test_every_playbook_has_its_place_in_the_documentation() -> None:
-    typed = {word for name in ("operate.md", "access.md") for command in commands(ROOT / "docs" / name) for word in command}
+    typed = {word for page in PAGES if page.parent.name == "docs" for command in commands(page) for word in command}
     assert {f"holdfast.raft.{path.stem}" for path in (ROOT / "playbooks").glob("*.yml")} <= typed
