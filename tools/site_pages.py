@@ -1,17 +1,19 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""`python tools/site_pages.py DIRECTORY`: the documentation as web pages: all pages of the checkout, and the reference of every plugin.
+"""`python tools/site_pages.py DIRECTORY`: build the documentation site from the Markdown pages and the plugins' documentation.
 
 Run it with a Python that has the packages of NEEDS (`make docs` does).
 """
 
 from __future__ import annotations
 
+import html.parser
 import os
 import pathlib
 import re
 import shutil
 import subprocess
 import sys
+import urllib.parse
 
 ROOT = pathlib.Path(__file__).resolve().parents[1]
 NEEDS = (
@@ -27,57 +29,146 @@ CONF = """
 project = "holdfast.raft"
 extensions = ["myst_parser", "sphinx_antsibull_ext"]
 html_theme = "sphinx_ansible_theme"
-html_theme_options = {"display_version": False, "vcs_pageview_mode": "edit", "documentation_home_url": "index.html"}
+html_theme_options = {"display_version": False, "titles_only": True, "show_extranav": False, "show_rtd_ethical_ads": False}
 html_title = project
 html_use_smartypants = False
 myst_heading_anchors = 4
 suppress_warnings = ["myst.header", "misc.highlighting_failure"]
-exclude_patterns = ["CHANGELOG.md", "node/tests/*"]
+exclude_patterns = ["node/tests/*"]
+root_doc = "README"
+html_show_copyright = False
+html_show_sourcelink = False
+templates_path = ["templates"]
+html_static_path = ["static"]
+html_css_files = ["tables.css"]
 """
-OPERATE = ("operate", "access", "logins", "variables", "server", "audit", "monitoring", "storage", "auto-join", "security")
-PARTS = {
-    "Begin": ["README", "docs/first-cluster", "docs/existing-cluster"],
-    "Run": [f"docs/{page}" for page in OPERATE],
-    "Use with": ["awx/README", "docs/molecule"],
-    "Reference": ["reference/index", "roles/holdfast_node/README", "roles/holdfast_pki/README", "docs/compatibility"],
-    "How it works": ["docs/architecture", "docs/consensus", "CONTRIBUTING", "SECURITY", "CODE_OF_CONDUCT"],
+# The theme does not wrap table cells, so long rows would run off the page.
+CSS = """
+.wy-table-responsive table td, .wy-table-responsive table th { white-space: normal !important; vertical-align: top !important; }
+.wy-nav-content { max-width: 70em; }
+"""
+# The theme's link to the home page is a fixed address, which would be wrong in subdirectories.
+HEADER = '{% set theme_documentation_home_url = pathto(root_doc) %}{% include "!extrabody.html" %}'
+NAVIGATION = {
+    "Start": ["docs/first-cluster", "docs/existing-cluster", "docs/concepts"],
+    "Operate": [
+        "docs/playbooks",
+        "docs/add-remove-servers",
+        "docs/restart-and-upgrade",
+        "docs/backup-and-restore",
+        "docs/quorum-loss",
+        "docs/seal",
+        "docs/rekey",
+        "docs/tls-certificates",
+        "docs/tokens-and-policies",
+        "docs/monitoring",
+        "docs/troubleshooting",
+        "docs/remove-cluster",
+    ],
+    "Use": ["docs/auth-methods", "docs/audit", "AWX <awx/README>", "Molecule <docs/molecule>"],
+    "Reference": [
+        "docs/variables",
+        "Modules and plugins <reference/index>",
+        "Role holdfast_node <roles/holdfast_node/README>",
+        "Role holdfast_pki <roles/holdfast_pki/README>",
+        "docs/server",
+        "docs/cli",
+        "docs/storage",
+        "docs/auto-join",
+        "docs/compatibility",
+        "docs/reference/api",
+        "docs/security",
+        "docs/performance",
+        "Changelog <CHANGELOG>",
+    ],
+    "Develop": [
+        "CONTRIBUTING",
+        "docs/testing",
+        "docs/architecture",
+        "docs/consensus",
+        "docs/reference/formats",
+        "docs/decisions/README",
+        "SECURITY",
+        "CODE_OF_CONDUCT",
+    ],
 }
 
 
-def index() -> str:
-    """The first page."""
-    lists = ["```{toctree}\n:maxdepth: 1\n:caption: " + part + "\n\n" + "\n".join(pages) + "\n```\n" for part, pages in PARTS.items()]
-    rest = "```{toctree}\n:hidden:\n:glob:\n\ndocs/decisions/*\ndocs/reference/*\n```\n"
-    return "\n".join(["# holdfast.raft\n", *lists, rest])
+class Page(html.parser.HTMLParser):
+    """The links and anchors of a built page."""
+
+    def __init__(self, path: pathlib.Path) -> None:
+        super().__init__()
+        self.links: set[str] = set()
+        self.anchors: set[str] = set()
+        self.feed(path.read_text(encoding="utf-8"))
+
+    def handle_starttag(self, tag: str, attrs: list[tuple[str, str | None]]) -> None:
+        """Record the tag's link target and ID."""
+        self.links.update(value for name, value in attrs if value and name == "href" and tag == "a")
+        self.anchors.update(value for name, value in attrs if value and name == "id")
 
 
-def main(place: pathlib.Path) -> int:
-    """0 when every page could be made without a warning."""
-    source, programs = place / "source", pathlib.Path(sys.executable).parent
-    shutil.rmtree(place, ignore_errors=True)
-    pages = subprocess.run(["git", "ls-files", "*.md"], cwd=ROOT, capture_output=True, text=True, check=True).stdout.split()
-    for name in pages:
+def add_toctree(page: pathlib.Path, option: str, entries: list[str]) -> None:
+    """Append a table of contents that appears only in the navigation."""
+    with page.open("a", encoding="utf-8") as file:
+        print("", "```{toctree}", ":hidden:", option, "", *entries, "```", sep="\n", file=file)
+
+
+def copy_sources(source: pathlib.Path) -> None:
+    """Copy the pages and the files that they link to, and add the Sphinx configuration and the navigation."""
+    patterns = ["*.md", "inventories/example.yml", "monitoring/*"]
+    names = subprocess.run(["git", "ls-files", *patterns], cwd=ROOT, capture_output=True, text=True, check=True).stdout.split()
+    for name in names:
         (source / name).parent.mkdir(parents=True, exist_ok=True)
         shutil.copy(ROOT / name, source / name)
     (source / "conf.py").write_text(CONF)
-    (source / "index").with_suffix(".md").write_text(index())
+    for name, text in {"static/tables.css": CSS, "templates/extrabody.html": HEADER}.items():
+        (source / name).parent.mkdir()
+        (source / name).write_text(text)
+    for part, pages in NAVIGATION.items():
+        add_toctree(source / "README.md", f":caption: {part}", pages)
+    add_toctree(source / "docs" / "decisions" / "README.md", ":glob:", ["0*"])
+
+
+def dead_links(site: pathlib.Path) -> list[str]:
+    """List the links within the site whose file or anchor does not exist."""
+    pages = {path: Page(path) for path in site.rglob("*.html")}
+    dead = []
+    for path, page in pages.items():
+        for link in page.links:
+            url = urllib.parse.urlsplit(link)
+            if url.scheme or url.netloc:
+                continue
+            target = (path.parent / urllib.parse.unquote(url.path)).resolve() if url.path else path
+            if not target.is_file() or (url.fragment and target in pages and url.fragment not in pages[target].anchors):
+                dead.append(f"{path.relative_to(site)}: dead link {link}")
+    return sorted(dead)
+
+
+def is_external(warning: str) -> bool:
+    """Return True for a warning about a reference from the plugin pages to Ansible's own documentation."""
+    to_ansible = re.search(r"undefined label: '(?!ansible_collections\.holdfast)", warning)
+    return "/source/reference/" in warning and bool(to_ansible or "A title or caption not found" in warning)
+
+
+def main(directory: pathlib.Path) -> int:
+    """Build the site, and return 0 if it has no warnings and no dead links."""
+    source, site, programs = directory / "source", directory / "html", pathlib.Path(sys.executable).parent
+    shutil.rmtree(directory, ignore_errors=True)
+    copy_sources(source)
     (source / "reference").mkdir()
     environment = {**os.environ, "ANSIBLE_COLLECTIONS_PATH": str(ROOT / "build"), "PATH": f"{programs}{os.pathsep}{os.environ['PATH']}"}
     antsibull = [programs / "antsibull-docs", "collection", "--use-current", "--squash-hierarchy", "--fail-on-error"]
     subprocess.run([*antsibull, "--dest-dir", source / "reference", "holdfast.raft"], env=environment, check=True)
-    sphinx = [sys.executable, "-m", "sphinx", "-q", "-b", "html", source, place / "html"]
+    sphinx = [sys.executable, "-m", "sphinx", "-q", "-b", "html", source, site]
     done = subprocess.run(sphinx, env=environment, stderr=subprocess.PIPE, text=True, check=False)
-    faults = [line for line in done.stderr.splitlines() if line and not is_elsewhere(line, source)]
-    print(*faults, f"{place / 'html' / 'index.html'}: {len(faults)} faults", sep="\n")
-    return done.returncode or int(bool(faults))
-
-
-def is_elsewhere(warning: str, source: pathlib.Path) -> bool:
-    """Whether it is about something that exists outside of these pages: files of the checkout, and the documentation of Ansible itself."""
-    if found := re.match(r"(.+?):\d+: .*target not found: '([^']+)' \[myst.xref_missing\]", warning):
-        return (ROOT / pathlib.Path(found[1]).relative_to(source).parent / found[2]).exists()
-    of_ansible = re.search(r"undefined label: '(?!ansible_collections\.holdfast)", warning)
-    return "/reference/" in warning and bool(of_ansible or "A title or caption not found" in warning)
+    errors = [line for line in done.stderr.splitlines() if line and not is_external(line)]
+    if done.returncode == 0:
+        shutil.copy(site / "README.html", site / "index.html")
+        errors += dead_links(site)
+    print(*errors, f"{site / 'index.html'}: {len(errors)} errors", sep="\n")
+    return done.returncode or int(bool(errors))
 
 
 if __name__ == "__main__":
