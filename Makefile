@@ -143,7 +143,7 @@ check-collection:
 	antsibull-changelog lint
 
 PYTEST := $(CURDIR)/$(BIN)/python -m pytest -q -n 3 --dist loadfile --no-loadscope-reorder --tb=short
-# A test runs in `make test` unless a marker moves it to `make test-slow` or `make gates`; see CONTRIBUTING.md.
+# A test runs in `make test` unless a marker moves it to `make test-slow` or `make gates`; see docs/testing.md.
 SLOW := slow or root or postgres
 FAST_NODE_TESTS := -m "not ($(SLOW))"
 SLOW_NODE_TESTS := -m "$(SLOW)" --durations=12

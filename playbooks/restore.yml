@@ -255,6 +255,6 @@
         fail_msg: >-
           The data are restored, and they know no token that is here: those that were made since the snapshot are gone. Give an older one with
           holdfast_token_file, also to go back{{ ' (to ' ~ _hf_backup_file ~ ')' if _hf_backup_file else '' }}. If there is none, see "The root
-          token" in docs/access.md
+          token" in docs/tokens-and-policies.md
         quiet: true
       run_once: true

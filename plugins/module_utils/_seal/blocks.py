@@ -154,5 +154,5 @@ def _static_fault(wanted: t.Mapping[str, str], present: t.Sequence[Block], key_i
     return (
         f"the cluster's root key is protected by the seal key {name}, which is not among the keys of this run (seal.key, "
         f"{PREVIOUS_KEY_FILE} or holdfast_seal), so a restarted server would stay sealed. Put that key back; it is in the configuration "
-        f'of each server. To get a new key, see "Rotate the seal key" in docs/operate.md{"" if key_id else f". {FORCE}"}'
+        f'of each server. To get a new key, see "Rotate the seal key" in docs/rekey.md{"" if key_id else f". {FORCE}"}'
     )

@@ -128,11 +128,9 @@ def seal_key_that_cannot_be_rotated(plan: Plan) -> str:
     static = plan.given.value("holdfast_seal")["static"] if plan.seal_key else None
     left_out = sorted(set(plan.groups[plan.group]) - (set(plan.called) - set(plan.removed)))
     if not plan.seal_key or static:
-        reason = (
-            "replaces only a key that build made, while holdfast_seal is exactly {static: {}}. Otherwise see Another key in docs/server.md"
-        )
+        reason = "replaces only a key that build made, while holdfast_seal is exactly {static: {}}. Otherwise see docs/rekey.md"
     elif plan.in_database:
-        reason = "cannot see which key protects data in PostgreSQL. Change the key by hand: see Another key in docs/server.md"
+        reason = "cannot see which key protects data in PostgreSQL. Change the key by hand: see docs/rekey.md"
     elif left_out:
         reason = f"needs every server, and this run leaves out {', '.join(left_out)}. Run it without --limit and holdfast_remove"
     elif not os.path.isfile(plan.seal_key):

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""`sys/wrapping/*` (docs/logins.md)."""
+"""`sys/wrapping/*` (docs/auth-methods.md)."""
 
 from __future__ import annotations
 

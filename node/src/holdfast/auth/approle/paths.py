@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The mount of AppRole (docs/logins.md)."""
+"""The mount of AppRole (docs/auth-methods.md)."""
 
 from __future__ import annotations
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The way of every request, in two halves (architecture.md: the trip of a request).
+"""The way of every request, in two halves (architecture.md: Request flow).
 
 Head, before a byte of the body is kept: canonical path, route, is the token known? It runs on a standby too, on what that
 has applied. Whole, when the body is there: decode, policy, audit point, handler, errors, audit point.
