@@ -1,11 +1,11 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
-# Builds the cluster of the inventory group holdfast, or brings an existing one to what the inventory says: new members join,
-# configuration and version are brought up to date with rolling restarts. Removing members is the business of shrink.yml; hosts that the
-# inventory names in holdfast_remove are left alone here. grow, upgrade and rotate_certificates do the same with other rules.
+# Builds the cluster of the inventory group holdfast, or updates an existing one to match the inventory: new members join, and a rolling
+# restart applies a changed configuration or version. Only shrink.yml removes members; hosts in holdfast_remove are skipped here.
+# grow, upgrade and rotate_certificates run the same plays with other checks.
 #
-# The plan names the hosts of each play, so most plays have none when nothing is to be done.
-- name: Plan the build, and refuse what cannot be finished
+# The plan selects the hosts of each play, so most plays have none when there is nothing to do.
+- name: Plan and check the build
   ansible.builtin.import_playbook: steps/plan.yml
   vars:
     _hf_playbook: build
@@ -18,56 +18,33 @@
   vars_files: [vars/plan.yml]
   tasks:
     - name: Keep the CA and the certificates, on the controller
-      holdfast.raft.holdfast_pki:
-        path: "{{ holdfast_plan.pki.path }}"
-        ca_common_name: "{{ holdfast_plan.pki.ca_common_name | default(omit) }}"
-        ca_valid_days: "{{ holdfast_plan.pki.ca_valid_days | default(omit) }}"
-        valid_days: "{{ holdfast_plan.pki.valid_days | default(omit) }}"
-        renew_before_days: "{{ holdfast_plan.pki.renew_before_days | default(omit) }}"
-        older_than: "{{ holdfast_plan.pki.older_than | default(omit) }}"
-        new_keys: "{{ holdfast_plan.pki.new_keys | default(omit) }}"
-        ca_rotation: "{{ holdfast_plan.pki.ca_rotation | default(omit) }}"
-        servers: "{{ holdfast_plan.pki.servers }}"
-        clients: "{{ holdfast_plan.pki.clients | default(omit) }}"
-        allow_ephemeral: "{{ holdfast_plan.pki.allow_ephemeral }}"
+      holdfast.raft.on_controller:
+        pki: "{{ holdfast_plan.pki }}"
       run_once: true
-      delegate_to: localhost
-      become: false
-      vars:
-        ansible_python_interpreter: "{{ ansible_playbook_python }}"
-        ansible_become: false
       when: holdfast_plan.certificates_due
 
-    - name: Make the directory for the key of the seal, on the controller
-      ansible.builtin.file:
-        path: "{{ holdfast_plan.seal_key | dirname }}"
-        state: directory
-        mode: "0700"
+    - name: Create the directory for the seal key on the controller
+      holdfast.raft.on_controller:
+        file:
+          path: "{{ holdfast_plan.seal_key | dirname }}"
+          state: directory
+          mode: "0700"
       register: _hf_secrets
       run_once: true
-      delegate_to: localhost
-      become: false
-      vars:
-        ansible_python_interpreter: "{{ ansible_playbook_python }}"
-        ansible_become: false
       when:
         - holdfast_plan.seal_key_due
         - not (holdfast_plan.seal_key | dirname) is directory
 
-    # Before the servers are initialised, for without it nobody opens them again.
-    - name: Keep the key with which the servers unseal themselves, on the controller
-      ansible.builtin.copy:
-        content: "{{ lookup('ansible.builtin.password', '/dev/null', length=64, chars=['0123456789abcdef']) }}"
-        dest: "{{ holdfast_plan.seal_key }}"
-        mode: "0600"
-        force: false
+    # The key must be stored before the servers are initialized, because nothing else can unseal them.
+    - name: Generate the static seal key on the controller
+      holdfast.raft.on_controller:
+        copy:
+          content: "{{ lookup('ansible.builtin.password', '/dev/null', length=64, chars=['0123456789abcdef']) }}"
+          dest: "{{ holdfast_plan.seal_key }}"
+          mode: "0600"
+          force: false
       no_log: true
       run_once: true
-      delegate_to: localhost
-      become: false
-      vars:
-        ansible_python_interpreter: "{{ ansible_playbook_python }}"
-        ansible_become: false
       when:
         - holdfast_plan.seal_key_due
         - not (ansible_check_mode and _hf_secrets is changed)
@@ -77,10 +54,10 @@
         name: holdfast.raft.holdfast_node
         rolespec_validate: false
       vars:
-        # At once only what serves nobody; the others one by one, below.
+        # Only servers that serve no clients restart here. The others restart one at a time, below.
         holdfast_node_restart: "{{ inventory_hostname in holdfast_plan.fresh }}"
 
-- name: Make the servers one cluster, unless they are
+- name: Initialize, unseal and join the servers
   hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='unsettled') }}"
   strategy: linear
   gather_facts: false
@@ -105,13 +82,13 @@
       run_once: true
       when: inventory_hostname not in holdfast_plan.predicted
 
-    - name: Say what the keepers of the unseal shares do next
+    - name: Show the next steps for the key holders
       ansible.builtin.debug:
         msg: >-
           The cluster {{ holdfast_plan.name }} is initialised, and {{ holdfast_plan.first }} is sealed: 0 of
           {{ holdfast_plan.new_cluster.secret_threshold }} shares.
-          {% if _hf_bootstrap.share_files %}Give each keeper the share that only they can decrypt: {{ _hf_bootstrap.share_files | join(', ') }}.
-          {% else %}Give each keeper one of the unseal shares that are in {{ holdfast_plan.shares_place }}, and take them away from there.
+          {% if _hf_bootstrap.share_files %}Give each key holder their encrypted share: {{ _hf_bootstrap.share_files | join(', ') }}.
+          {% else %}Give each key holder one of the unseal keys in {{ holdfast_plan.shares_place }}, and delete them there.
           {% endif %}
           Each of them runs the playbook holdfast.raft.unseal with that share (holdfast_shares_file) and holdfast_partial=true; then run this
           playbook again, and once more after they have unsealed the servers that join.
@@ -121,8 +98,8 @@
         - not holdfast_plan.initialized
         - not ansible_check_mode
 
-    - name: Go on, unless the cluster is only predicted
-      # Nobody can join before the keepers of the shares have unsealed the first server; the next run goes on.
+    - name: Unseal and join the servers, if the cluster exists
+      # No server can join before the key holders have unsealed the first one. The next run continues from there.
       when:
         - not (ansible_check_mode and (_hf_bootstrap is changed or _hf_bootstrap is skipped))
         - holdfast_plan.initialized or not holdfast_plan.leave_sealed
@@ -165,7 +142,7 @@
             - not ansible_check_mode
             - holdfast_plan.voters | length > 0
 
-- name: Restart, one by one, the servers that run with an older configuration or version
+- name: Restart the outdated servers, one at a time
   hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='restarting') }}"
   strategy: linear
   gather_facts: false
@@ -173,7 +150,7 @@
   serial: 1
   vars_files: [vars/plan.yml]
   tasks:
-    - name: Wait, on the controller, until the others can do without it
+    - name: Wait until this server can restart without quorum loss
       ansible.builtin.import_tasks: tasks/gate.yml
 
     - name: Restart this server
@@ -186,7 +163,7 @@
   any_errors_fatal: true
   vars_files: [vars/plan.yml]
   tasks:
-    - name: Have the servers log all requests, where their configuration cannot say so
+    - name: Enable the audit devices that the configuration cannot declare
       holdfast.raft.audit_devices:
         devices: "{{ holdfast_audit }}"
       run_once: true
@@ -195,15 +172,11 @@
     - name: Show the cluster
       ansible.builtin.import_tasks: tasks/show.yml
 
-    - name: Keep what a shell needs to use the cluster, on the controller
-      ansible.builtin.copy:
-        content: "{{ _hf_shown.shell | string }}"
-        dest: "{{ _hf_shown.shell_file }}"
-        mode: "0600"
+    - name: Write the shell variables for clients on the controller
+      holdfast.raft.on_controller:
+        copy:
+          content: "{{ _hf_shown.shell | string }}"
+          dest: "{{ _hf_shown.shell_file }}"
+          mode: "0600"
       run_once: true
-      delegate_to: localhost
-      become: false
       when: _hf_shown.shell | length > 0
-      vars:
-        ansible_python_interpreter: "{{ ansible_playbook_python }}"
-        ansible_become: false

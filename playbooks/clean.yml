@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
-# Stops the cluster's servers and removes their data, configuration, keys and certificates, and the tables of a database. There is no way
-# back, so it asks for the cluster's name as holdfast_clean (an inventory of throw-away clusters may set it). Keys and certificates on the
-# controller may be another cluster's, whose group has the same directories: they go only when they are known to be this one's.
+# Stops the cluster's servers and deletes their data, configuration, keys, certificates and database tables. This cannot be undone, so
+# holdfast_clean must be the cluster's name; an inventory of test clusters may set it. Another group may use the same directories on the
+# controller, so keys and certificates there are deleted only if they are known to belong to this cluster.
 - name: Check the cluster's name
   hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true)) }}"
   strategy: linear
@@ -23,14 +23,14 @@
   any_errors_fatal: true
   vars_files: [vars/plan.yml]
   tasks:
-    - name: Find out whose keys are here
+    - name: Find out which cluster the stored keys belong to
       holdfast.raft.cluster_plan:
         playbook: clean
         step: plan
       register: holdfast_plan
       run_once: true
 
-    # First, since this is what may fail: without the programs for it, or the database, nothing is removed.
+    # This is the most likely step to fail, so it comes first. Without the database or its client programs, nothing is removed.
     - name: Remove the tables of the database
       holdfast.raft.raft_dump:
         connection_url: "{{ _hf_database_url }}"
@@ -49,79 +49,73 @@
         holdfast_node_state: absent
         holdfast_node_remove_only: cluster
 
-    - name: Refuse to go on while a server of the group is still there
+    - name: Stop if a server of the group was not removed
       ansible.builtin.assert:
         that: not _holdfast_node_seen.kept
         fail_msg: "{{ _holdfast_node_seen.kept }}. Keys and certificates are still on the controller"
         quiet: true
       when: inventory_hostname in groups[holdfast_plan.group]
 
-    - name: Make sure that no server needs the keys still
+    - name: Check that no server still needs the keys
       holdfast.raft.cluster_plan:
         playbook: clean
         step: end
       register: _hf_rest
       run_once: true
 
-    - name: Say whose keys stay
+    - name: Warn about keys that are not removed
       ansible.builtin.debug:
         msg: "WARNING: {{ _hf_rest.kept }}"
       run_once: true
       when: _hf_rest.kept is defined
 
-    - name: Remove what is on the controller
+    - name: Remove the cluster's files from the controller
       when: _hf_rest.kept is not defined
       run_once: true
-      delegate_to: localhost
-      become: false
-      vars:
-        ansible_python_interpreter: "{{ ansible_playbook_python }}"
-        ansible_become: false
       block:
-        - name: Save the keys of the snapshots that stay
+        - name: Save the keys of the remaining snapshots
           when:
             - _hf_rest.saved | length > 0
             - not ansible_check_mode
           block:
-            - name: Make their directory
-              ansible.builtin.file:
-                path: "{{ holdfast_plan.old_keys }}"
-                state: directory
-                mode: "0700"
-              when: not holdfast_plan.old_keys is directory
+            - name: Create their directory
+              ansible.builtin.import_tasks: tasks/create_old_keys_directory.yml
 
             - name: Copy the keys
-              ansible.builtin.copy:
-                src: "{{ item.src }}"
-                dest: "{{ item.dest }}"
-                decrypt: false
-                mode: "0600"
+              holdfast.raft.on_controller:
+                copy:
+                  src: "{{ item.src }}"
+                  dest: "{{ item.dest }}"
+                  decrypt: false
+                  mode: "0600"
               diff: false
               loop: "{{ _hf_rest.saved }}"
 
-            - name: Say where they are
+            - name: Show where the keys are
               ansible.builtin.debug:
                 msg: >-
                   The snapshots that stay open only with {{ _hf_rest.saved | map(attribute='dest') | join(' and ') }}. Delete these files
                   with the last of those snapshots
 
-        # By name: other clusters may have theirs in the same directories.
+        # They are removed by name, because other clusters may use the same directories.
         - name: Remove the certificates
-          holdfast.raft.holdfast_pki:
-            path: "{{ holdfast_plan.certificate_dir }}"
-            servers: "{{ _hf_rest.certified }}"
-            state: absent
+          holdfast.raft.on_controller:
+            pki:
+              path: "{{ holdfast_plan.certificate_dir }}"
+              servers: "{{ _hf_rest.certified }}"
+              state: absent
           when: _hf_rest.certified | length > 0
 
         - name: Remove the keys
-          ansible.builtin.file:
-            path: "{{ item }}"
-            state: absent
+          holdfast.raft.on_controller:
+            file:
+              path: "{{ item }}"
+              state: absent
           loop: "{{ _hf_rest.files }}"
 
-        - name: Remove the directories that are empty now
-          ansible.builtin.command:
-            argv: "{{ ['rmdir', '--'] + _hf_rest.directories }}"
-          register: _hf_rmdir
+        - name: Remove the directories that are now empty
+          holdfast.raft.on_controller:
+            command:
+              argv: "{{ ['rmdir', '--'] + _hf_rest.directories }}"
           changed_when: false
           failed_when: false

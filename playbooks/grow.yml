@@ -1,8 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
-# Lets the hosts of the inventory group holdfast that are no members yet join the cluster that is there. What a build makes of a new cluster
-# is refused.
-- name: Bring the new servers in
+# Joins the new hosts of the inventory group holdfast to the existing cluster. Unlike build, it never initializes a cluster.
+- name: Join the new servers
   ansible.builtin.import_playbook: build.yml
   vars:
     _hf_playbook: grow

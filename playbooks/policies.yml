@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
-# Writes an ACL policy for each kind of work: holdfast-status, -snapshot, -restore, -members, -upgrade, -certificates, -seal,
-# -rekey and -root-token. A token with some of them can do what the playbooks of these names need, and nothing else. With the last one and the unseal
-# shares another root token can be made, so that the first one can be revoked. holdfast-metrics is for Prometheus.
+# Writes an ACL policy for each job: holdfast-status, -snapshot, -restore, -members, -upgrade, -certificates, -seal, -rekey and -root-token.
+# Each grants only the permissions that its playbooks need. With holdfast-root-token and the unseal keys, you can generate a new root token,
+# so the first one can be revoked. holdfast-metrics is for Prometheus.
 - name: Write the policies
   hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true)) }}"
   strategy: linear
@@ -16,7 +16,7 @@
       register: holdfast_plan
       run_once: true
 
-    - name: Write them, from the controller
+    - name: Write the policies through the API
       holdfast.raft.acl_policy:
         namespace: ""
         policies: >-

@@ -1,16 +1,17 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
-# Restarts all servers, one by one and the leader last, each only while the others can do without it. What waits for a restart (a new
-# configuration or version) is taken up. With holdfast_reboot=true the hosts are rebooted instead; then such changes go on waiting.
-# holdfast_before_host and holdfast_after_host name files of tasks that run on each host before and after: updates of the system, a load
-# balancer. With holdfast_leave_sealed=true the run waits after each server until its keepers have unsealed it. With holdfast_service the
-# servers are those that somebody else has installed, of OpenBao or Vault: nothing but that service is touched.
-- name: Plan the restarts, and refuse what cannot be finished
+# Restarts all servers one at a time, the leader last, and each only while the others have a quorum without it. This applies a pending
+# configuration or version. With holdfast_reboot=true, the hosts are rebooted instead, and such changes stay pending.
+#
+# holdfast_before_host and holdfast_after_host name task files that run on each host, for example to update the system or to drain a load
+# balancer. With holdfast_leave_sealed=true, the run waits after each restart until the key holders have unsealed the server. With
+# holdfast_service, it restarts that service of an unmanaged OpenBao or Vault server and changes nothing else.
+- name: Plan and check the restarts
   ansible.builtin.import_playbook: steps/plan.yml
   vars:
     _hf_playbook: rolling_restart
 
-- name: Restart, one by one
+- name: Restart the servers, one at a time
   hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='restarting') }}"
   strategy: linear
   gather_facts: false
@@ -18,8 +19,8 @@
   serial: 1
   vars_files: [vars/plan.yml]
   tasks:
-    # Whoever has installed it knows why it is away. A restart might hide that.
-    - name: Make sure that this server has not failed meanwhile
+    # A restart could hide the reason why an unmanaged server has failed.
+    - name: Check that this server has not failed since the plan was made
       holdfast.raft.raft_gate:
         members: "{{ holdfast_plan.url_of }}"
         node_id: "{{ _hf_me.node_id }}"
@@ -30,24 +31,24 @@
         - holdfast_plan.service | length > 0
         - not ansible_check_mode
 
-    - name: Make sure that the others can do without it, and that another one leads
+    - name: Run the restart check, and move leadership away
       ansible.builtin.import_tasks: tasks/yield.yml
 
-    - name: Do what comes before it on this host
+    - name: Run the tasks of holdfast_before_host
       ansible.builtin.include_tasks: "{{ holdfast_before_host | holdfast.raft.absolute }}"
       vars: &theirs
-        holdfast_api: false  # modules in them run where they are told to
+        holdfast_api: false  # Modules in the user's tasks keep their normal target.
       when: holdfast_before_host | default('', true) | length > 0
 
-    # Updates of a system take minutes, in which another server may have gone.
-    - name: Make sure of it once more
+    # A system update takes minutes, during which another server may have failed.
+    - name: Repeat the restart check
       ansible.builtin.include_tasks: tasks/yield.yml
       when: holdfast_before_host | default('', true) | length > 0
 
     - name: Restart the server, or reboot its host
-      ansible.builtin.include_tasks: "tasks/{{ 'reboot' if holdfast_reboot | default('') | holdfast.raft.flag(false) else holdfast_plan.way }}.yml"
+      ansible.builtin.include_tasks: "tasks/{{ 'reboot' if _hf_reboot else holdfast_plan.restart_tasks }}.yml"
 
-    - name: Do what comes after it on this host
+    - name: Run the tasks of holdfast_after_host
       ansible.builtin.include_tasks: "{{ holdfast_after_host | holdfast.raft.absolute }}"
       vars: *theirs
       when: holdfast_after_host | default('', true) | length > 0

@@ -1,33 +1,35 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
-# Gives all servers new keys and certificates for their API, without a restart. With holdfast_rotate it replaces their CA, in three runs, so
-# that clients can go on meanwhile: ca_begin makes the next CA, and ca.pem holds both, which all clients must get; ca_switch has the next CA
-# sign; ca_finish drops the one before. The cluster port has a CA of its own, which the servers replace by themselves, in the first run.
-# What was made on the same day stays, unless holdfast_force=true.
-- name: Refuse what is no rotation
+# Gives all servers new API keys and certificates, without a restart. Certificates younger than a day stay, unless holdfast_force=true.
+#
+# holdfast_rotate replaces their CA in three runs, so that clients keep working. ca_begin creates the next CA and adds it to ca.pem, which
+# all clients must then get. ca_switch issues certificates from the next CA. ca_finish removes the old CA.
+#
+# The cluster port has its own CA, which the servers replace themselves when certificates are rotated.
+- name: Check the rotation
   hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true)) }}"
   strategy: linear
   gather_facts: false
   any_errors_fatal: true
   vars_files: [vars/plan.yml]
   tasks:
-    - name: Read the inventory, and refuse certificates that somebody else makes
+    - name: Read the inventory, and refuse external certificates
       holdfast.raft.cluster_plan:
         playbook: rotate_certificates
       register: holdfast_plan
       run_once: true
 
-    # Later, all certificates would be new already. Servers that do not answer are no reason to stop.
-    - name: Refuse a token that may not end this
+    # Check the token before any certificate is replaced. Unreachable servers do not stop the run.
+    - name: Check that the token may rotate the cluster port's CA
       holdfast.raft.raft_tls:
       check_mode: true
       register: _hf_allowed
       changed_when: false
       failed_when: _hf_allowed.status | default(0) == 403 or _hf_allowed.missing is defined
-      when: holdfast_rotate | default('certificates', true) == 'certificates'
+      when: _hf_rotates_certificates
       run_once: true
 
-- name: Make new certificates, and have the servers load them
+- name: Issue and load new certificates
   ansible.builtin.import_playbook: build.yml
   vars:
     _hf_playbook: rotate_certificates
@@ -39,19 +41,19 @@
   any_errors_fatal: true
   vars_files: [vars/plan.yml]
   tasks:
-    - name: Say that all certificates of the API are new already
+    - name: Report that the API certificates are already new
       ansible.builtin.debug:
         msg: >-
           The certificates of the API were made less than a day ago, for the time that is wanted, so they were left as they are. After a leak,
           replace them all the same with holdfast_force=true
       run_once: true
       when:
-        - holdfast_rotate | default('certificates', true) == 'certificates'
+        - _hf_rotates_certificates
         - not holdfast_plan.certificates_due
 
-    - name: Have the servers make it, and certificates of it
+    - name: Rotate the cluster port's CA and certificates
       holdfast.raft.raft_tls:
         older_than: "{{ holdfast_plan.pki.older_than }}"
         wait_timeout: "{{ _hf_wait_timeout }}"
-      when: holdfast_rotate | default('certificates', true) == 'certificates'
+      when: _hf_rotates_certificates
       run_once: true

@@ -1,9 +1,10 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
-# Seals the servers of the inventory group holdfast (with --limit, some of them): after a break-in, or before hosts leave the house.
-# Nobody can read their data until they are unsealed again, with the playbook unseal or by the keepers; servers with an automatic seal have
-# to be restarted for that. Asks the API only. Vault seals only its leader, so there it seals one after another; a warning names those that
-# are left without a leader and have to be restarted to forget their keys.
+# Seals the servers of the inventory group holdfast, or some of them with --limit, for example after a break-in. It uses only the API.
+# Nobody can read their data until they are unsealed again. Servers with auto-unseal must be restarted for that.
+#
+# Vault can seal only its leader, so its servers are sealed one after another. A warning names the servers that are left without a leader.
+# Restart those to remove the keys from their memory.
 - name: Seal the servers
   hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true)) }}"
   strategy: linear
@@ -17,7 +18,7 @@
       register: holdfast_plan
       run_once: true
 
-    - name: Seal them, from the controller
+    - name: Seal the servers through the API
       holdfast.raft.raft_seal:
         url: "{{ holdfast_plan.here }}"
       run_once: true

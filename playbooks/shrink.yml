@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
-# Removes members from the cluster: the hosts of holdfast_remove, or, without it, every member that the inventory group holdfast does not
-# name. Hosts of the group holdfast_retired leave in both cases. All hosts that left are then stopped and wiped; with holdfast_service that
-# service is stopped and disabled, and its files stay.
-- name: Refuse what cannot be meant
+# Removes the hosts in holdfast_remove from the cluster. Without that variable, it removes every member that is not in the inventory group
+# holdfast. Hosts in the group holdfast_retired are removed in both cases. The removed servers are then stopped and wiped. With
+# holdfast_service, that service is stopped and disabled, and its files stay.
+- name: Check the removal
   hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true)) }}"
   strategy: linear
   gather_facts: false
@@ -16,14 +16,14 @@
       run_once: true
 
 # From here on no other run on this machine changes the cluster.
-- name: Take servers out of the membership
+- name: Remove servers from the cluster
   hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='everybody', lock=true) }}"
   strategy: linear
   gather_facts: false
   any_errors_fatal: true
   vars_files: [vars/plan.yml]
   tasks:
-    - name: Find out who leaves
+    - name: Determine the members to remove
       holdfast.raft.cluster_plan:
         playbook: shrink
         step: plan
@@ -35,26 +35,18 @@
         url: "{{ holdfast_plan.asked }}"
         node_ids: "{{ holdfast_plan.leaving }}"
         state: absent
-        force: "{{ holdfast_force | default('') | holdfast.raft.flag(false) }}"
+        force: "{{ _hf_force }}"
         wait_timeout: "{{ _hf_wait_timeout }}"
       run_once: true
 
-    - name: Name removed servers that this run does not stop
+    - name: Warn about removed servers that keep running
       ansible.builtin.debug:
-        msg: "{{ holdfast_plan.not_wiped | map('regex_replace', '^', 'WARNING: ') | list }}"
+        msg: "{{ holdfast_plan.removal_warnings }}"
       run_once: true
-      when: holdfast_plan.not_wiped | length > 0
+      when: holdfast_plan.removal_warnings | length > 0
 
-    - name: Name removed servers of OpenBao, which does not seal them
-      ansible.builtin.debug:
-        msg: >-
-          WARNING: {{ holdfast_plan.answering | join(', ') }}: no longer in the cluster, and goes on answering from its old data. Stop it, or
-          seal it with the module raft_seal
-      run_once: true
-      when: holdfast_plan.answering | length > 0
-
-# A host that cannot be reached (a dead server is the usual reason to shrink) has left all the same: that is a warning. What fails on
-# a host that can be reached is an error.
+# A dead server is the usual reason to shrink. An unreachable host has left the cluster anyway, so it causes only a warning. A failure on
+# a reachable host is an error.
 - name: Stop and wipe the servers that left
   hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='wiped') }}"
   strategy: linear
@@ -66,7 +58,7 @@
       register: _hf_reached
       ignore_unreachable: true
 
-    - name: Stop the service that somebody else has installed, for good
+    - name: Stop and disable the unmanaged service
       ansible.builtin.systemd_service:
         name: "{{ _hf_service }}"
         state: stopped
@@ -87,8 +79,8 @@
         - not holdfast_plan.service
         - _hf_reached is not unreachable
 
-    # A retired host may have been another cluster's.
-    - name: Refuse to call a server removed that is still there
+    # A retired host may belong to another cluster.
+    - name: Fail if a removed server is still installed
       ansible.builtin.assert:
         that: not _holdfast_node_seen.kept | default('') or inventory_hostname not in holdfast_plan.removed
         fail_msg: "{{ _holdfast_node_seen.kept | default('') }}"
@@ -97,12 +89,12 @@
         - not holdfast_plan.service
         - _hf_reached is not unreachable
 
-    - name: Name a retired host whose server was left in place
+    - name: Warn about a retired host that was not wiped
       ansible.builtin.debug:
         msg: "WARNING: {{ inventory_hostname }} was not wiped: {{ _holdfast_node_seen.kept }}"
       when: _holdfast_node_seen.kept | default('') | length > 0
 
-    - name: Warn of what is left on a host that cannot be reached
+    - name: Warn about the data on an unreachable host
       ansible.builtin.debug:
         msg: "WARNING: {{ holdfast_plan.left_behind[inventory_hostname] }}"
       when: _hf_reached is unreachable
@@ -117,7 +109,7 @@
     - name: Show the cluster
       ansible.builtin.import_tasks: tasks/show.yml
 
-    - name: Name the servers that were left out
+    - name: Warn about hosts that --limit left out
       ansible.builtin.debug:
         msg: >-
           WARNING: {{ _hf_unwiped | join(', ') }}: no longer in the cluster, but this run left them out (--limit), so their servers and data are
@@ -128,7 +120,7 @@
         _hf_unwiped: >-
           {{ holdfast_plan.wiped | map('extract', hostvars) | rejectattr('_hf_reached', 'defined') | map(attribute='inventory_hostname') | list }}
 
-    - name: Say what the next build would do
+    - name: Warn about removed hosts that are still in the group
       ansible.builtin.debug:
         msg: >-
           {{ holdfast_plan.returning | join(', ') }}: still in the inventory group {{ holdfast_plan.group }}. Take it out of the group, or the

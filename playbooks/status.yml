@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
-# Shows the cluster of the inventory group holdfast. Changes nothing. Fails (for a monitoring job) when there is no leader, when the
-# state cannot be read, and when a server is sealed, unhealthy or not answering; with holdfast_status_fail=false it only shows that.
-# A cluster that was not built yet (no keys and no CA here, and no server that says it is initialised) is not a failure.
+# Shows the cluster of the inventory group holdfast, and changes nothing. It fails if there is no leader, if the state cannot be read, or if
+# a server is sealed, unhealthy or unreachable. With holdfast_status_fail=false, it only reports such problems.
+# A cluster that was never built (no keys or CA on this controller, and no initialized server) is not a failure.
 - name: Show the cluster
   hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true)) }}"
   strategy: linear

@@ -1,11 +1,11 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
-# Unseals the servers that a reboot has left sealed. It asks the API only, from the controller, and needs no token and no access to the hosts.
-# Each server is unsealed as soon as it answers; the play fails when one stays sealed or silent for holdfast_wait_timeout seconds.
-# One with an automatic seal that the playbook seal has sealed has to be restarted instead.
+# Unseals the servers, for example after a reboot. It uses only the API, from the controller, and needs no token or access to the hosts.
+# Each server is unsealed as soon as it answers. The play fails if one stays sealed or unreachable for holdfast_wait_timeout seconds.
+# A server with auto-unseal that the seal playbook has sealed must be restarted instead.
 #
-# Where several keepers have one share each, every one of them runs it with their own in holdfast_shares_file and holdfast_partial=true, on
-# a controller that needs nothing else of the cluster but its CA. The last one that is needed unseals.
+# If each key holder has one key, each runs this with that key in holdfast_shares_file and with holdfast_partial=true. Their controllers
+# need only the cluster's CA certificate. The servers unseal when the threshold is reached.
 - name: Unseal the servers
   hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true)) }}"
   strategy: linear
@@ -19,17 +19,17 @@
       register: holdfast_plan
       run_once: true
 
-    - name: Unseal them, from the controller
+    - name: Unseal the servers through the API
       holdfast.raft.raft_unseal:
         url: "{{ holdfast_plan.here }}"
         recovery_keys: "{{ holdfast_plan.leaves_a_seal }}"
-        ignore: "{{ ['uninitialized'] if holdfast_partial | default('') | holdfast.raft.flag(false) else [] }}"
-        partial: "{{ holdfast_partial | default('') | holdfast.raft.flag(false) }}"
+        ignore: "{{ ['uninitialized'] if _hf_partial else [] }}"
+        partial: "{{ _hf_partial }}"
         wait_timeout: "{{ _hf_wait_timeout }}"
       register: _hf_unsealed
       run_once: true
 
-    - name: Show who still has to come
+    - name: Show the unseal progress
       ansible.builtin.debug:
         msg: "{{ _hf_unsealed.progress | dict2items | map(attribute='key') | zip(_hf_unsealed.progress.values()) | map('join', ': ') | list }}"
       run_once: true

@@ -1,41 +1,41 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
-# Of the playbooks that install or restart servers (_hf_playbook names which): nothing is changed here.
+# Plans a playbook that installs or restarts servers, and changes nothing. _hf_playbook is the name of that playbook.
 - name: Read the inventory
   hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true)) }}"
   strategy: linear
   gather_facts: false
   any_errors_fatal: true
   tasks:
-    - name: Read the inventory, and refuse what cannot be meant
+    - name: Read and validate the inventory
       holdfast.raft.cluster_plan:
         playbook: "{{ _hf_playbook }}"
       register: holdfast_plan
       run_once: true
 
 # From here on no other run on this machine changes the cluster.
-- name: Look at the hosts
+- name: Inspect the hosts
   hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='ours', lock=true) }}"
   strategy: linear
   gather_facts: false
   any_errors_fatal: true
   vars_files: [../vars/plan.yml]
   tasks:
-    - name: Look at the hosts
+    - name: Inspect the hosts
       ansible.builtin.import_role:
         name: holdfast.raft.holdfast_node
         rolespec_validate: false
       vars:
         holdfast_node_state: planned
 
-- name: Look at services that somebody else has installed
+- name: Inspect the unmanaged services
   hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='others') }}"
   strategy: linear
   gather_facts: false
   any_errors_fatal: true
   vars_files: [../vars/plan.yml]
   tasks:
-    - name: Look at the service
+    - name: Inspect the service
       ansible.builtin.systemd_service:
         name: "{{ _hf_service }}"
         state: started
@@ -45,14 +45,14 @@
       failed_when: false
       become: "{{ _hf_become }}"
 
-- name: Look at the servers
+- name: Query the servers
   hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='wanted') }}"
   strategy: linear
   gather_facts: false
   any_errors_fatal: true
   vars_files: [../vars/plan.yml]
   tasks:
-    - name: Plan, and refuse what cannot be finished
+    - name: Plan and check the run
       holdfast.raft.cluster_plan:
         playbook: "{{ _hf_playbook }}"
         step: plan

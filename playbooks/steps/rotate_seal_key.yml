@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
-# Part of rekey; these plays have no hosts without holdfast_rotate_seal_key. At every moment seal.key or previous.seal.key opens the cluster,
-# and build gives the servers both. So a run that is cut off loses nothing, and the next one continues with the same new key.
+# Part of rekey. These plays have no hosts without holdfast_rotate_seal_key. At every moment, seal.key or previous.seal.key opens the cluster,
+# and build gives the servers both. An interrupted run therefore loses nothing, and the next run continues with the same new key.
 - name: Make a new seal key
   hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='rotating') }}"
   strategy: linear
@@ -9,37 +9,35 @@
   any_errors_fatal: true
   vars_files: [../vars/plan.yml]
   tasks:
-    - name: Change the key files, on the controller
+    - name: Change the key files on the controller
       run_once: true
-      delegate_to: localhost
-      become: false
       diff: false
-      vars: &controller
-        ansible_python_interpreter: "{{ ansible_playbook_python }}"
-        ansible_become: false
       block:
         - name: Save the old key for the snapshots that it opens
-          ansible.builtin.copy:
-            src: "{{ item.src }}"
-            dest: "{{ item.dest }}"
-            decrypt: false
-            mode: "0600"
+          holdfast.raft.on_controller:
+            copy:
+              src: "{{ item.src }}"
+              dest: "{{ item.dest }}"
+              decrypt: false
+              mode: "0600"
           loop: "{{ holdfast_plan.saved }}"
-          when: holdfast_plan.old_keys is directory  # In check mode it may not have been made.
+          when: holdfast_plan.old_keys is directory  # Check mode does not create it.
 
-        - name: Keep the present key as the previous one
-          ansible.builtin.copy:
-            src: "{{ holdfast_plan.seal_key }}"
-            dest: "{{ holdfast_plan.previous_seal_key }}"
-            mode: "0600"
+        - name: Keep the current key as the previous one
+          holdfast.raft.on_controller:
+            copy:
+              src: "{{ holdfast_plan.seal_key }}"
+              dest: "{{ holdfast_plan.previous_seal_key }}"
+              mode: "0600"
           when: not holdfast_plan.resumed
 
         - name: Write the new key
-          ansible.builtin.copy:
-            content: "{{ lookup('ansible.builtin.password', '/dev/null', length=64, chars=['0123456789abcdef']) }}"
-            dest: "{{ holdfast_plan.seal_key }}"
-            follow: true
-            mode: "0600"
+          holdfast.raft.on_controller:
+            copy:
+              content: "{{ lookup('ansible.builtin.password', '/dev/null', length=64, chars=['0123456789abcdef']) }}"
+              dest: "{{ holdfast_plan.seal_key }}"
+              follow: true
+              mode: "0600"
           no_log: true
           when: not holdfast_plan.resumed
 
@@ -51,7 +49,7 @@
   serial: 1
   vars_files: [../vars/plan.yml]
   tasks: &restart
-    - name: Make sure that the others can do without it, and that another one leads
+    - name: Run the restart check, and move leadership away
       ansible.builtin.import_tasks: ../tasks/yield.yml
 
     - name: Restart this server
@@ -67,7 +65,7 @@
     - name: Wait until the new key protects the root key
       holdfast.raft.raft_keys_info:
         seal_key_file: "{{ holdfast_plan.seal_key }}"
-      check_mode: true  # It begins no rekey attempt then.
+      check_mode: true  # In check mode, the module starts no rekey attempt.
       register: _hf_new_key
       until: _hf_new_key.seal_key.status | default('') == 'proven'
       retries: "{{ _hf_wait_timeout | int // 2 + 1 }}"
@@ -85,13 +83,11 @@
       when: _hf_new_key is failed
 
     - name: Remove the old key from the directory of secrets
-      ansible.builtin.file:
-        path: "{{ holdfast_plan.previous_seal_key }}"
-        state: absent
+      holdfast.raft.on_controller:
+        file:
+          path: "{{ holdfast_plan.previous_seal_key }}"
+          state: absent
       run_once: true
-      delegate_to: localhost
-      become: false
-      vars: *controller
 
 - name: Restart the servers without the old seal key, one by one
   hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='restarting') }}"

@@ -1,19 +1,21 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
-# A server may restart when enough other voters are healthy and have the log: check_restart in plugins/module_utils/_raft/planner.py is that rule.
-# What is seen here holds for a moment only, so this comes directly before the restart. Another run, on a controller that this one knows
-# nothing of, may see the same at the same time. So each takes its turn on the host of the leader, and the server has to go down within it.
-- name: Wait, on the controller, until the others can do without it
+# The restart check. A server may restart if enough other voters are healthy and up to date; see check_restart in
+# plugins/module_utils/_raft/planner.py. The result is valid only for a moment, so this comes directly before the restart.
+#
+# A run on another controller may get the same result at the same time. Each run therefore takes the restart lock on the leader's host,
+# and has to stop its server before the lock expires.
+- name: Wait until this server can restart without quorum loss
   holdfast.raft.raft_gate:
     members: "{{ holdfast_plan.url_of }}"
     node_id: "{{ _hf_me.node_id }}"
     state: dispensable
     wait_timeout: "{{ _hf_wait_timeout }}"
   register: _hf_gate
-  # What check mode has only predicted cannot be seen; the plan has judged it.
+  # In check mode the predicted changes do not exist, so the check in the plan has to suffice.
   when: not ansible_check_mode
 
-- name: Wait until no other run is restarting a server
+- name: Take the restart lock
   ansible.builtin.command:
     argv:
       - sh
@@ -26,9 +28,9 @@
     stdin: "{{ lookup('ansible.builtin.file', 'turn.sh') }}"
   register: _hf_turn
   changed_when: false
-  failed_when: false  # where there can be no turns, the gate alone decides
+  failed_when: false  # If the lock is not available on that host, the restart check alone decides.
   ignore_unreachable: true
-  any_errors_fatal: false  # or the play would end here, and be green
+  any_errors_fatal: false  # Otherwise an unreachable leader would end the play here without an error.
   delegate_to: "{{ _hf_leader_host }}"
   become: "{{ holdfast_plan.members[_hf_leader_host].become }}"
   vars:
@@ -45,12 +47,12 @@
   ansible.builtin.assert:
     that: _hf_turn.rc | default(0) != 75
     fail_msg: >-
-      {{ _hf_turn.stdout | default('') }}. Two restarts at once could leave no majority, so {{ inventory_hostname }} was not restarted. Run this again
+      {{ _hf_turn.stdout | default('') }}. Two restarts at once could cause quorum loss, so {{ inventory_hostname }} was not restarted. Run this again
       when the other one has ended
     quiet: true
   when: _hf_turn is not skipped
 
-- name: Look again, since another run had its turn
+- name: Repeat the restart check after waiting for the lock
   holdfast.raft.raft_gate:
     members: "{{ holdfast_plan.url_of }}"
     node_id: "{{ _hf_me.node_id }}"

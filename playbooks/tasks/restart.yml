@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
-# Of this host's server, which the others can do without.
-- name: Restart the node, and have it run as before if it does not serve then
+# Restarts this host's server, and rolls it back if it fails. The restart check has passed.
+- name: Restart the server, and roll back if it fails
   block:
     - name: Restart the node
       ansible.builtin.include_role:
@@ -14,11 +14,11 @@
     - name: Bring it back into service
       ansible.builtin.include_tasks: serve.yml
   rescue:
-    - name: Keep the reason
+    - name: Remember the error
       ansible.builtin.set_fact:
         _hf_reason: "{{ ansible_failed_result.msg | default('see above', true) }}"
 
-    - name: Have it run as before, unless it does
+    - name: Roll back to the previous configuration and version
       ansible.builtin.include_role:
         name: holdfast.raft.holdfast_node
         rolespec_validate: false
@@ -28,9 +28,9 @@
 
     - name: Bring it back into service, and stop
       block:
-        - name: Bring it back into service as before
+        - name: Bring it back into service after the rollback
           ansible.builtin.include_tasks: serve.yml
       always:
-        - name: Say why
+        - name: Fail with the original error
           ansible.builtin.fail:
             msg: "{{ _hf_reason }}"

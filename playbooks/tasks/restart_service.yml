@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
-# Of this host's server, which somebody else has installed and the others can do without.
+# Restarts this host's unmanaged server. The restart check has passed.
 - name: Restart the service
   ansible.builtin.systemd_service:
     name: "{{ _hf_service }}"

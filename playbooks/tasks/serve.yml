@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
-# After a restart of this host's server.
+# Unseals this host's server after a restart, and waits until it serves requests.
 - name: Bring it back into service
   when: not ansible_check_mode
   block:
@@ -16,6 +16,6 @@
         members: "{{ holdfast_plan.url_of }}"
         node_id: "{{ _hf_me.node_id }}"
         state: serving
-        cluster_addr: "{{ _hf_me.cluster_addr if not holdfast_plan.service else omit }}"  # the configuration of others is not known
+        cluster_addr: "{{ _hf_me.cluster_addr if not holdfast_plan.service else omit }}"  # unknown for unmanaged servers
         leave_sealed: "{{ _hf_leave_sealed }}"
         wait_timeout: "{{ _hf_wait_timeout }}"

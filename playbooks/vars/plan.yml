@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
-# What modules and the role holdfast_node take from the plan of a cluster (holdfast_plan, made by the module cluster_plan). Secrets are not in
-# it, so they are added here.
+# The variables that modules and the holdfast_node role take from the plan (holdfast_plan, the result of cluster_plan). The plan holds no
+# secret, so the token is added here.
 holdfast_api: "{{ holdfast_plan.api | combine({'token': holdfast_token | default('', true)}) }}"
 holdfast_node_cluster_name: "{{ holdfast_plan.name }}"
 holdfast_node_tls_ca_src: "{{ holdfast_ca_cert | default(holdfast_plan.ca, true) | holdfast.raft.absolute }}"
@@ -9,12 +9,20 @@ holdfast_node_tls_cert_src: "{{ holdfast_tls_cert | default(holdfast_plan.certif
 holdfast_node_tls_key_src: "{{ holdfast_tls_key | default(holdfast_plan.certificate_dir ~ '/' ~ inventory_hostname ~ '.key', true) }}"
 holdfast_node_seal_key_src: "{{ holdfast_plan.seal_key }}"
 holdfast_node_previous_seal_key_src: "{{ holdfast_plan.previous_seal_key }}"
-# This host's server, and what may be different for each host.
+# This host's server, and the settings that may differ between hosts.
 _hf_me: "{{ holdfast_plan.members[inventory_hostname] }}"
 _hf_service: "{{ holdfast_service | default(holdfast_plan.service, true) }}"
 _hf_wait_timeout: "{{ holdfast_wait_timeout | default(120, true) | int }}"
 _hf_become: "{{ holdfast_node_become | default('') | holdfast.raft.flag(true) }}"
 _hf_leave_sealed: "{{ holdfast_leave_sealed | default('') | holdfast.raft.flag(false) or holdfast_pgp_keys | default([], true) | length > 0 }}"
-# How the controller reaches the database for a dump; the servers' own address by default.
+_hf_reboot: "{{ holdfast_reboot | default('') | holdfast.raft.flag(false) }}"
+_hf_force: "{{ holdfast_force | default('') | holdfast.raft.flag(false) }}"
+_hf_allow_ephemeral: "{{ holdfast_allow_ephemeral | default('') | holdfast.raft.flag(false) }}"
+_hf_partial: "{{ holdfast_partial | default('') | holdfast.raft.flag(false) }}"
+_hf_take_over: "{{ holdfast_take_over | default('') | holdfast.raft.flag(false) }}"
+_hf_finish_upgrade: "{{ holdfast_finish_upgrade | default('') | holdfast.raft.flag(false) }}"
+_hf_restore_timeout: "{{ holdfast_restore_timeout | default(600, true) | int }}"
+_hf_rotates_certificates: "{{ holdfast_rotate | default('certificates', true) == 'certificates' }}"
+# The controller's connection to the database, for dumps. The default is the connection that the servers use.
 _hf_database_url: "{{ holdfast_postgresql_controller_url | default(holdfast_postgresql_url, true) | default('', true) }}"
 _hf_database_table: "{{ holdfast_postgresql_table | default('openbao_kv_store', true) }}"

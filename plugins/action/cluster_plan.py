@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""The controller's part of the playbooks, before they change something: what the inventory says, and what the servers say of it."""
+"""Action plugin of cluster_plan: builds a playbook's plan from the inventory and the state of the servers."""
 
 from __future__ import annotations
 
@@ -19,21 +19,22 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.templates
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.values import RunVariables
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.variables import used_by
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import PlanResult
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.validation import refused
 from ansible_collections.holdfast.raft.plugins.plugin_utils._steps import step
 
-PLANS = ("read", "plan")  # steps whose result is a plan; the others go by the one that is there
+PLANS = ("read", "plan")  # These steps return a new plan. The other steps use the existing one.
 
 
 class ActionModule(ActionBase):  # type: ignore[misc]
-    """See the documentation of the module."""
+    """Runs one planning step on the controller."""
 
     def run(self, tmp: str | None = None, task_vars: Values | None = None) -> Values:
         result: Values = super().run(tmp, task_vars)
         values = task_vars or {}
-        _judged, options = self.validate_argument_spec(argument_spec=SPEC)
+        _result, options = self.validate_argument_spec(argument_spec=SPEC)
         given = Templated(values, self._templar.template)
-        earlier = given.get("holdfast_plan") or {}
+        earlier = t.cast(PlanResult, given.get("holdfast_plan") or {})
         if not options["playbook"] and not earlier:
             return {**result, "failed": True, "msg": "there is no plan of this cluster: run the playbook from its beginning"}
         plan = Plan(
@@ -49,12 +50,15 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         try:
             if options["step"] in PLANS and earlier.get("playbook") != plan.playbook:
                 self._check_templates(plan, values)
-            return {**result, "changed": False, **self._found(plan, options["step"], earlier, move(self, values))}
+            return {**result, "changed": False, **self._run_step(plan, options["step"], earlier, move(self, values))}
         except (AnsibleError, RaftError) as exc:
             return {**result, "failed": True, "msg": str(exc)}
 
     def _check_templates(self, plan: Plan, values: Values) -> None:
-        """Check the variables of every host of the run. This task has only those of the first one, together with the play's."""
+        """Check that the variables of every host can be templated.
+
+        This task has only the first host's variables, merged with the play's, so the others are combined here.
+        """
         first, names = values["inventory_hostname"], used_by(plan.playbook)
         if plan.rotates_seal_key:
             names |= used_by("build")
@@ -63,17 +67,18 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         for host in plan.here:
             check_templates(self._templar, host, values if host == first else {**of_play, **values["hostvars"].raw_get(host)}, names)
 
-    def _found(self, plan: Plan, name: str, earlier: Values, values: Values) -> Values:
-        judged = name == "plan" and earlier.get("playbook") == plan.playbook  # in the play before, and what it looked at may be changed now
-        if name in PLANS and not judged and (fault := refused(plan)):
+    def _run_step(self, plan: Plan, name: str, earlier: PlanResult, values: Values) -> Values:
+        # The previous play has validated the run, and the files that it checked may have changed since.
+        validated = name == "plan" and earlier.get("playbook") == plan.playbook
+        if name in PLANS and not validated and (fault := refused(plan)):
             raise RaftError(fault)
 
-        def asked(module: str, tolerate: bool = False, **options: t.Any) -> Values:
+        def run(module: str, tolerate: bool = False, **options: t.Any) -> Values:
             api = plan.api() if name in PLANS else earlier["api"]
             return run_module(
                 self, values, module, tolerate, **completed(module, options, {**api, "token": plan.given.text("holdfast_token")})
             )
 
-        taken = step(plan.playbook, name)
-        found = taken(plan, asked, earlier) if taken else {}
+        function = step(plan.playbook, name)
+        found = dict(function(plan, run, earlier)) if function else {}
         return {"versions": earlier.get("versions", []), **plan.described(), **found} if name in PLANS else found

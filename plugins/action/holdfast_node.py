@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""The controller's part of the module holdfast_node: it judges what is asked for, reads certificates, and brings the archive."""
+"""Action plugin of holdfast_node: validates the options, reads certificates and keys, and copies the archive to the host."""
 
 from __future__ import annotations
 
@@ -32,16 +32,16 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._role.checksum impor
 from ansible_collections.holdfast.raft.plugins.plugin_utils._role.package import SUPERVISOR, Package, Packages
 
 TLS = ("tls_ca", "tls_cert", "tls_key")
-# What only this side of the module uses.
+# Options that are used on the controller and not passed to the module.
 OWN = ("archive", "archive_cache", "extras", "seen", "seal_key_src", "previous_seal_key_src", *(f"{name}_src" for name in TLS))
-# Of one run: the workers, which are forks, share it. What it signs cannot be guessed from a result.
+# A random key for this run, shared by the forked workers. It keeps secrets from being guessed from the digest in a result.
 SALT = secrets.token_bytes(32)
 
 Values = t.Dict[str, t.Any]
 
 
 class ActionModule(ActionBase):  # type: ignore[misc]
-    """See the documentation of the module."""
+    """Prepares the arguments of holdfast_node on the controller, then runs the module on the host."""
 
     def run(self, tmp: str | None = None, task_vars: Values | None = None) -> Values:
         result: Values = super().run(tmp, task_vars)
@@ -53,7 +53,8 @@ class ActionModule(ActionBase):  # type: ignore[misc]
 
     def _run(self, task_vars: Values) -> Values:
         _result, options = self.validate_argument_spec(argument_spec=SPEC)
-        if self._task._role is not None and options["state"] == "present" and "holdfast_plan" not in task_vars:  # the role alone
+        # The role is used without the playbooks.
+        if self._task._role is not None and options["state"] == "present" and "holdfast_plan" not in task_vars:
             check_templates(self._templar, task_vars["inventory_hostname"], task_vars, used_by("build"))
         arguments = {name: value for name, value in self._task.args.items() if name not in OWN}
         if options["state"] in ("absent", "previous"):
@@ -70,12 +71,12 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         extras = [*options["extras"], *(extra for extra, wanted in needed.items() if wanted)]
         packages = Packages(options["archive"], extras, options["archive_cache"])
         package = packages.described()
-        self._judge(options, package, auto_join, pgp=needed["pgp"])
+        self._validate(options, package, auto_join, pgp=needed["pgp"])
         contents = {name: _content(self._loader, options, name, dry) for name in TLS}
         if not dry:
             _judge_certificate(options, contents)
         given: Values = {"version": package.version, "extras": package.extras, "path": "", "release": list(package.release or ())}
-        # rolling_restart reboots hosts of any server, and installs nothing then.
+        # With holdfast_reboot, rolling_restart only inspects the host and installs nothing.
         given["looks"] = options["state"] == "planned" and boolean(reboot or False, strict=False)
         given.update({short: bool(options[f"{name}_src"] or contents[name]) for short, name in (("ca", "tls_ca"), ("tls", "tls_cert"))})
         arguments.update(service_environment=options["service_environment"], seal=_seal(self._loader, options, dry), audit=options["audit"])
@@ -86,17 +87,19 @@ class ActionModule(ActionBase):  # type: ignore[misc]
             return {**seen, "changed": False, "done": []}
         done = self._call(arguments, task_vars)
         if "archive_for" in done:
-            given["path"] = self._brought(packages.built(done["archive_for"]).path)
-            given["supervisor"] = self._brought(SUPERVISOR) if package.release else ""
+            given["path"] = self._upload(packages.built(done["archive_for"]).path)
+            given["supervisor"] = self._upload(SUPERVISOR) if package.release else ""
             done = self._call(arguments, task_vars)
         return {**done, "digest": digest}
 
     def _call(self, arguments: Values, task_vars: Values) -> Values:
         return t.cast(Values, self._execute_module("holdfast.raft.holdfast_node", arguments, task_vars=task_vars))
 
-    def _judge(self, options: Values, package: Package, auto_join: t.Any, pgp: bool) -> None:
-        """Raises RaftError for what a node could not use. C(auto_join): what the playbooks' joins search with; C(pgp): whether the shares
-        of a new cluster are encrypted."""
+    def _validate(self, options: Values, package: Package, auto_join: t.Any, pgp: bool) -> None:
+        """Raise RaftError if a server could not run with these options.
+
+        `auto_join` is the expression that the playbooks use for joins. `pgp` is true if a new cluster's unseal keys are encrypted.
+        """
         variables = json.loads(options["service_environment"])
         stanzas = [{key: value for key, value in stanza.items() if value is not None} for stanza in options["retry_join"]]
         found = [f"holdfast_retry_join: {fault}" for fault in validation.retry_join_faults(stanzas)]
@@ -114,7 +117,7 @@ class ActionModule(ActionBase):  # type: ignore[misc]
             fault = fault or validation.seal_plugin_fault(package.release, json.loads(options["seal"]), options["settings"])
             if fault:
                 raise RaftError(f"{fault}. Nothing was changed")
-            return  # a release needs no extras
+            return  # OpenBao and Vault need no extras.
         expressions = [str(stanza.get("auto_join") or "") for stanza in stanzas] + [str(auto_join or "")]
         missing = validation.needed_extras(expressions, options["storage"], package.extras, json.loads(options["seal"]))
         if pgp and "pgp" not in package.extras:
@@ -125,8 +128,8 @@ class ActionModule(ActionBase):  # type: ignore[misc]
                 f"the configuration needs more than the archive of the node has: {'; '.join(missing)}. Nothing was changed. {way}"
             )
 
-    def _brought(self, archive: str) -> str:
-        """Where the module finds the archive."""
+    def _upload(self, archive: str) -> str:
+        """Copy the archive to the host if necessary, and return its path there."""
         if self._connection.transport == "local" and not self._play_context.become:
             return archive
         shell = self._connection._shell
@@ -139,7 +142,7 @@ class ActionModule(ActionBase):  # type: ignore[misc]
 
 
 def _content(loader: t.Any, options: Values, name: str, dry: bool) -> str:
-    """The text of a certificate or key. A prediction does without one that is not there yet."""
+    """Return the content of a certificate or key. In a dry run, a missing file counts as empty."""
     path = options[f"{name}_src"]
     if options[f"{name}_content"] or not path:
         return options[f"{name}_content"] or ""
@@ -156,7 +159,7 @@ def _content(loader: t.Any, options: Values, name: str, dry: bool) -> str:
 
 
 def _seal(loader: t.Any, options: Values, dry: bool) -> str:
-    """Return the option C(seal) with the keys that are kept on the controller. A prediction does without one that is not there yet."""
+    """Return the `seal` option with the static keys from the controller added. In a dry run, a missing key file counts as empty."""
     seal, path, previous = json.loads(options["seal"]), options["seal_key_src"], options["previous_seal_key_src"]
     static = seal.get("static") or {}
     if "static" not in seal or static.get("current_key") or not path:
@@ -187,7 +190,7 @@ def _seal_key(loader: t.Any, path: str) -> str:
 
 
 def _judge_certificate(options: Values, contents: dict[str, str]) -> None:
-    """Raises RaftError for one that clients could not trust now, before anything is copied."""
+    """Raise RaftError if clients could not trust the certificate. This runs before anything is copied."""
     if not contents["tls_cert"]:
         return
     try:
@@ -204,6 +207,6 @@ def _judge_certificate(options: Values, contents: dict[str, str]) -> None:
 
 
 def _digest(arguments: Values) -> str:
-    """Tells whether two tasks of one run ask for the same."""
+    """Return a digest of the arguments, to recognize a later task of this run that requests the same configuration."""
     text = json.dumps({name: value for name, value in arguments.items() if name not in ("state", "restart")}, sort_keys=True, default=str)
     return hmac.new(SALT, text.encode(), hashlib.sha256).hexdigest()

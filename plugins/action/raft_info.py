@@ -2,11 +2,13 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""The controller's part of all modules that talk to the API (meta/runtime.yml binds them to it; it has the name of one, since each action
-plugin needs a module).
+"""Action plugin shared by all modules that call the API.
 
-Where the variable C(holdfast_api) is a dictionary, they take from it what the task does not name, and run on the controller, without
-C(become), unless the task has a C(delegate_to). So a task needs neither address nor keys, and works while its host cannot be reached."""
+meta/runtime.yml binds the modules to it. It is named after one of them because every action plugin needs a module.
+
+If the variable `holdfast_api` is a dictionary, it supplies the options that the task leaves out. The module then runs on the controller
+without `become`, unless the task has `delegate_to`. Such a task needs no address or keys, and it works while its host is unreachable.
+"""
 
 from __future__ import annotations
 
@@ -20,7 +22,7 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.vault_fil
 
 
 class ActionModule(NormalAction):  # type: ignore[misc]
-    """Runs the module of the task."""
+    """Completes the task's arguments from `holdfast_api` and runs its module."""
 
     def run(self, tmp: str | None = None, task_vars: Values | None = None) -> Values:
         values = task_vars or {}

@@ -11,24 +11,25 @@ module: cluster_plan
 short_description: Plan what a playbook of this collection does
 version_added: 0.2.0
 description:
-  - For the playbooks of this collection. It reads the inventory and what a run was given, refuses what could not be finished, and says
-    which hosts do what in which order. Changes nothing.
-  - Its result is registered as C(holdfast_plan), where the plays and tasks that follow find it.
-  - Runs on the controller, whatever host it is for. There is no secret in its result.
+  - Used by the playbooks of this collection. It reads the inventory and the variables, refuses a run that could not be finished, and
+    decides which hosts do what in which order. It changes nothing.
+  - Register its result as C(holdfast_plan), where later plays and tasks find it.
+  - It always runs on the controller. Its result holds no secret.
+  - The result has more keys than are documented here. Those are internal and may change in any version.
 author:
   - The holdfast developers (@holdfast)
 extends_documentation_fragment:
   - holdfast.raft._attributes.info_module
 options:
   playbook:
-    description: The name of the playbook. Needed with all but O(step=show).
+    description: The name of the playbook. Required except with O(step=show).
     type: str
   step:
     description:
-      - V(read) reads the inventory and the variables, and asks no server.
-      - V(plan) asks the servers, too.
-      - V(end) is about what is left to be done when the changes were made.
-      - V(show) reads the state of the cluster, and says how it is and what to do next.
+      - V(read) reads the inventory and the variables, and contacts no server.
+      - V(plan) also queries the servers.
+      - V(end) plans the remaining work after the changes were made.
+      - V(show) reads the state of the cluster, and summarizes it with the next commands to run.
     type: str
     choices: [read, plan, end, show]
     default: read
@@ -52,40 +53,40 @@ name:
   type: str
   sample: production
 wanted:
-  description: The hosts that are to be members.
+  description: The hosts that should be members.
   returned: with O(step=read) and O(step=plan)
   type: list
   elements: str
   sample: [n1, n2, n3]
 members:
-  description: What the inventory says of each of them.
+  description: The node ID and addresses of each wanted host.
   returned: with O(step=read) and O(step=plan)
   type: dict
   sample: {n1: {node_id: n1, url: "https://10.0.0.1:8200"}}
 api:
-  description: How the API is asked, without a token that is a variable (C(holdfast_api)).
+  description: The connection options for the API (C(holdfast_api)), without a token that was given as a variable.
   returned: with O(step=read) and O(step=plan)
   type: dict
   sample: {url: ["https://10.0.0.1:8200"], ca_cert: /home/ada/.holdfast/production/pki/ca.pem}
 initialized:
-  description: Whether there is a cluster.
-  returned: with O(step=plan), for playbooks that install or restart servers, as what follows
+  description: Whether the cluster is initialized.
+  returned: with O(step=plan), for playbooks that install or restart servers
   type: bool
   sample: true
 fresh:
-  description: The hosts that may restart at any time, since they hold no data yet or their automatic seal has not opened them.
+  description: The hosts that may restart at any time, because they hold no data yet or their auto-unseal has failed.
   returned: see RV(initialized)
   type: list
   elements: str
   sample: []
 unsettled:
-  description: The hosts of the run, when one of them is to be initialised, unsealed or joined, or is to get another role; else nobody.
+  description: All hosts of the run if any must be initialized, unsealed, joined, promoted or demoted. Otherwise empty.
   returned: see RV(initialized)
   type: list
   elements: str
   sample: []
 first:
-  description: The API address of the server that is initialised when none is.
+  description: The API address of the server to initialize if the cluster is new.
   returned: see RV(initialized)
   type: str
   sample: https://10.0.0.1:8200
@@ -96,42 +97,42 @@ asked:
   elements: str
   sample: ["https://10.0.0.1:8200"]
 predicted:
-  description: In check mode, the hosts whose servers do not run yet, so that they cannot be asked.
+  description: In check mode, the hosts whose servers do not run yet, so they cannot be contacted.
   returned: see RV(initialized)
   type: list
   elements: str
   sample: []
 joining:
-  description: The hosts that join, or whose role is compared with that which they have.
+  description: The hosts that join the cluster, or whose voter status is checked.
   returned: see RV(initialized)
   type: list
   elements: str
   sample: [n3]
 voters:
-  description: The node_id of each server that is to vote at the end.
+  description: The node ID of each server that should be a voter at the end.
   returned: see RV(initialized)
   type: list
   elements: str
   sample: [n1, n2, n3]
 restarting:
-  description: The hosts whose servers run with an older configuration or version, in the order to restart them in. The leader is last.
+  description: The hosts whose servers run an outdated configuration or version, in restart order. The leader is last.
   returned: see RV(initialized)
   type: list
   elements: str
   sample: [n2, n3, n1]
 waiting:
-  description: The same, where holdfast_restart=false leaves them for later.
+  description: The hosts whose restart is postponed by C(holdfast_restart=false).
   returned: see RV(initialized)
   type: list
   elements: str
   sample: []
 said:
-  description: How the cluster is, and what to do next.
+  description: The summary of the cluster's state, and the next commands to run.
   returned: with O(step=show)
   type: raw
   sample: ["cluster production is healthy, failure tolerance: 1"]
 fault:
-  description: All that is wrong with the cluster; empty when nothing is.
+  description: The cluster's problems, or an empty string if it has none.
   returned: with O(step=show)
   type: str
   sample: ""
@@ -146,7 +147,7 @@ SPEC = {
 
 
 def main() -> None:
-    """The work is that of the action plugin, which Ansible finds by the same name."""
+    """Fail with a hint. The action plugin of the same name does the work, so Ansible never runs this in a playbook."""
     module = AnsibleModule(argument_spec=SPEC, supports_check_mode=True)
     module.fail_json(msg="cluster_plan works on the controller only: call it as holdfast.raft.cluster_plan, in a task of a playbook")
 

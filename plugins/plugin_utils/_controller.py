@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""What action plugins need to work on the controller: its Python, its account, and the variables of the play."""
+"""Helpers for action plugins that run modules on the controller, with the controller's Python and user."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ Values = t.Dict[str, t.Any]
 SHARES = ("shares_file", "shares_command")
 TOKEN = ("token", "token_file", "token_command")
 ASKS = ("url", "ca_cert", *TOKEN)
-# Which options a module takes from it. What is about one server, or about a file, a task names itself.
+# The options that each module takes from holdfast_api. The task itself names single servers and files.
 TAKES = {
     "raft_bootstrap": ("ca_cert", *SHARES),
     "raft_dump": ("ca_cert", *TOKEN),
@@ -32,7 +32,7 @@ TAKES = {
 
 
 class Templated(t.Mapping[str, t.Any]):
-    """The variables of a task; each is templated when it is read. One that needs others which are not there was not given."""
+    """A task's variables, templated when they are read. A variable that refers to an undefined one counts as not set."""
 
     def __init__(self, values: t.Mapping[str, t.Any], template: t.Callable[[t.Any], t.Any]) -> None:
         self._values, self._template = values, template
@@ -51,8 +51,11 @@ class Templated(t.Mapping[str, t.Any]):
 
 
 def completed(module: str, given: t.Mapping[str, t.Any], api: t.Mapping[str, t.Any]) -> Values:
-    """The arguments of a task with what C(api) knows beside them. Who names one place of the token, or of the shares, names all of them. An
-    empty token was not given, so that the environment counts."""
+    """Return a task's arguments, completed with the defaults in `api`.
+
+    If the task names any source of the token, no token source is taken from `api`. The same holds for the unseal keys. An empty token is
+    left out, so that the environment applies.
+    """
     wanted = set(TAKES.get(module, ASKS))
     for places in (TOKEN, (*SHARES, "shares")):
         if set(places) & set(given):
@@ -61,14 +64,16 @@ def completed(module: str, given: t.Mapping[str, t.Any], api: t.Mapping[str, t.A
 
 
 def move(action: ActionBase, values: Values) -> Values:
-    """Has C(action) run its modules on the controller, without C(become), whatever its host is. Returns the variables for them."""
+    """Make `action` run its modules on the controller without `become`, and return the task variables to use."""
     action._connection = action._shared_loader_obj.connection_loader.get("ansible.builtin.local", action._play_context, None)
     return {**values, "ansible_python_interpreter": sys.executable}
 
 
 def run_module(action: ActionBase, values: Values, module: str, tolerate: bool = False, **options: t.Any) -> Values:
-    """The result of a module of this collection, after C(move). Raises RaftError with its reason when it fails, unless that is
-    tolerated."""
+    """Run a module of this collection and return its result. Call `move` first.
+
+    Raise RaftError if the module fails, unless `tolerate` is true.
+    """
     given = with_decrypted_files(action._loader, {name: value for name, value in options.items() if value is not None})
     found = action._execute_module(f"holdfast.raft.{module}", given, task_vars=values)
     if found.get("failed") and not tolerate:

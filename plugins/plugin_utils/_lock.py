@@ -2,11 +2,11 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""One playbook at a time changes a cluster.
+"""A lock that lets only one playbook at a time change a cluster.
 
-The lock is a name that ansible-playbook binds in Linux' abstract socket namespace: there is no file to be left behind, and the kernel
-gives the name back when the process ends, however it does. It counts among the processes of one machine (or container). Runs on others are
-kept from restarting servers at the same time by playbooks/tasks/gate.yml, for which this says who asks.
+The lock is a name that ansible-playbook binds in Linux's abstract socket namespace. It leaves no file behind, and the kernel releases it
+however the process ends. It covers only one machine or container. playbooks/tasks/gate.yml keeps runs on different machines from
+restarting servers at the same time, and `holder` identifies the run there.
 """
 
 from __future__ import annotations
@@ -23,13 +23,13 @@ from ansible.errors import AnsibleLookupError
 from ansible.utils.display import Display
 
 PAUSE = 0.5
-PATIENCE = 3600.0  # seconds; the longest builds and restores take less
+PATIENCE = 3600.0  # Longer than the longest build or restore.
 
 _held: dict[str, socket.socket] = {}
 
 
 def _release() -> None:
-    """Workers are forked; one that outlives a killed ansible-playbook must not keep the lock."""
+    """Close the locks in a forked worker, so that a worker that outlives a killed ansible-playbook does not hold them."""
     for held in _held.values():
         held.close()
 
@@ -38,20 +38,20 @@ os.register_at_fork(after_in_child=_release)
 
 
 def _name(cluster: str) -> str:
-    """That of the lock. A directory has one, whichever path leads to it."""
+    """Return the lock's name. All paths to the same directory give the same name."""
     place = os.path.realpath(cluster) if os.path.isabs(cluster) else cluster
     return hashlib.sha256(f"{os.getuid()} {place}".encode()).hexdigest()
 
 
 def holder(cluster: str) -> str:
-    """The name of the lock, and of the machine or container where it counts."""
+    """Return an ID that combines the lock's name with the machine or container in which it applies."""
     with contextlib.suppress(OSError):
         return f"{socket.gethostname()}-{os.stat('/proc/self/ns/net').st_ino}-{_name(cluster)[:16]}"
     return f"{socket.gethostname()}-{_name(cluster)[:16]}"
 
 
 def _bind(cluster: str) -> bool:
-    """Whether this process has the lock now. Where there are no such names (not Linux), nothing is locked."""
+    """Try to take the lock, and return False if another process holds it. Systems other than Linux have no lock."""
     if cluster in _held:
         return True
     place = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
@@ -65,8 +65,7 @@ def _bind(cluster: str) -> bool:
 
 
 def hold(cluster: str) -> None:
-    """Waits for the lock, and holds it until the process ends. Raises AnsibleLookupError when another playbook takes longer than any
-    should."""
+    """Wait for the lock and hold it until the process ends. Raise AnsibleLookupError if the wait times out."""
     if context.CLIARGS.get("check"):
         return
     deadline = time.monotonic() + PATIENCE

@@ -83,7 +83,7 @@ def test_upgrade_saves_a_snapshot_first(cluster: LocalCluster) -> None:
     kept = cluster.state / "before.snap"
     output = cluster.play("upgrade", "-e", f"holdfast_snapshot_file={kept}", "-e", "holdfast_finish_upgrade=true").output
     assert kept.stat().st_size > 0
-    assert "Allow the forms of the new version" in output
+    assert "Enable the data format of the new version" in output
 
 
 def test_seal_and_unseal(cluster: LocalCluster) -> None:

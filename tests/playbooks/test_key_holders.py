@@ -42,7 +42,7 @@ def shares(cluster: LocalCluster, people: list[Keeper]) -> dict[str, pathlib.Pat
     """A build that ends with an initialised, sealed server; then each keeper takes a share, and the controller keeps the token."""
     keys = {"holdfast_pgp_keys": [str(keeper.public_key) for keeper in people]}
     output = " ".join(cluster.play("build", "-e", json.dumps(keys)).output.split())
-    assert "is sealed: 0 of 3 shares. Give each keeper the share that only they can decrypt" in output
+    assert "is sealed: 0 of 3 shares. Give each key holder their encrypted share" in output
     kept = json.loads(cluster.shares_file.read_text())
     assert all(len(key) > 200 for key in kept["keys"]), "a share has 66 characters"
     cluster.shares_file.write_text(json.dumps({"root_token": kept["root_token"]}))

@@ -7,6 +7,7 @@ import re
 
 import yaml
 
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import PlanResult
 from ansible_collections.holdfast.raft.tests.unit.conftest import ROOT
 
 PLAYBOOKS = sorted((ROOT / "playbooks").glob("*.yml")) + sorted((ROOT / "playbooks" / "steps").glob("*.yml"))
@@ -32,3 +33,10 @@ def test_what_runs_on_the_controller_never_becomes_another_user() -> None:
     ]
     assert found
     assert [name for name, after in found if "ansible_become: false" not in after] == []
+
+
+def test_playbooks_read_only_keys_that_the_plan_declares() -> None:
+    text = "".join(path.read_text() for path in (ROOT / "playbooks").rglob("*.yml"))
+    read = {*re.findall(r"holdfast_plan\.(\w+)", text), *re.findall(r"planned='(\w+)'", text)}
+    assert "restarting" in read
+    assert read - set(PlanResult.__annotations__) == set()

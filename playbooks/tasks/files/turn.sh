@@ -1,12 +1,12 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 # shellcheck shell=sh
-# Gives one run at a time the turn to restart a server: sh turn.sh FILE HOLDER ABOUT SECONDS PATIENCE
+# Takes the restart lock, so that only one run at a time restarts a server: sh turn.sh FILE HOLDER DESCRIPTION SECONDS TIMEOUT
 #
-# The turn ends by itself after so many SECONDS, so a run that was killed is in nobody's way for long; the server that it restarts is seen to
-# be down by then. Prints "waited" when another run had it. Ends with 75, and says who has it, when it cannot be had within PATIENCE seconds.
+# The lock expires after SECONDS, so a killed run does not block others for long. By then, other runs can see that its server is down.
+# Prints "waited" if another run held the lock. If the lock is not free within TIMEOUT seconds, prints its description and exits with 75.
 command -v flock > /dev/null || exit 0
 umask 077
-# Somebody else has installed the server: then it is a file that only root can write.
+# An unmanaged server has no directory of ours, so use a file that only root can write.
 if [ ! -d "${1%/*}" ]; then
   mkdir -p /run/holdfast-turn || exit 1
   shift
@@ -20,7 +20,7 @@ while :; do
   { read -r end holder && read -r about; } < "$1"
   case $end in '' | *[!0-9]*) end=0 ;; esac
   now=$(date +%s)
-  # An end that is too far away was written before the clock was set.
+  # An expiry too far in the future was written before the clock was set back.
   if [ "$holder" = "$2" ] || [ "$end" -le "$now" ] || [ "$end" -gt $((now + $4)) ]; then
     printf '%s %s\n%s\n' $((now + $4)) "$2" "$3" > "$1"
     [ "$waited" -eq 0 ] || echo waited

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""The servers of an inventory: what the variables of a host mean, with all defaults. Pure."""
+"""The servers of an inventory, derived from each host's variables and their defaults."""
 
 from __future__ import annotations
 
@@ -19,12 +19,12 @@ from ansible_collections.holdfast.raft.plugins.module_utils._address import Endp
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.values import Variables, absolute, flag, names
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.variables import TAKEN, faults, taken
 
-_NO_TEXT = re.compile("[\x00-\x1f\x7f-\x9f\u2028\u2029\ud800-\udfff]")  # in a node_id, as the node has it
+_NO_TEXT = re.compile("[\x00-\x1f\x7f-\x9f\u2028\u2029\ud800-\udfff]")  # Characters that the server refuses in a node ID.
 
 
 @dataclasses.dataclass(frozen=True)
 class Member:
-    """A server that the inventory wants. C(names): those that its certificate is for."""
+    """A server that the inventory describes. `names` are the subject alternative names of its certificate."""
 
     host: str
     node_id: str
@@ -35,7 +35,7 @@ class Member:
 
     @classmethod
     def of(cls, host: str, values: Variables) -> Member:
-        """That of C(host), from its variables. Raises AnsibleFilterError for what cannot be meant."""
+        """Build the server of `host` from its variables. Raise AnsibleFilterError if they are invalid."""
         _check(host, values)
         node_id = _plain(host, values, "holdfast_node_id") or host
         if not node_id.strip() or _NO_TEXT.search(node_id) or len(node_id.encode()) > 255:
@@ -56,13 +56,13 @@ class Member:
 
 
 def refuse_taken(host: str, values: Variables) -> None:
-    """Raises AnsibleFilterError for variables that the playbooks would ignore, or heed in part."""
+    """Raise AnsibleFilterError for role variables that the playbooks would ignore or only partly apply."""
     if found := taken(name for name in TAKEN if values.get(name) not in ("", None)):
         raise AnsibleFilterError(f"the variables of the host {host}: {'; '.join(found)}. Nothing was changed")
 
 
 def surveyed(member: Member, values: Variables, present: bool) -> dict[str, t.Any]:
-    """The server and what was seen on its host in this run, for raft_preflight. C(present): the host takes part in it."""
+    """Return a server and the facts gathered from its host, as input for raft_preflight. `present` is true if the host is in the play."""
     seen = (values.get("_holdfast_node_seen") or {}) if present else {}
     if unit := (values.get("_hf_unit") or {}).get("status"):
         seen = {"has_data": True, "running": unit.get("ActiveState") == "active"}
@@ -78,7 +78,7 @@ def surveyed(member: Member, values: Variables, present: bool) -> dict[str, t.An
 
 
 def conflicts(servers: t.Sequence[tuple[Member, Variables]]) -> list[str]:
-    """What two C(servers), each with the variables of its host, cannot both have: one text for each pair, with both hosts."""
+    """Return a message for each pair of servers that share a setting that must be unique. Each message names both hosts."""
     claims: dict[tuple[str, str], list[tuple[str, Endpoint, str]]] = {}
     for member, values in servers:
         for kind, place, value, label in _claims(member, values):
@@ -94,12 +94,14 @@ def conflicts(servers: t.Sequence[tuple[Member, Variables]]) -> list[str]:
 
 
 def _check(host: str, values: Variables) -> None:
-    """Raises AnsibleFilterError for variables of the inventory that are misspelt or of the wrong type. Those given with C(-e) were judged
-    before (the lookup cluster_hosts), but there are hosts only from then on."""
+    """Raise AnsibleFilterError if a host has misspelled variables or values of the wrong type.
+
+    The cluster_hosts lookup has already checked the extra variables, but it cannot see host variables.
+    """
     ours = {}
     for name in values:
-        if str(name).startswith("holdfast_") and name != "holdfast_plan":  # which is ours, and large
-            with contextlib.suppress(AnsibleError):  # a template that cannot be read yet
+        if str(name).startswith("holdfast_") and name != "holdfast_plan":  # The plan is large and needs no check.
+            with contextlib.suppress(AnsibleError):  # The template cannot be evaluated yet.
                 if not isinstance(value := values.get(name), Undefined):
                     ours[name] = value
     if found := faults(ours):
@@ -107,7 +109,7 @@ def _check(host: str, values: Variables) -> None:
 
 
 def _shared(servers: t.Sequence[tuple[Member, Variables]]) -> t.Iterator[str]:
-    """Hosts of one machine that share an installation and want different ones."""
+    """Yield a message for each pair of hosts on one machine that share an installation but need different extras."""
     first: dict[tuple[str, str], tuple[str, list[str]]] = {}
     for member, values in servers:
         prefix = str(values.get("holdfast_node_prefix") or "/opt/holdfast")
@@ -118,7 +120,7 @@ def _shared(servers: t.Sequence[tuple[Member, Variables]]) -> t.Iterator[str]:
 
 
 def _claims(member: Member, values: Variables) -> t.Iterator[tuple[str, str, Endpoint, str]]:
-    """Kind, machine (where the kind is a machine's), value and label of every setting that must be unique."""
+    """Yield the type, machine, value and label of each setting that must be unique. The machine is empty for cluster-wide settings."""
     machine = _machine(member.host, values)
     api = endpoint(member.url)
     cluster = endpoint(member.cluster_addr, api[1] + 1)
@@ -137,7 +139,7 @@ def _claims(member: Member, values: Variables) -> t.Iterator[tuple[str, str, End
 
 
 def _plain(host: str, values: Variables, name: str) -> str:
-    """A variable of the inventory, as text. Raises AnsibleFilterError for a template that only a running task could read."""
+    """Return an inventory variable as a string. Raise AnsibleFilterError for a template that only a running task could evaluate."""
     value = values.get(name)
     if isinstance(value, Undefined) or "{{" in str(value):
         raise AnsibleFilterError(
@@ -148,7 +150,7 @@ def _plain(host: str, values: Variables, name: str) -> str:
 
 
 def _certified(values: Variables, address: str) -> list[str]:
-    """The names that a server's certificate is for."""
+    """Return the subject alternative names for a server's certificate."""
     host = urlsplit(url(values.get("holdfast_pki_api_addr") or address)).hostname or ""
     is_address = ":" in host or host.replace(".", "").isdecimal()
     own = [f"{'IP' if is_address else 'DNS'}:{host}", "DNS:localhost", "IP:127.0.0.1"]
@@ -156,7 +158,7 @@ def _certified(values: Variables, address: str) -> list[str]:
 
 
 def _machine(host: str, values: Variables) -> str:
-    """What tells one machine from another: two inventory hosts of the same one share its ports and directories."""
+    """Return a key that identifies a host's machine. Inventory hosts on the same machine share its ports and directories."""
     connection = str(values.get("ansible_connection") or "ssh")
     if connection == "local":
         return "local"

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Where the controller has the keys, certificates and snapshots of a cluster."""
+"""The locations of a cluster's keys, certificates and snapshots on the controller."""
 
 from __future__ import annotations
 
@@ -22,9 +22,11 @@ Environment = t.Mapping[str, str]
 
 @dataclasses.dataclass(frozen=True)
 class Keys:
-    """The files, or programs in their place, that give unseal shares and token. No secret is in it.
+    """The files or commands that supply the unseal keys and the token. This holds no secret.
 
-    C(apart): the token comes from its own variables or the environment. Else it is the one that is kept with the shares."""
+    `apart` is true if the token comes from its own variables or the environment. Otherwise the root token that is stored with the unseal
+    keys is used.
+    """
 
     shares_file: str
     shares_command: list[str]
@@ -42,19 +44,22 @@ class Keys:
         return cls(file, command, file, command, apart=False)
 
     def together(self) -> Keys:
-        """With the token that is kept with the shares, the only one that a cluster knows which this run has made."""
+        """Return these sources with the stored root token. A cluster that this run initialized has no other token."""
         return Keys(self.shares_file, self.shares_command, self.shares_file, self.shares_command, apart=False)
 
     @property
     def place(self) -> str:
-        """Of the shares, for people."""
+        """Return the file or command of the unseal keys, for use in messages."""
         return self.shares_file or self.shares_command[0]
 
 
 @dataclasses.dataclass(frozen=True)
 class Certificates:
-    """Those of the API. C(ca): what the hosts get as their CA, C(trusted): the one with which the controller asks; empty means those of the
-    system. C(kept): this collection makes the certificates, C(own_ca): and their CA."""
+    """The locations of the API's certificates.
+
+    `ca` is the CA certificate that the hosts get. `trusted` is the one with which the controller verifies servers; if it is empty, the
+    system's CAs are used. `kept` is true if this collection issues the certificates, and `own_ca` if it also manages their CA.
+    """
 
     directory: str
     ca: str
@@ -64,10 +69,11 @@ class Certificates:
 
     @classmethod
     def of(cls, given: RunVariables, home: str, ours: bool, environment: Environment) -> Certificates:
-        """C(ours): the servers are holdfast's. Whoever has installed others makes their certificates.
+        """Derive the locations from the run's variables. `ours` is false for unmanaged servers, whose owner issues their certificates.
 
-        Where others make them, an empty holdfast_ca_cert means the CAs of the system, and so does none where no CA is at hand. On a
-        controller that has none of the cluster, that of the environment counts."""
+        With external certificates, the system's CAs are used if holdfast_ca_cert is empty, or if it is unset and no CA file exists. If
+        the controller lacks the cluster's CA file, BAO_CACERT or VAULT_CACERT is used.
+        """
         directory = given.path("holdfast_pki_dir", f"{home}/pki")
         kept, injected, own = given.flag("holdfast_pki", ours), _of(environment, "CACERT"), f"{directory}/ca.pem"
         default = own if kept or injected or os.path.isfile(own) else ""
@@ -77,13 +83,13 @@ class Certificates:
 
     @property
     def known(self) -> bool:
-        """Whether the servers' certificates can be checked. Otherwise no token may go out."""
+        """Return whether the servers' certificates can be verified. If not, no token may be sent."""
         return not self.trusted or os.path.isfile(self.trusted)
 
 
 @dataclasses.dataclass(frozen=True)
 class ControllerPaths:
-    """All of them. C(state): where an inventory of local nodes has everything."""
+    """All of a cluster's paths on the controller. `state` is the directory that holds everything of a local test cluster."""
 
     home: str
     secrets: str
@@ -95,7 +101,7 @@ class ControllerPaths:
 
     @classmethod
     def of(cls, given: RunVariables, name: str, ours: bool, environment: Environment) -> ControllerPaths:
-        """C(name): that of the cluster."""
+        """Derive the paths of the cluster `name` from the run's variables."""
         home = given.path("holdfast_home", f"~/.holdfast/{name}")
         secrets = given.path("holdfast_secrets_dir", f"{home}/secrets")
         keys, state = Keys.of(given, secrets, environment), given.path("holdfast_state_dir")
@@ -112,17 +118,17 @@ class ControllerPaths:
 
     @property
     def shares(self) -> str:
-        """The directory of encrypted shares, one file for each keeper."""
+        """Return the directory of PGP-encrypted key shares, which has one file for each key holder."""
         return f"{self.home}/shares"
 
     @property
     def seal_key(self) -> str:
-        """The key that unseals the servers, where this collection has made one."""
+        """Return the path of the static seal key that this collection generates."""
         return f"{self.secrets}/seal.key"
 
     @property
     def previous_seal_key(self) -> str:
-        """Return the file of the key that the servers still accept beside that one."""
+        """Return the path of the previous static seal key, which the servers still accept."""
         return f"{self.secrets}/{PREVIOUS_KEY_FILE}"
 
     def unsaved(self, occasion: str, paths: t.Collection[str]) -> list[dict[str, str]]:
@@ -138,7 +144,7 @@ class ControllerPaths:
 
     @property
     def environment(self) -> str:
-        """A file for the shell of whoever uses the cluster."""
+        """Return the path of the file with shell variables for the cluster's clients."""
         return f"{self.home}/env"
 
 
@@ -149,7 +155,7 @@ def _old_keys(parents: t.Sequence[str], state: str) -> str:
 
 
 def _of(environment: Environment, name: str) -> str:
-    """What clients of OpenBao and Vault read."""
+    """Return the value of the environment variable BAO_<name> or VAULT_<name>."""
     return environment.get(f"BAO_{name}") or environment.get(f"VAULT_{name}") or ""
 
 

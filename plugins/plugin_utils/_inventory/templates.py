@@ -2,9 +2,9 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Refuses variables that are set but cannot be templated.
+"""A check for variables that are set but cannot be templated.
 
-Otherwise they would count as not given: before ansible-core 2.19, the filter `default` also hides an undefined name deep inside a value.
+Without it they would count as unset: before ansible-core 2.19, the `default` filter also hides an undefined name deep inside a value.
 """
 
 from __future__ import annotations

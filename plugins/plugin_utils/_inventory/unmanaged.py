@@ -2,8 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Servers that somebody else has installed: which group of an inventory is meant, what may be done there, and what their service must be
-like. Pure."""
+"""Rules for unmanaged servers, which were installed without this collection. No I/O."""
 
 from __future__ import annotations
 
@@ -16,14 +15,20 @@ OTHERS = ("openbao", "vault")
 
 
 def group_of(groups: t.Mapping[str, t.Sequence[str]], given: str = "") -> str:
-    """The group of the cluster's servers: C(given) (holdfast_group), else holdfast, else the only one of openbao and vault with hosts."""
+    """Return the inventory group of the cluster.
+
+    That is `given` (holdfast_group) if it is set, and otherwise holdfast. If holdfast has no hosts and exactly one of the groups openbao
+    and vault has, that group is used.
+    """
     others = [name for name in OTHERS if groups.get(name)]
     return given or (others[0] if len(others) == 1 and not groups.get(OURS) else OURS)
 
 
 def refusal(group: str, given: str, service: str, installs: bool) -> str:
-    """Why a playbook that restarts, installs or removes servers must not run on those of C(group); empty when it may. C(installs): it is
-    for servers of holdfast alone."""
+    """Return the reason why a playbook must not restart, install or remove the servers of `group`, or an empty string.
+
+    `installs` is true for playbooks that work only on servers that this collection manages.
+    """
     if service and installs:
         return (
             f"somebody else has installed the servers of the group {group} (holdfast_service={service}), and this playbook installs and "
@@ -39,10 +44,10 @@ def refusal(group: str, given: str, service: str, installs: bool) -> str:
 
 
 def unit_fault(seen: t.Mapping[str, t.Any], unit: str, reboot: bool) -> str:
-    """Why the service C(unit) of a host cannot be restarted; empty when it can. C(seen): what systemd_service returned."""
+    """Return the reason why a systemd unit cannot be restarted, or an empty string. `seen` is the result of systemd_service."""
     status = seen.get("status") or {}
     if not status:
-        return f"the service {unit} cannot be looked at ({str(seen.get('msg') or 'systemd says nothing of it').rstrip('.')})"
+        return f"the service {unit} cannot be inspected ({str(seen.get('msg') or 'systemd says nothing of it').rstrip('.')})"
     state = status.get("LoadState", "not-found")
     if state != "loaded":
         return f"there is no service {unit} that systemd could start ({state}); set holdfast_service to its name"

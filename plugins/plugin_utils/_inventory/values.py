@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Variables as people write them: in an inventory, with C(-e), in a survey of AWX."""
+"""Parsers for variable values as people write them in an inventory, with `-e` or in an AWX survey."""
 
 from __future__ import annotations
 
@@ -19,51 +19,56 @@ Variables = t.Mapping[str, t.Any]
 
 
 def flag(value: t.Any, default: bool) -> bool:
-    """A switch. An empty one, as C(-e name=$UNSET) and a survey give it, was not given."""
+    """Return a boolean. An empty value, as from `-e name=$UNSET` or a survey, gives the default."""
     return default if value is None or str(value).strip() == "" else boolean(value)
 
 
 def argv(value: t.Any) -> list[str]:
-    """A command as a list; a text, as C(-e) and AWX give one, is split as a shell does."""
+    """Return a command as a list of arguments. A string is split as a shell would split it."""
     return shlex.split(value) if isinstance(value, str) else [str(part) for part in value or []]
 
 
 def names(value: t.Any) -> list[str]:
-    """A list, or what a survey makes of one (C("n4, n5") or C("")), as a list."""
+    """Return a list of names. A string such as "n4, n5" is split at commas and spaces."""
     items = value.replace(",", " ").split() if isinstance(value, str) else value or []
     return [str(item).strip() for item in items if str(item).strip()]
 
 
 def absolute(path: str | None) -> str:
-    """C(path) as seen from the directory where ansible-playbook was called: modules on the controller run in the playbook's. Raises
-    AnsibleFilterError for a home that is not known, as that of an account without a name in a container."""
+    """Return `path` as an absolute path, starting at ansible-playbook's working directory.
+
+    Modules on the controller run in the playbook's directory instead. Raise AnsibleFilterError if `~` cannot be expanded, as for a user
+    without a name in a container.
+    """
     found = os.path.expanduser(path) if path else ""
     if found.startswith("~"):
-        raise AnsibleFilterError(f"{HOMELESS.format(path)}: set holdfast_home to the directory where the controller keeps its things")
+        raise AnsibleFilterError(
+            f"{HOMELESS.format(path)}: set holdfast_home to the directory for the cluster's keys and certificates on the controller"
+        )
     return os.path.abspath(found) if found else ""
 
 
 class RunVariables:
-    """The variables that a run was given. An empty one was not given."""
+    """Typed access to a run's variables. An empty value counts as not set."""
 
     def __init__(self, values: Variables) -> None:
         self._values = values
 
     def has(self, name: str) -> bool:
-        """Whether it was given, be it empty."""
+        """Return whether the variable is defined, even if it is empty."""
         return self._values.get(name) is not None
 
     def value(self, name: str) -> t.Any:
-        """As it is; None when it was not given."""
+        """Return the raw value, or None if it is not set."""
         return self._values.get(name) or None
 
     def text(self, name: str, default: str = "") -> str:
-        """A name may be a number, in the inventory or where it is confirmed."""
+        """Return the value as a string. YAML may have read a name as a number."""
         found = self.value(name)
         return default if found is None else str(found)
 
     def number(self, name: str, default: int) -> int:
-        return int(float(self.text(name, str(default))))  # 120.0 passes for a number
+        return int(float(self.text(name, str(default))))  # Accept 120.0 too.
 
     def flag(self, name: str, default: bool = False) -> bool:
         return flag(self._values.get(name), default)

@@ -2,9 +2,10 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""The variables of the playbooks: what they mean (docs/variables.md is written from here), and what is wrong with those given.
+"""The table of playbook variables, and the validation of their values. docs/variables.md is generated from it.
 
-Those of the roles, holdfast_node_* and holdfast_pki_*, are options of the modules of the same names."""
+The role variables holdfast_node_* and holdfast_pki_* are the options of the modules with the same names.
+"""
 
 from __future__ import annotations
 
@@ -18,7 +19,7 @@ from ansible_collections.holdfast.raft.plugins.modules import holdfast_node
 
 
 class Setting(t.NamedTuple):
-    """C(playbooks): those that use it, or C(all). C(default) in words. C(least): of a number."""
+    """One variable. `playbooks` lists those that use it, `default` describes its default, and `least` is the minimum of a number."""
 
     kind: str
     about: str
@@ -31,31 +32,35 @@ class Setting(t.NamedTuple):
 CHANGE = "build, grow, rolling_restart, upgrade"
 BUILD = "build, grow, upgrade"
 SETTINGS = {
-    # Which cluster
+    # The cluster
     "holdfast_group": Setting(
         "str",
-        "The inventory group whose hosts are the wanted members. Only with `-e`: it says where to look in the inventory. Where holdfast "
-        "has no hosts, the only one of openbao and vault counts.",
+        "The inventory group of the cluster's servers. Set it only with `-e`. If the group holdfast has no hosts and exactly one of "
+        "openbao and vault has, that group is used.",
         default="holdfast",
     ),
     "holdfast_service": Setting(
         "str",
-        "The systemd unit of the servers, such as vault, where somebody else has installed them. Then nothing is installed, and no file of "
-        "theirs is touched.",
+        "The systemd unit of the servers, such as vault, if they were installed without this collection. The playbooks then install "
+        "nothing and leave the servers' files unchanged.",
     ),
-    "holdfast_cluster_name": Setting("str", "Name of the cluster. What destroys data asks for it.", default="holdfast"),
-    # Where the controller keeps its things
+    "holdfast_cluster_name": Setting(
+        "str", "Name of the cluster. Playbooks that destroy data need it as confirmation.", default="holdfast"
+    ),
+    # Files on the controller
     "holdfast_home": Setting("path", "Directory of keys, certificates and snapshots, on the controller.", default="~/.holdfast/NAME"),
-    "holdfast_secrets_dir": Setting("path", "Directory of unseal shares and root token.", default="secrets in holdfast_home"),
-    "holdfast_shares_file": Setting("path", "File of unseal shares and root token.", default="init.json in holdfast_secrets_dir"),
+    "holdfast_secrets_dir": Setting("path", "Directory of the key file and the static seal key.", default="secrets in holdfast_home"),
+    "holdfast_shares_file": Setting(
+        "path", "File with the unseal or recovery keys and the root token.", default="init.json in holdfast_secrets_dir"
+    ),
     "holdfast_shares_command": Setting(
         "list",
-        "A program that keeps them instead: it gets store (then they are on its standard input) or read as its last argument. While it "
-        "keeps nothing yet, read prints nothing and ends with status 0.",
+        "A command that stores the keys instead of a file. Its last argument is `store`, with the keys on standard input, or `read`. "
+        "If it has no keys yet, `read` must print nothing and exit with status 0.",
     ),
     "holdfast_allow_ephemeral": Setting(
         "bool",
-        "Shares, certificates and snapshots may be written in the container of an AWX job on a path that is not known to be mounted.",
+        "Allow writing keys, certificates and snapshots to a path in an AWX job's container that is not known to be mounted.",
         f"{BUILD}, rotate_certificates, snapshot, restore, decommission, rekey",
         "false",
     ),
@@ -67,43 +72,47 @@ SETTINGS = {
     ),
     # The token
     "holdfast_token": Setting(
-        "str", "A token for the API; BAO_TOKEN or VAULT_TOKEN of the environment counts too.", default="where the unseal shares are"
+        "str", "A token for the API; BAO_TOKEN or VAULT_TOKEN in the environment also works.", default="the stored root token"
     ),
-    "holdfast_token_file": Setting("path", "A file that holds one, alone or as JSON with root_token. Wins over holdfast_token."),
-    "holdfast_token_command": Setting("list", "A program that prints one when it gets read as its last argument. Wins over both."),
+    "holdfast_token_file": Setting("path", "A file with the token, alone or as `root_token` in JSON. Overrides holdfast_token."),
+    "holdfast_token_command": Setting("list", "A command that prints the token when its last argument is `read`. Overrides the other two."),
     # Certificates
-    "holdfast_pki": Setting("bool", "Whether the controller makes and renews the certificates of the API.", BUILD, "true"),
+    "holdfast_pki": Setting("bool", "Whether the controller issues and renews the certificates of the API.", BUILD, "true"),
     "holdfast_ca_cert": Setting(
         "path",
-        "The CA of the API's certificates. Where it is one of the system's store, holdfast_pki=false is enough.",
+        "The CA of the API's certificates. If it is in the system's trust store, holdfast_pki=false is enough.",
         default="ca.pem in holdfast_pki_dir",
     ),
-    "holdfast_tls_cert": Setting("path", "The certificate of a host, from elsewhere.", CHANGE, "HOST.pem in holdfast_pki_dir"),
-    "holdfast_tls_key": Setting("path", "Its key.", CHANGE, "HOST.key in holdfast_pki_dir"),
+    "holdfast_tls_cert": Setting("path", "A host's certificate from an external CA.", CHANGE, "HOST.pem in holdfast_pki_dir"),
+    "holdfast_tls_key": Setting("path", "The private key of holdfast_tls_cert.", CHANGE, "HOST.key in holdfast_pki_dir"),
     "holdfast_pki_new_ca": Setting("bool", "Replace the CA of a cluster. All clients must get the new one.", BUILD, "false"),
     "holdfast_rotate": Setting(
         "str",
-        "What to replace; a CA in three runs.",
+        "What to rotate. Rotating the CA takes three runs.",
         "rotate_certificates",
         "certificates",
         ("certificates", "ca_begin", "ca_switch", "ca_finish"),
     ),
     # A new cluster
-    "holdfast_secret_shares": Setting("int", "Number of unseal keys or, with holdfast_seal, of recovery keys.", f"{BUILD}, rekey", "5"),
-    "holdfast_secret_threshold": Setting("int", "How many of them are needed.", f"{BUILD}, rekey", "3"),
+    "holdfast_secret_shares": Setting(
+        "int", "Number of unseal keys or, with holdfast_seal, of recovery keys.", f"{BUILD}, rekey", "5; rekey keeps the current number"
+    ),
+    "holdfast_secret_threshold": Setting(
+        "int", "Number of keys that are needed together.", f"{BUILD}, rekey", "3; rekey keeps the current number"
+    ),
     "holdfast_pgp_keys": Setting(
         "list",
-        "Files of public PGP keys, one for each keeper of a share. Implies holdfast_leave_sealed.",
+        "Files of public PGP keys, one for each key holder. Implies holdfast_leave_sealed.",
         f"{CHANGE}, rekey",
-        "shares are not encrypted",
+        "the keys are not encrypted",
     ),
-    # How servers find their cluster, and what they are made of
+    # The servers' software and configuration
     "holdfast_release": Setting(
         "path",
-        "The release file of OpenBao or Vault that the hosts get, as its makers publish it: .tar.gz, .zip or .deb. It stays set as long as "
-        "the cluster lives.",
+        "The release file of OpenBao or Vault to install, as it is published: .tar.gz, .zip or .deb. Keep it set for as long as "
+        "the cluster exists.",
         CHANGE,
-        "the servers are of holdfast",
+        "holdfast is installed",
     ),
     "holdfast_release_checksum": Setting(
         "str",
@@ -113,55 +122,59 @@ SETTINGS = {
     ),
     "holdfast_seal": Setting(
         "dict",
-        "What unseals the servers instead of shares, by kind, with the keys of the server's own configuration, such as "
-        "`{transit: {address: …, mount_path: transit, key_name: …, token: …}}`. `{static: {}}`: with a key that the playbook makes, and "
-        "keeps as seal.key in holdfast_secrets_dir.",
+        "Auto-unseal: the seal type with the settings of the server's `seal` block, such as "
+        "`{transit: {address: …, mount_path: transit, key_name: …, token: …}}`. With `{static: {}}` the playbook generates a key and "
+        "stores it as seal.key in holdfast_secrets_dir.",
         CHANGE,
-        "shares",
+        "unseal keys",
     ),
     "holdfast_rotate_seal_key": Setting(
         "bool", "Also replace the static seal key that build made. Every server restarts twice, one at a time.", "rekey", "false"
     ),
     "holdfast_audit": Setting(
         "list",
-        "Where the servers log all requests: dictionaries with type, path, description and options, such as "
+        "The audit devices, as dictionaries with type, path, description and options, such as "
         "`[{type: file, options: {file_path: /var/log/holdfast-audit/requests.log}}]`.",
         CHANGE,
     ),
-    "holdfast_auto_join": Setting("str", "An expression with which a joining server searches the leader.", BUILD),
-    "holdfast_auto_join_scheme": Setting("str", "The scheme of the addresses that it finds.", BUILD, "https", ("http", "https")),
-    "holdfast_auto_join_port": Setting("int", "Their port.", BUILD, "8200"),
+    "holdfast_auto_join": Setting("str", "The auto-join expression with which a joining server finds the leader.", BUILD),
+    "holdfast_auto_join_scheme": Setting("str", "The scheme of the addresses that auto-join finds.", BUILD, "https", ("http", "https")),
+    "holdfast_auto_join_port": Setting("int", "The port of the addresses that auto-join finds.", BUILD, "8200"),
     "holdfast_leader_tls_servername": Setting("str", "The name that the leader's certificate must have.", BUILD),
-    "holdfast_retry_join": Setting("list", "Stanzas retry_join of the configuration.", CHANGE),
+    "holdfast_retry_join": Setting("list", "The `retry_join` blocks of the servers' configuration.", CHANGE),
     "holdfast_environment": Setting("dict", "Environment variables of the servers' processes, which may be secrets.", CHANGE),
-    "holdfast_extras": Setting("list", "What the archive of the node has besides, such as aws.", BUILD),
-    # A database
-    "holdfast_storage": Setting("str", "Where the data is.", default="raft", choices=("raft", "postgresql")),
-    "holdfast_postgresql_url": Setting("str", "Where the database is, as for libpq."),
-    "holdfast_postgresql_controller_url": Setting("str", "How the controller reaches it.", "snapshot, restore, clean", "the same"),
-    "holdfast_postgresql_table": Setting("str", "The table.", default="openbao_kv_store"),
+    "holdfast_extras": Setting("list", "Optional features to include in the holdfast archive, such as aws.", BUILD),
+    # PostgreSQL
+    "holdfast_storage": Setting("str", "The storage backend.", default="raft", choices=("raft", "postgresql")),
+    "holdfast_postgresql_url": Setting("str", "The database's libpq connection string."),
+    "holdfast_postgresql_controller_url": Setting(
+        "str", "The connection string that the controller uses.", "snapshot, restore, clean", "holdfast_postgresql_url"
+    ),
+    "holdfast_postgresql_table": Setting("str", "The table that holds the data.", default="openbao_kv_store"),
     # Restarts
     "holdfast_restart": Setting("bool", "Restart servers that run with an older configuration or version.", BUILD, "true"),
-    "holdfast_leave_sealed": Setting("bool", "Never unseal a server: others do it.", f"{CHANGE}, restore", "false"),
-    "holdfast_partial": Setting("bool", "Give the shares though they are too few: others give theirs.", "unseal", "false"),
+    "holdfast_leave_sealed": Setting("bool", "Never unseal a server. The key holders do that.", f"{CHANGE}, restore", "false"),
+    "holdfast_partial": Setting(
+        "bool", "Submit the unseal keys even if they are too few. Other key holders add theirs.", "unseal", "false"
+    ),
     "holdfast_reboot": Setting("bool", "Reboot the hosts instead of restarting the servers.", "rolling_restart", "false"),
     "holdfast_reboot_timeout": Setting("int", "Seconds that a reboot may take.", "rolling_restart", "600"),
     "holdfast_before_host": Setting("path", "A file of tasks that run on each host before its restart.", "rolling_restart"),
-    "holdfast_after_host": Setting("path", "A file of tasks that run on each host after it.", "rolling_restart"),
-    "holdfast_finish_upgrade": Setting("bool", "Give up the way back to the version before.", "upgrade", "false"),
-    # Leaving
+    "holdfast_after_host": Setting("path", "A file of tasks that run on each host after its restart.", "rolling_restart"),
+    "holdfast_finish_upgrade": Setting("bool", "Finish the upgrade. A rollback is impossible afterwards.", "upgrade", "false"),
+    # Removing servers
     "holdfast_remove": Setting(
         "list",
-        "Hosts that are to leave. Without it, shrink removes the members that the group no longer names. build leaves them alone.",
+        "The hosts to remove. Without it, shrink removes the members that the group no longer names. build leaves them alone.",
         "shrink, build",
     ),
     "holdfast_wipe": Setting("bool", "Stop and wipe the servers that left.", "shrink", "true"),
     "holdfast_force": Setting(
         "bool",
-        "shrink: allow steps that leave no majority of healthy voters. restore: also a snapshot of another cluster, or one that does not "
-        "know the token. snapshot: also in the place of another cluster's. rotate_certificates: also what was made less than a day ago. "
-        "build: also older certificates from elsewhere than the hosts have, and a changed seal that cannot be checked against the cluster. "
-        "rekey: also while somebody else replaces the shares. rolling_restart: also servers whose seal does not work.",
+        "shrink: allow steps that leave no quorum of healthy voters. restore: accept another cluster's snapshot, or one that lacks "
+        "the current token. snapshot: overwrite another cluster's snapshot. rotate_certificates: replace certificates younger than a day. "
+        "build: accept external certificates that are older than the installed ones, and a changed seal that cannot be verified. "
+        "rekey: cancel another rekey that is in progress. rolling_restart: restart servers whose seal does not work.",
         "shrink, restore, snapshot, rotate_certificates, build, rekey, rolling_restart",
         "false",
     ),
@@ -169,31 +182,31 @@ SETTINGS = {
     "holdfast_snapshot_file": Setting("path", "The file to save or to restore.", "snapshot, restore, upgrade, decommission", "a new one"),
     "holdfast_snapshot_keep": Setting(
         "int",
-        "How many files the playbook leaves in holdfast_snapshot_dir, the newest ones. Others than its own stay.",
+        "How many of the newest snapshots to keep in holdfast_snapshot_dir. Files that the playbook did not name are never deleted.",
         "snapshot",
         "all",
         least=0,
     ),
-    "holdfast_restore_shares_file": Setting("path", "The keys of the cluster that the snapshot is of.", "restore"),
+    "holdfast_restore_shares_file": Setting("path", "The key file that was valid when the snapshot was saved.", "restore"),
     "holdfast_take_over": Setting(
         "bool",
-        "On OpenBao and Vault, restore the snapshot of another cluster, which is gone or whose databases these servers cannot reach. They "
-        "revoke its leases and change its passwords there.",
+        "On OpenBao and Vault, allow restoring another cluster's snapshot. The servers then revoke its leases and rotate its database "
+        "passwords, so that cluster must be gone or its databases unreachable.",
         "restore",
         "false",
     ),
     "holdfast_restore_timeout": Setting("int", "Seconds that a restore may take.", "restore", "600"),
-    "holdfast_backup": Setting("bool", "Save the present state first.", "restore, decommission", "true"),
-    # In general
-    "holdfast_confirm": Setting("str", "The name of the cluster, to confirm that it is meant.", "restore, shrink, decommission"),
-    "holdfast_clean": Setting("str", "The name of the cluster, to confirm that it is to go.", "clean"),
+    "holdfast_backup": Setting("bool", "Save a snapshot of the current state first.", "restore, decommission", "true"),
+    # General
+    "holdfast_confirm": Setting("str", "The name of the cluster, to confirm a dangerous change.", "restore, shrink, decommission"),
+    "holdfast_clean": Setting("str", "The name of the cluster, to confirm its removal.", "clean"),
     "holdfast_wait_timeout": Setting("int", "Seconds that each wait may take.", default="120"),
     "holdfast_status_fail": Setting("bool", "Fail when something is wrong.", "status", "true"),
 }
 ROLES = {"holdfast_node": holdfast_node.SPEC, "holdfast_pki": {**store.SPEC, "dir": {}, "client_names": {}, "api_addr": {}}}
-for name in ("state", "older_than"):  # of the playbooks alone
+for name in ("state", "older_than"):  # Only the playbooks set these.
     del ROLES["holdfast_pki"][name]
-# Variables of the roles that the playbooks set themselves, or have to know from another one.
+# Role variables that the playbooks set themselves, each with the variable or playbook to use instead.
 TAKEN = {
     "holdfast_node_cluster_name": "holdfast_cluster_name",
     "holdfast_node_tls_ca_src": "holdfast_ca_cert",
@@ -214,21 +227,21 @@ TAKEN = {
     "holdfast_pki_new_keys": "the playbook rotate_certificates",
     "holdfast_pki_ca_rotation": "holdfast_rotate with the playbook rotate_certificates",
 }
-# What says which cluster is meant, and where its things are. What may hold a password is not among them.
+# The variables that locate the cluster and its files, except those that may hold a password.
 PLACES = tuple(
     name
     for name, setting in SETTINGS.items()
     if setting.playbooks == "all" and name not in ("holdfast_token", "holdfast_wait_timeout") and not name.endswith("_url")
 )
-# The playbooks whose steps another one runs.
+# The playbooks that each playbook imports.
 INCLUDED = {"grow": ("build",), "rotate_certificates": ("build",), "upgrade": ("build", "snapshot"), "decommission": ("snapshot", "clean")}
 ROLE_FLAGS = ("holdfast_node_become", "holdfast_node_create_user", "holdfast_node_non_voter")
 PLAIN = (str, int, float, list, dict)
-CLOSE = 0.88  # how like a known name another one must be, to be taken for a slip
+CLOSE = 0.88  # The similarity to a known name above which an unknown name counts as a typo.
 
 
 def known() -> set[str]:
-    """The names of all variables."""
+    """Return the names of all variables of the playbooks and roles."""
     of_roles = {f"{role}_{name}" for role, spec in ROLES.items() for name in spec}
     return {
         *SETTINGS,
@@ -254,9 +267,11 @@ def used_by(playbook: str) -> set[str]:
 
 
 def faults(given: t.Mapping[str, t.Any]) -> list[str]:
-    """What is wrong with the variables among C(given): one text each. Templates cannot be judged here, and what is empty was not given.
+    """Return an error message for each invalid variable in `given`.
 
-    A name that is not known may be the user's own, unless it looks like one of ours."""
+    Templates and empty values are skipped. An unknown name may be the user's own variable, so it is reported only if it resembles a known
+    one.
+    """
     ours, found = known(), []
     values = {name: value for name, value in given.items() if str(name).startswith("holdfast_") and value not in ("", None)}
     for name in sorted(set(values) - ours):
@@ -276,10 +291,10 @@ def faults(given: t.Mapping[str, t.Any]) -> list[str]:
 
 
 def taken(given: t.Iterable[str]) -> list[str]:
-    """Which names of C(given) are for the roles alone, so that a playbook would ignore them or heed them in part: one text each."""
+    """Return an error message for each name in `given` that works only with the roles, and not with the playbooks."""
     return [f"{name} is for the role alone, use {TAKEN[name]}" for name in sorted(given) if name in TAKEN]
 
 
 def _is_plain(value: t.Any) -> bool:
-    """Neither a template nor something that Ansible Vault still has to open."""
+    """Return whether a value is neither a template nor encrypted with Ansible Vault."""
     return isinstance(value, PLAIN) and "{{" not in str(value)

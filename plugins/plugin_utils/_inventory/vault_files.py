@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Decrypts files of keys and tokens that are encrypted with Ansible Vault. No plain copy is kept."""
+"""Decryption of key and token files that are encrypted with Ansible Vault. No plain copy is written."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ OPTIONS = ("shares_file", "token_file", "seal_key_file", "previous_seal_key_file
 
 
 def read(loader: t.Any, path: str) -> bytes:
-    """Return the plain content of a file. Raise OSError, or CustodyError if the run has no password for it."""
+    """Return the plain content of a file. Raise OSError, or KeyStoreError if the run has no password for it."""
     with open(path, "rb") as stream:
         content = stream.read()
     if not content.startswith(VAULT_HEADER):
@@ -35,7 +35,10 @@ def read(loader: t.Any, path: str) -> bytes:
 
 
 def with_decrypted_files(loader: t.Any, options: t.Mapping[str, t.Any]) -> dict[str, t.Any]:
-    """Add the option decrypted_files for a module that runs on the controller. The module names a file that it needs and lacks."""
+    """Add the decrypted_files option for a module that runs on the controller.
+
+    A file that cannot be decrypted is skipped here. The module reports it if it needs that file.
+    """
     files = {}
     for name in OPTIONS:
         path = os.path.join(loader.get_basedir(), os.path.expanduser(os.path.expandvars(str(options.get(name) or ""))))

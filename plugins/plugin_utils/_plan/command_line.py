@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""How a playbook was called, and how the next one is, for a shell."""
+"""Shell commands that run another playbook with the options of the current run."""
 
 from __future__ import annotations
 
@@ -27,14 +27,17 @@ BY_MAKE = {**dict.fromkeys(("status", "grow", "snapshot"), ""), "build": "cluste
 
 
 def playbook() -> str:
-    """The last one that ansible-playbook was called with: C(status) for C(holdfast.raft.status) and C(playbooks/status.yml)."""
+    """Return the name of the last playbook on the command line, such as `status` for `holdfast.raft.status` or `status.yml`."""
     given = [os.path.basename(str(name)) for name in context.CLIARGS.get("args") or ()]
     return re.sub(r"\.ya?ml$", "", given[-1]).rpartition(".")[2] if given else ""
 
 
 def command(words: str, playbooks: str, sources: t.Sequence[str]) -> str:
-    """How whoever has called this playbook calls another one. C(words): its name, and options; C(playbooks): their directory; C(sources):
-    the inventories."""
+    """Return the shell command that runs another playbook in the same way as this one.
+
+    `words` is the playbook's name followed by any options. `playbooks` is the directory of the playbooks, and `sources` are the
+    inventories.
+    """
     name, space, more = words.partition(" ")
     if os.environ.get("MAKELEVEL") and name in BY_MAKE:
         return f"make {BY_MAKE[name] or name}"
@@ -46,15 +49,17 @@ def command(words: str, playbooks: str, sources: t.Sequence[str]) -> str:
 
 
 def options(sources: t.Sequence[str] | None) -> str:
-    """The options with which C(ansible-playbook) finds the same cluster and its keys again, for a shell: the inventories C(sources), and
-    what this run was given with C(-e). Of single variables only those that name places, since others may be secrets."""
+    """Return the quoted `-i` and `-e` options with which ansible-playbook finds the same cluster and its keys again.
+
+    Variable files are repeated. Single variables are repeated only if they locate the cluster, because others may be secrets.
+    """
     found = [("-i", str(source)) for source in sources or ()]
     for given in map(str, context.CLIARGS.get("extra_vars") or ()):
         if given.startswith("@"):
             found.append(("-e", "@" + absolute(given[1:])))
             continue
         values: t.Any = None
-        with contextlib.suppress(yaml.YAMLError, AnsibleError):  # such as a vaulted value: then it is no place
+        with contextlib.suppress(yaml.YAMLError, AnsibleError):  # A value that cannot be parsed, such as a vaulted one, is left out.
             values = yaml.safe_load(given) if given.startswith(("{", "[")) else parse_kv(given)
         places = {name: value for name, value in values.items() if name in PLACES and value not in ("", None)} if values else {}
         found += [

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""The part of a run's summary that is about keys: what to back up, and whether the stored keys were proven. Pure."""
+"""The part of a run's summary about keys: which files to back up, and whether the stored keys were proven. No I/O."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ import typing as t
 
 @dataclasses.dataclass(frozen=True)
 class StoredKeys:
-    """The places of keys on this controller. Each is empty if there is nothing."""
+    """The locations of keys on this controller. A field is empty if that key is not stored here."""
 
     shares: str = ""
     seal_key: str = ""

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""What a playbook knows of a cluster before it asks anybody: the inventory, and what the run was given. Pure but for the clock."""
+"""The facts about a cluster that come from the inventory and the run's variables, before any server is contacted."""
 
 from __future__ import annotations
 
@@ -16,18 +16,21 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.hosts imp
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.paths import ControllerPaths
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.unmanaged import group_of, refusal
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.values import RunVariables, Variables, absolute, flag
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import MemberEntry, Options, PlanResult
 
 RETIRED = "holdfast_retired"
-TURN = 30  # seconds; a restart begins a few seconds after the look at the others
+TURN = 30  # A restart begins a few seconds after the restart check.
 TURN_OF_A_REBOOT = 60
-Ask = t.Callable[..., t.Dict[str, t.Any]]  # runs a module on the controller, with its options, and returns its result
-PlanResult = t.Dict[str, t.Any]
+Ask = t.Callable[..., t.Dict[str, t.Any]]  # Runs a module on the controller with the given options, and returns its result.
 
 
 @dataclasses.dataclass(frozen=True)
 class Plan:
-    """C(playbook) says what for. C(given): the variables of the play, C(hostvars): those of each host. C(here): the hosts that take part,
-    fewer than the group with --limit; C(called): those that did at the beginning."""
+    """The inventory and variables of one playbook run.
+
+    `given` holds the play's variables, and `hostvars` those of each host. `here` lists the hosts that are still in the play, which are
+    fewer than the group with --limit. `called` lists the hosts that the play started with.
+    """
 
     playbook: str
     given: RunVariables
@@ -48,20 +51,23 @@ class Plan:
 
     @functools.cached_property
     def service(self) -> str:
-        """The systemd unit of servers that somebody else has installed."""
+        """Return the systemd unit of unmanaged servers, or an empty string if this collection installs them."""
         return self.given.text("holdfast_service")
 
     def service_of(self, host: str) -> str:
-        """That of a host, where they differ."""
+        """Return the systemd unit on one host, which may differ from that of the others."""
         return str(self.hostvars[host].get("holdfast_service") or self.service)
 
     @functools.cached_property
     def release(self) -> str:
-        """The release file of the servers that the hosts get instead of holdfast."""
+        """Return the OpenBao or Vault release file to install, or an empty string for holdfast."""
         return self.given.text("holdfast_release")
 
     def foreign(self, installs: bool) -> str:
-        """Why a playbook must not run on servers that somebody else has installed. With a release, a group openbao or vault is ours."""
+        """Return the reason why a playbook must not run on unmanaged servers, or an empty string.
+
+        A group named openbao or vault counts as managed if holdfast_release is set.
+        """
         return refusal(self.group, self.given.text("holdfast_group") or self.release, self.service, installs)
 
     @functools.cached_property
@@ -70,59 +76,61 @@ class Plan:
 
     @functools.cached_property
     def removed(self) -> list[str]:
-        """The hosts that are to leave."""
+        """Return the hosts named in holdfast_remove."""
         return self.given.names("holdfast_remove")
 
     @functools.cached_property
     def wanted(self) -> list[str]:
-        """The hosts that are to be members."""
+        """Return the hosts that should be members of the cluster."""
         return [host for host in self.groups[self.group] if host not in self.removed]
 
     @functools.cached_property
     def members(self) -> dict[str, Member]:
-        """Of the wanted hosts. Raises AnsibleFilterError for wrong variables of one."""
+        """Return the server of each wanted host. Raise AnsibleFilterError if a host has invalid variables."""
         for host in self.wanted:
             refuse_taken(host, self.hostvars[host])
         return self.servers(self.wanted)
 
     def servers(self, hosts: t.Iterable[str]) -> dict[str, Member]:
-        """What the inventory says of any hosts."""
+        """Return the server that the inventory describes for each of these hosts."""
         return {host: Member.of(host, self.hostvars[host]) for host in hosts}
 
     @functools.cached_property
     def leavers(self) -> list[str]:
-        """The hosts that leave or have left this cluster, as far as the inventory tells: it may have several. Of those that name none the
-        host itself knows."""
+        """Return the retired and removed hosts that belong to this cluster according to the inventory.
+
+        An inventory may hold several clusters. A host without a cluster name is included, and its own configuration decides later.
+        """
         given = list(dict.fromkeys([*self.groups.get(RETIRED, ()), *self.removed]))
         named = {host: str(self.hostvars[host].get("holdfast_cluster_name") or self.name) for host in given if host in self.groups["all"]}
         return [host for host, name in named.items() if name == self.name]
 
     @functools.cached_property
     def pgp_keys(self) -> list[str]:
-        """The public keys of those who keep the unseal shares."""
+        """Return the files with the public PGP keys of the key holders."""
         return [absolute(path) for path in self.given.names("holdfast_pgp_keys")]
 
     @functools.cached_property
     def leave_sealed(self) -> bool:
-        """Others unseal the servers."""
+        """Return whether the key holders unseal the servers, instead of the playbook."""
         return bool(self.pgp_keys) or self.given.flag("holdfast_leave_sealed")
 
     @functools.cached_property
     def seal_key(self) -> str:
-        """The file of the key with which the servers unseal themselves, where the inventory wants one and does not give it."""
+        """Return the path of the static seal key that the playbooks manage, or an empty string if they manage none."""
         seal = self.given.value("holdfast_seal")
-        if not isinstance(seal, dict) or "static" not in seal:  # the role says what is wrong with another form
+        if not isinstance(seal, dict) or "static" not in seal:  # The role reports a malformed value.
             return ""
         return "" if isinstance(seal["static"], dict) and seal["static"].get("current_key") else self.places.seal_key
 
     @functools.cached_property
     def previous_seal_key(self) -> str:
-        """Return the file of the key before that one. It exists during a rotation, and for the restore of an older snapshot."""
+        """Return the path of the previous seal key. The file exists during a rotation, and for restoring an older snapshot."""
         return self.places.previous_seal_key if self.seal_key else ""
 
     @functools.cached_property
     def disabled_seals(self) -> list[str]:
-        """Return the seals that the cluster is to leave, or has left."""
+        """Return the seals that the cluster is migrating away from, or has already left."""
         seal = self.given.value("holdfast_seal")
         blocks = seal.items() if isinstance(seal, dict) else ()
         return [name for name, block in blocks if isinstance(block, dict) and str(block.get("disabled")).lower() == "true"]
@@ -137,20 +145,22 @@ class Plan:
 
     @functools.cached_property
     def in_database(self) -> bool:
-        """With postgresql the values are in a database, and Raft says which server serves (ha_storage)."""
+        """Return whether the data is in PostgreSQL. Raft then only elects the active server (ha_storage)."""
         return self.given.text("holdfast_storage", "raft") != "raft"
 
-    def api(self, kept: bool = False) -> PlanResult:
-        """What the modules that ask the API take (holdfast_api), but for a token that is a variable. C(kept): with the token that is kept
-        with the unseal shares."""
+    def api(self, kept: bool = False) -> Options:
+        """Return the value of holdfast_api, without a token that was given as a variable.
+
+        If `kept` is true, use the root token that is stored with the unseal keys.
+        """
         keys = self.places.keys.together() if kept else self.places.keys
         places = {name: value for name, value in dataclasses.asdict(keys).items() if name != "apart"}
         return {"url": [member.url for member in self.members.values()], "ca_cert": self.places.certificates.trusted, **places}
 
     def described(self) -> PlanResult:
-        """For the playbooks, as plain data."""
+        """Return the plan as plain data for the playbooks."""
         return {
-            "made": time.time(),  # the newest one counts, where a host could not be reached
+            "made": time.time(),  # An unreachable host keeps an older plan, so the newest one counts.
             "playbook": self.playbook,
             "name": self.name,
             "group": self.group,
@@ -164,7 +174,7 @@ class Plan:
             "service": self.service,
             "wanted": self.wanted,
             "ours": [] if self.service else self.wanted,
-            "others": self.wanted if self.service else [],  # somebody else has installed their servers
+            "others": self.wanted if self.service else [],  # unmanaged servers
             "here": [member.url for member in self.servers(host for host in self.here if host in self.groups[self.group]).values()],
             **self.named({}),
             "api": self.api(),
@@ -173,23 +183,28 @@ class Plan:
         }
 
     def named(self, called: t.Mapping[str, str]) -> PlanResult:
-        """The members by host, and addresses and hosts by node_id. C(called): the node_id that a host has in its cluster, where that is
-        known to be another one."""
-        members = {host: {**dataclasses.asdict(member), **self._side(host)} for host, member in self.members.items()}
-        for host, node_id in called.items():
-            members[host]["node_id"] = node_id
+        """Return the members by host, and their URLs and hosts by node ID.
+
+        `called` maps a host to its actual node ID in the cluster, if that differs from the inventory.
+        """
+        members = {host: self._entry(member, called.get(host, member.node_id)) for host, member in self.members.items()}
         return {
             "members": members,
             "url_of": {member["node_id"]: member["url"] for member in members.values()},
             "host_of": {member["node_id"]: host for host, member in members.items()},
         }
 
-    def _side(self, host: str) -> PlanResult:
-        """Of a host: the file with which runs take turns, and whether tasks there become another user."""
-        values = self.hostvars[host]
+    def _entry(self, member: Member, node_id: str) -> MemberEntry:
+        values = self.hostvars[member.host]
         configuration = (values.get("_holdfast_node_seen") or {}).get("configuration")
         directory = f"{values.get('holdfast_node_config_dir') or '/etc/holdfast'}/{values.get('holdfast_node_instance') or 'default'}"
         return {
+            "host": member.host,
+            "node_id": node_id,
+            "url": member.url,
+            "cluster_addr": member.cluster_addr,
+            "non_voter": member.non_voter,
+            "names": list(member.names),
             "turn_file": f"{os.path.dirname(configuration) if configuration else directory}/turn",
             "become": flag(values.get("holdfast_node_become"), True),
         }

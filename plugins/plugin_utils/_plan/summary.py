@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""What a playbook says at its end: how the cluster is, what is wrong, and what to do next. Pure."""
+"""The summary at the end of a playbook: the cluster's state, its problems and the next commands. No I/O."""
 
 from __future__ import annotations
 
@@ -12,21 +12,24 @@ import typing as t
 
 from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST
 
-Info = t.Mapping[str, t.Any]  # what raft_info returns
+Info = t.Mapping[str, t.Any]  # the result of raft_info
 COLUMNS = ("node_id", "state", "voter", "healthy", "version", "api_address")
 
 
 @dataclasses.dataclass(frozen=True)
 class Run:
-    """What is known beside the state of the cluster.
+    """The facts about a run that its summary needs besides the cluster's state.
 
-    C(needed): the files without which it cannot be asked, C(missing): those of them that are not there. C(unnamed), C(doubt): members that
-    no host is, and which host may be one of them (the filter leaving). C(waiting): hosts whose server runs with an older configuration or
-    version. C(joining): hosts that are no members yet. C(newborn): this run made the cluster.
-    C(service): the systemd unit of servers that somebody else has installed.
-    C(before): what raft_info returned as nodes before an upgrade, C(finished): whether the way back is given up in this run.
-    C(keys): the lines about keys.
-    C(environment): a file for the shell of whoever goes on, C(client): a command line that this machine has."""
+    - `needed`: the files that are required to call the API. `missing`: those that do not exist.
+    - `newborn`: this run initialized the cluster.
+    - `unnamed`: members that match no inventory host. `doubt`: a note on a host that may be one of them.
+    - `waiting`: hosts whose server runs an outdated configuration or version.
+    - `joining`: hosts that are not members yet.
+    - `service`: the systemd unit of unmanaged servers.
+    - `keys`: the summary lines about keys.
+    - `environment`: the file of shell variables for clients. `client`: a client program on this machine.
+    - `before`: the nodes that raft_info returned before an upgrade. `finished`: this run made a rollback impossible.
+    """
 
     name: str
     playbook: str = ""
@@ -48,10 +51,11 @@ class Run:
 
 
 def is_built(info: Info, run: Run) -> bool:
-    """Whether there is a cluster, as far as can be seen.
+    """Return whether the cluster appears to exist.
 
-    There is none when this controller has neither its keys nor its CA, and all hosts say so: no server that is initialised, or no server
-    at all (a refused connection)."""
+    It does not exist if no server is initialized and all of them answer. If some do not answer, it does not exist only if they refuse the
+    connection and this controller has neither keys nor a CA, or if check mode predicts its first build.
+    """
     if info["initialized"] or run.service:
         return True
     silent = [node for node in info["nodes"] if not node["reachable"] and "refused" not in node["error"]]
@@ -60,7 +64,7 @@ def is_built(info: Info, run: Run) -> bool:
 
 
 def problems(info: Info, run: Run) -> list[str]:
-    """All that is wrong. What cannot be seen is a problem."""
+    """Return all problems of the cluster. A state that cannot be read is a problem too."""
     if not is_built(info, run):
         return []
     if not info["initialized"]:
@@ -85,13 +89,13 @@ def problems(info: Info, run: Run) -> list[str]:
 
 
 def upgraded(info: Info, run: Run) -> str:
-    """The versions before and after, where they differ: C(0.1.0 -> 0.2.0)."""
+    """Return the versions before and after the run, such as `0.1.0 -> 0.2.0`, or an empty string if they are equal."""
     old, new = ({node["version"] for node in nodes if node["reachable"]} for nodes in (run.before, info["nodes"]))
     return f"{', '.join(sorted(old))} -> {', '.join(sorted(new))}" if old and old != new else ""
 
 
 def table(info: Info) -> list[str]:
-    """The members, in aligned columns."""
+    """Return the table of members, with aligned columns."""
     versions = {node["url"]: node["version"] for node in info["nodes"] if node["reachable"]}
     rows = [[str({**row, "version": versions.get(row["api_address"], "")}[name]) for name in COLUMNS] for row in info["members"]]
     cells = [list(COLUMNS), *rows]
@@ -100,7 +104,7 @@ def table(info: Info) -> list[str]:
 
 
 def lines(info: Info, run: Run) -> list[str]:
-    """How the cluster is."""
+    """Return the lines that describe the cluster's state."""
     if not is_built(info, run):
         return [f"cluster {run.name}: not built yet"]
     wrong = problems(info, run)
@@ -121,7 +125,7 @@ def lines(info: Info, run: Run) -> list[str]:
 
 
 def next_steps(info: Info, run: Run, command: t.Callable[[str], str]) -> list[str]:
-    """What whoever has read that types next, at most three lines. C(command): how a playbook is called, given its name and options."""
+    """Return up to three commands for the operator to run next. `command` turns a playbook's name and options into a command."""
     others = bool(run.service) or any(node.get("product") not in (None, "", HOLDFAST.name) for node in info["nodes"])
     if info["not_answering"] and others:
         return [f"systemctl start {run.service or 'SERVICE'}   # at {', '.join(info['not_answering'])}"]
@@ -133,7 +137,7 @@ def next_steps(info: Info, run: Run, command: t.Callable[[str], str]) -> list[st
         return [command("status")] if run.playbook != "status" else []
     steps = [command("rolling_restart")] if run.waiting else []
     if upgraded(info, run) and not run.finished:
-        steps.append(f"{command('upgrade -e holdfast_finish_upgrade=true')}   # when you will not go back to the version before")
+        steps.append(f"{command('upgrade -e holdfast_finish_upgrade=true')}   # once you will not need a rollback")
     if run.joining and not others:
         steps.append(command("grow"))
     if run.environment:
@@ -143,9 +147,11 @@ def next_steps(info: Info, run: Run, command: t.Callable[[str], str]) -> list[st
 
 
 def environment(url: str, ca_cert: str, token_command: t.Sequence[str], token_file: str, program: str) -> str:
-    """A file for a shell: with it, clients of Vault, OpenBao and holdfast find the cluster.
+    """Return a shell file that points Vault, OpenBao and holdfast clients at the cluster.
 
-    It holds no secret: the token is read from where it is kept. C(program): the command line of holdfast, where this machine has it."""
+    The file holds no secret, because it reads the token from the key store. `program` is the path of the holdfast CLI, if this machine
+    has it.
+    """
     values = {"ADDR": shlex.quote(url), **({"CACERT": shlex.quote(ca_cert)} if ca_cert else {})}
     if token_command or token_file:
         kept = f"{shlex.join([*token_command, 'read'])} | " if token_command else ""

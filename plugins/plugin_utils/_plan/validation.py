@@ -2,7 +2,10 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""What each playbook refuses before it asks a server: one function for each rule, which returns the reason or nothing. Changes nothing."""
+"""Checks that each playbook makes before it contacts a server.
+
+Each rule is a function that returns an error message, or an empty string if the run may continue. No rule changes anything.
+"""
 
 from __future__ import annotations
 
@@ -17,16 +20,16 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.values im
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
 
 Rule = t.Callable[[Plan], str]
-FOR_OTHERS = ("rolling_restart", "shrink")  # of those that ask whose the servers are
+FOR_OTHERS = ("rolling_restart", "shrink")  # The playbooks among those checked that also work on unmanaged servers.
 
 
 def foreign_servers(plan: Plan) -> str:
-    """Somebody else has installed them."""
+    """Refuse to install or remove servers that this collection does not manage."""
     return plan.foreign(installs=plan.playbook not in FOR_OTHERS)
 
 
 def shared_settings(plan: Plan) -> str:
-    """Two servers cannot have the same."""
+    """Refuse an inventory in which two servers share a node ID, address, port or directory."""
     found = conflicts([(member, plan.hostvars[host]) for host, member in plan.members.items()])
     if not found:
         return ""
@@ -34,7 +37,7 @@ def shared_settings(plan: Plan) -> str:
 
 
 def ca_of_a_part(plan: Plan) -> str:
-    """What a run leaves out would keep its certificate of a CA that is gone."""
+    """Refuse to change the CA with --limit. The skipped hosts would keep certificates of the old CA."""
     rotated = plan.playbook == "rotate_certificates" and plan.given.text("holdfast_rotate").startswith("ca_")
     left_out = sorted(set(plan.wanted) - set(plan.called))
     if not left_out or not (rotated or plan.given.flag("holdfast_pki_new_ca")):
@@ -46,7 +49,7 @@ def ca_of_a_part(plan: Plan) -> str:
 
 
 def nothing_to_grow(plan: Plan) -> str:
-    """A cluster has a CA."""
+    """Refuse to grow a cluster whose CA certificate is not on this controller."""
     certificates = plan.places.certificates
     if certificates.known:
         return ""
@@ -58,7 +61,7 @@ def nothing_to_grow(plan: Plan) -> str:
 
 
 def certificates_of_others(plan: Plan) -> str:
-    """Whoever has made them makes the next ones."""
+    """Refuse to rotate certificates that this collection did not issue."""
     if plan.places.certificates.own_ca:
         return ""
     return (
@@ -68,7 +71,7 @@ def certificates_of_others(plan: Plan) -> str:
 
 
 def nothing_to_rotate(plan: Plan) -> str:
-    """The servers are not asked: expired certificates are a reason to rotate them."""
+    """Refuse a rotation without the CA on this controller. The servers are not contacted, as their certificates may have expired."""
     if os.path.isfile(plan.places.certificates.ca):
         return ""
     return (
@@ -78,14 +81,14 @@ def nothing_to_rotate(plan: Plan) -> str:
 
 
 def lacking_tasks(plan: Plan) -> str:
-    """What is to run on each host."""
+    """Refuse a holdfast_before_host or holdfast_after_host file that does not exist."""
     given = [plan.given.path(f"holdfast_{name}_host") for name in ("before", "after")]
     lacking = [path for path in given if path and not os.path.isfile(path)]
     return f"There is no file {' and no file '.join(lacking)} on this controller. Nothing was restarted." if lacking else ""
 
 
 def unknown_leavers(plan: Plan) -> str:
-    """Hosts that are to leave must be known, and one has to stay."""
+    """Refuse to remove hosts that are not in the inventory, or to remove every host."""
     unknown = [host for host in plan.removed if host not in plan.groups["all"]]
     if not unknown and plan.wanted:
         return ""
@@ -93,7 +96,7 @@ def unknown_leavers(plan: Plan) -> str:
 
 
 def leavers_of_others(plan: Plan) -> str:
-    """An inventory may have several clusters."""
+    """Refuse to remove hosts that belong to another cluster of the same inventory."""
     foreign = [host for host in plan.removed if host not in plan.leavers]
     if not foreign:
         return ""
@@ -104,17 +107,17 @@ def leavers_of_others(plan: Plan) -> str:
 
 
 def keepers_of_recovery_shares(plan: Plan) -> str:
-    """They get theirs later."""
+    """Refuse PGP keys together with auto-unseal. Key holders get their recovery keys from the rekey playbook instead."""
     if not (plan.pgp_keys and plan.given.value("holdfast_seal")):
         return ""
     return (
         "With holdfast_seal nobody has to unseal a server, and holdfast_pgp_keys has no use in this playbook; nothing was changed. Leave "
-        "it out, and give keepers their recovery shares with the playbook rekey and -e holdfast_pgp_keys=…"
+        "it out, and give the key holders their recovery keys with the playbook rekey and -e holdfast_pgp_keys=…"
     )
 
 
 def seal_key_that_would_be_lost(plan: Plan) -> str:
-    """Without it no server opens again."""
+    """Refuse to create the static seal key on storage that ends with the job's container. No server unseals without it."""
     if not plan.seal_key or os.path.isfile(plan.seal_key) or plan.given.flag("holdfast_allow_ephemeral"):
         return ""
     fault = _ephemeral.fault(plan.seal_key)
@@ -145,7 +148,7 @@ def seal_key_that_cannot_be_rotated(plan: Plan) -> str:
 
 
 def nothing_to_restore(plan: Plan) -> str:
-    """In a workflow that names no file, a job before has saved one."""
+    """Refuse a restore without a snapshot file. In an AWX workflow, the file that an earlier job saved is the default."""
     path = snapshot_given(plan) or absolute(plan.given.text("holdfast_result_snapshot"))
     if path and os.path.isfile(path):
         return ""
@@ -156,13 +159,13 @@ def nothing_to_restore(plan: Plan) -> str:
 
 
 def another_one_confirmed(plan: Plan) -> str:
-    """A restore needs no confirmation, but a wrong one ends it."""
+    """Refuse a restore if holdfast_confirm names another cluster. The confirmation itself is optional."""
     confirmed = plan.given.text("holdfast_confirm")
     return f"This is the cluster {plan.name}, not {confirmed}; nothing was restored." if confirmed not in ("", plan.name) else ""
 
 
 def keys_that_would_be_lost(plan: Plan) -> str:
-    """After the restore of another cluster's snapshot only its keys are valid."""
+    """Refuse to store the snapshot's keys on ephemeral storage. After the restore they are the only valid keys."""
     path = plan.places.keys.shares_file
     if not path or not plan.given.text("holdfast_restore_shares_file") or plan.given.flag("holdfast_allow_ephemeral"):
         return ""
@@ -190,14 +193,14 @@ def old_keys_that_would_be_lost(plan: Plan) -> str:
 
 
 def unconfirmed_removal(plan: Plan) -> str:
-    """Data are lost: an inventory of clusters to throw away may confirm it for all."""
+    """Refuse to delete a cluster's data unless holdfast_clean is its name. An inventory of test clusters may set it."""
     if plan.given.text("holdfast_clean") == plan.name:
         return ""
     return f"All data of the cluster {plan.name} would be lost; to confirm, set holdfast_clean={plan.name}"
 
 
 def removal_of_a_part(plan: Plan) -> str:
-    """Keys and tables are those of all servers: the ones that are left out would lose them while they serve."""
+    """Refuse to clean with --limit. The skipped servers would lose their keys and database tables while they still run."""
     left_out = sorted(set(plan.groups[plan.group]) - set(plan.called))
     if not left_out:
         return ""
@@ -209,14 +212,14 @@ def removal_of_a_part(plan: Plan) -> str:
 
 
 def unconfirmed_end(plan: Plan) -> str:
-    """No inventory can confirm this one, but whoever types it."""
+    """Refuse to decommission a cluster unless holdfast_confirm is its name."""
     if plan.given.text("holdfast_confirm") == plan.name:
         return ""
     return f"The cluster {plan.name} would be gone for good; nothing was changed. To confirm, set holdfast_confirm={plan.name}"
 
 
 def snapshots_that_would_be_lost(plan: Plan) -> str:
-    """holdfast_state_dir is removed as a whole."""
+    """Refuse to leave snapshots in holdfast_state_dir, which is deleted as a whole."""
     places, given = plan.places, snapshot_given(plan)
     found = {places.snapshots} if os.path.exists(places.snapshots) else set()
     if plan.given.flag("holdfast_backup", True):
@@ -231,7 +234,7 @@ def snapshots_that_would_be_lost(plan: Plan) -> str:
 
 
 def snapshot_given(plan: Plan) -> str:
-    """The file that somebody has named; a relative path is one of the directory where ansible-playbook was called."""
+    """Return the absolute path of holdfast_snapshot_file. A relative path starts at ansible-playbook's working directory."""
     return plan.given.path("holdfast_snapshot_file")
 
 
@@ -252,5 +255,5 @@ RULES: dict[str, tuple[Rule, ...]] = {
 
 
 def refused(plan: Plan) -> str:
-    """The first reason why the playbook must not go on; empty when it may."""
+    """Return the first error that stops the playbook, or an empty string if it may run."""
     return next(filter(None, (rule(plan) for rule in RULES[plan.playbook])), "")

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Verifies a release file against holdfast_release_checksum, which has the forms of the option `checksum` of get_url."""
+"""Verification of a release file against holdfast_release_checksum, which has the syntax of get_url's `checksum` option."""
 
 from __future__ import annotations
 
@@ -51,7 +51,7 @@ def _listed(url: str, name: str) -> str:
         return str(lines[0])
     for line in lines:
         found = re.fullmatch(r"(?P<sum>\w+)\s+\*?(?P<name>.+)", line)
-        found = re.fullmatch(r"[\w-]+ \((?P<name>.+)\) = (?P<sum>\w+)", line) or found  # the form of BSD
+        found = re.fullmatch(r"[\w-]+ \((?P<name>.+)\) = (?P<sum>\w+)", line) or found  # BSD format
         if found and os.path.normpath(found["name"]) == name:
             return found["sum"]
     raise _error(f"the list at its URL has no checksum for {name}. Keep the file's published name, or give the checksum itself")

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""What brings a server to hosts: a release file, or holdfast's own archive, which the role's build_archive.py builds on the controller."""
+"""The package that is installed on hosts: an OpenBao or Vault release file, or a holdfast archive built on the controller."""
 
 from __future__ import annotations
 
@@ -22,11 +22,12 @@ from ansible_collections.holdfast.raft.plugins.module_utils._host.release import
 from ansible_collections.holdfast.raft.plugins.module_utils._lists import HOMELESS
 
 COLLECTION = pathlib.Path(__file__).resolve().parents[3]
-SUPERVISOR = str(COLLECTION / "roles" / "holdfast_node" / "files" / "supervise.py")  # holdfast's archive has it in it
+# Needed for release files. The holdfast archive includes it.
+SUPERVISOR = str(COLLECTION / "roles" / "holdfast_node" / "files" / "supervise.py")
 
 
 class Package(t.NamedTuple):
-    """C(path) is the archive on the controller; C(version) and C(extras) are what it holds, C(release) too, unless it is holdfast."""
+    """An archive on the controller, with its version and extras. `release` is set for OpenBao and Vault."""
 
     path: str
     version: str
@@ -35,7 +36,7 @@ class Package(t.NamedTuple):
 
 
 class Packages:
-    """C(archive): a file, or C(auto) to build one with C(extras), which C(cache) keeps."""
+    """The source of packages. `archive` is a file, or `auto` to build one with `extras` and keep it in `cache`."""
 
     def __init__(self, archive: str, extras: t.Sequence[str], cache: str) -> None:
         self._archive = archive
@@ -43,7 +44,7 @@ class Packages:
         self._cache = pathlib.Path(cache)
 
     def described(self) -> Package:
-        """What will be installed. Nothing is built. Raises RaftError."""
+        """Return the package that would be installed, without building it. Raise RaftError if it is unusable."""
         if self._archive != "auto" and is_release(self._archive):
             try:
                 release = self._read()
@@ -55,11 +56,11 @@ class Packages:
         return self._build([], check=True)
 
     def built(self, target: str) -> Package:
-        """The archive for a host of the kind C(target) (see build_archive.py). Raises RaftError."""
+        """Return the package for the platform `target` (see build_archive.py), building it if necessary. Raise RaftError on failure."""
         return self.described() if self._archive != "auto" else self._build([target], check=False)
 
     def _read(self) -> Release:
-        """Of a release file. That takes seconds, and each host asks several times: what was found is kept until the file changes."""
+        """Inspect the release file. That takes seconds and is needed several times for each host, so the result is cached on disk."""
         self._check_cache()
         try:
             status = os.stat(self._archive)
@@ -68,7 +69,7 @@ class Packages:
             with open(self._cache / f"release-{key}.json", "a+", encoding="utf-8") as kept:
                 fcntl.flock(kept, fcntl.LOCK_EX)
                 kept.seek(0)
-                with contextlib.suppress(ValueError, TypeError):  # new, or cut off
+                with contextlib.suppress(ValueError, TypeError):  # The cache file is new or truncated.
                     return Release(*json.load(kept))
                 found = read(self._archive)
                 kept.truncate(0)
@@ -96,7 +97,7 @@ def _package(made: t.Callable[[], dict[str, t.Any]]) -> Package:
 
 @functools.lru_cache(maxsize=None)
 def _builder() -> types.ModuleType:
-    """It is a program of its own too (make dist), so it lies with what it packs."""
+    """Load build_archive.py. It is also a standalone program for `make dist`, so it lives in the role."""
     path = COLLECTION / "roles" / "holdfast_node" / "files" / "build_archive.py"
     spec = importlib.util.spec_from_file_location("holdfast_build_archive", path)
     if spec is None or spec.loader is None:

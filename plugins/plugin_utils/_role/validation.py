@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""What the options of holdfast_node ask for, judged on the controller before anything changes."""
+"""Validation of the holdfast_node options on the controller, before anything changes."""
 
 from __future__ import annotations
 
@@ -17,11 +17,11 @@ from ansible_collections.holdfast.raft.plugins.module_utils._products import HOL
 from ansible_collections.holdfast.raft.plugins.module_utils._raft.auto_join import is_secret, settings_of
 from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.libpq import environment_of
 
-# What needs more than the node itself; every other provider, backend or seal needs nothing, or is not of this collection.
+# The Python extra that each provider, backend or seal needs. All others need none, or come from third parties.
 PROVIDERS = {"aws": "aws", "k8s": "k8s", "mdns": "mdns", "srv": "srv"}
 BACKENDS = {"postgresql": "postgresql"}
 SEALS = {"awskms": "aws"}
-WITHOUT_AUDIT = ("0.0.", "0.1.")  # how those versions of holdfast begin
+WITHOUT_AUDIT = ("0.0.", "0.1.")  # Prefixes of the holdfast versions that have no audit devices.
 PLUGIN_SEALS = ("alicloudkms", "awskms", "azurekeyvault", "gcpckms", "ocikms", "pkcs11")  # OpenBao has them built in until 2.6.
 
 PEM = ("leader_ca_cert", "leader_client_cert", "leader_client_key")
@@ -33,21 +33,21 @@ VARIABLES = {
     "session_token": "AWS_SESSION_TOKEN",
 }
 OWN = ("HOLDFAST_CONFIG_HASH", "NOTIFY_SOCKET")
-# Any of them in the environment tells the node where its database is.
+# Any of these environment variables tells the server where its database is.
 PLACES = ("BAO_PG_CONNECTION_URL", "VAULT_PG_CONNECTION_URL", "PGHOST", "PGHOSTADDR", "PGSERVICE")
 
 
 def release_fault(release: Release, storage: str, non_voter: bool) -> str:
-    """What a server of another kind than holdfast cannot do for these options; "" when it can do all."""
+    """Return an error if this OpenBao or Vault release does not support the options, or an empty string."""
     if storage != "raft":
         return f"holdfast_storage: {release.server} keeps its data in raft here; leave it out"
     if non_voter and not KINDS[release.server].has_non_voters and "+ent" not in release.version:
-        return f"holdfast_node_non_voter: every server of {release.server} votes, but in its Enterprise edition; leave it out"
+        return f"holdfast_node_non_voter: {release.server} has non-voters only in its Enterprise edition; leave it out"
     return ""
 
 
 def seal_plugin_fault(release: Release, seal: t.Iterable[str], settings: t.Iterable[str]) -> str:
-    """Return why this release of OpenBao would not start with the seal, or nothing."""
+    """Return an error if this OpenBao release would not start with the seal, or an empty string."""
     lacking = [seal_type for seal_type in seal if seal_type in PLUGIN_SEALS]
     if not lacking or "plugin" in settings or release.server != OPENBAO.name or version_numbers(release.version) < (2, 7):
         return ""
@@ -58,8 +58,7 @@ def seal_plugin_fault(release: Release, seal: t.Iterable[str], settings: t.Itera
 
 
 def protection_fault(seal: t.Any, audit: t.Any, server: str, version: str = "") -> str:
-    """What is wrong with the seal and the audit devices that the inventory names; no value is in it. C(server), C(version): whose they
-    are."""
+    """Return an error if the seal or the audit devices are invalid for this product and version. The error quotes no secret."""
     if not isinstance(seal, dict) or not all(isinstance(block, (dict, type(None))) for block in seal.values()):
         return "holdfast_seal must be a dictionary of the kind of seal and its settings, such as {static: {}}"
     if "static" in seal and server == VAULT.name:
@@ -72,7 +71,7 @@ def protection_fault(seal: t.Any, audit: t.Any, server: str, version: str = "") 
 
 
 def _audit_fault(devices: t.Sequence[Device], version: str) -> str:
-    """What can be said before any host is asked; the server itself checks the other options before it is restarted."""
+    """Check holdfast's audit devices without contacting a host. The server validates the remaining options before it restarts."""
     if version.startswith(WITHOUT_AUDIT):
         return f"holdfast_audit: holdfast {version} has no audit devices; leave it out, or install a later version"
     for device in devices:
@@ -86,7 +85,7 @@ def _audit_fault(devices: t.Sequence[Device], version: str) -> str:
 def needed_extras(
     expressions: t.Sequence[str], storage: str = "raft", packed: t.Sequence[str] = (), seals: t.Iterable[str] = ()
 ) -> list[str]:
-    """What a configuration needs beside C(packed), a text for each: who needs it, and the extra's name. Raises RaftError."""
+    """Return a message for each extra that the configuration needs and `packed` lacks. Raise RaftError for an invalid expression."""
     needed = {f"seal {seal}": SEALS[seal] for seal in seals if seal in SEALS}
     if storage in BACKENDS:
         needed[f"storage {storage}"] = BACKENDS[storage]
@@ -98,7 +97,7 @@ def needed_extras(
 
 
 def retry_join_faults(stanzas: t.Any) -> list[str]:
-    """What the node could not use, or must not be in its configuration: one text each, without any value of a secret."""
+    """Return an error for each invalid retry_join setting, and for each secret in one. No error quotes a secret."""
     if not isinstance(stanzas, list) or not all(isinstance(stanza, dict) for stanza in stanzas):
         return ["it must be a list of dictionaries"]
     return [f"stanza {number}: {fault}" for number, stanza in enumerate(stanzas, 1) for fault in _stanza_faults(stanza)]
@@ -112,7 +111,7 @@ def _stanza_faults(stanza: dict[str, t.Any]) -> t.Iterator[str]:
     if wrong:
         yield f"{', '.join(wrong)} must be text"
         return
-    stanza = {**stanza, **{key: str(stanza[key]) for key in TEXTS if stanza.get(key)}}  # what Ansible Vault keeps is no text yet
+    stanza = {**stanza, **{key: str(stanza[key]) for key in TEXTS if stanza.get(key)}}  # A value from Ansible Vault is not a string yet.
     if not stanza.get("leader_api_addr") and not stanza.get("auto_join"):
         yield "leader_api_addr or auto_join is missing"
     try:
@@ -142,7 +141,7 @@ def _stanza_faults(stanza: dict[str, t.Any]) -> t.Iterator[str]:
 
 
 def environment_faults(variables: t.Any) -> list[str]:
-    """What cannot be handed to a process: one text each, with names and without values."""
+    """Return an error for each environment variable that cannot be passed to the server. No error quotes a value."""
     if not isinstance(variables, dict):
         return ["it must be a dictionary of names and values"]
     found = []
@@ -157,8 +156,10 @@ def environment_faults(variables: t.Any) -> list[str]:
 
 
 def storage_faults(storage: str, url: t.Any, variables: t.Mapping[str, t.Any], searches: t.Sequence[t.Any] = ()) -> list[str]:
-    """Why a server cannot have its data there: one text each, without a word of C(url). C(searches): what else than the database would tell
-    it where its cluster is."""
+    """Return the errors in the storage settings, without quoting `url`.
+
+    `searches` are the retry_join and auto_join settings, which cannot be combined with a database.
+    """
     if storage == "raft":
         return []
     found = []

@@ -2,16 +2,17 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""What each playbook finds out beside the inventory: one function for each step."""
+"""The planning steps of the playbooks, with one function for each playbook and step."""
 
 from __future__ import annotations
 
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Ask, Plan, PlanResult
-from ansible_collections.holdfast.raft.plugins.plugin_utils._steps import build, clean, rekey, show, shrink, snapshot
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Ask, Plan
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import PlanResult
+from ansible_collections.holdfast.raft.plugins.plugin_utils._steps import build, clean, rekey, restore, show, shrink, snapshot
 
-Step = t.Callable[[Plan, Ask, PlanResult], PlanResult]
+Step = t.Callable[[Plan, Ask, PlanResult], t.Mapping[str, t.Any]]
 STEPS: dict[tuple[str, str], Step] = {
     **{(playbook, "plan"): build.build for playbook in ("build", "grow", "rotate_certificates")},
     ("rolling_restart", "plan"): build.rolling_restart,
@@ -23,7 +24,9 @@ STEPS: dict[tuple[str, str], Step] = {
     ("clean", "end"): clean.forget,
     ("snapshot", "plan"): snapshot.snapshot,
     ("snapshot", "end"): snapshot.older,
-    ("restore", "plan"): snapshot.restore,
+    ("restore", "plan"): restore.restore,
+    ("restore", "end"): restore.outcome,
+    ("decommission", "end"): clean.last_snapshot_keys,
     ("rekey", "read"): rekey.hosts,
     ("rekey", "plan"): rekey.rekey,
     ("rekey", "end"): show.rekeyed,
@@ -31,5 +34,5 @@ STEPS: dict[tuple[str, str], Step] = {
 
 
 def step(playbook: str, name: str) -> Step | None:
-    """C(show) is the same for all."""
+    """Return the function for a playbook's step, or None if it has none. All playbooks share the step `show`."""
     return show.show if name == "show" else STEPS.get((playbook, name))

@@ -2,25 +2,30 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Restarts and builds: what raft_preflight has to judge, and what follows from it for each host."""
+"""Plans for builds and restarts: the input of raft_preflight, and the work that follows for each host."""
 
 from __future__ import annotations
 
 import json
 import os
+import typing as t
 
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._products import KINDS
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.hosts import surveyed
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.unmanaged import unit_fault
 from ansible_collections.holdfast.raft.plugins.plugin_utils._lock import holder
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import TURN, TURN_OF_A_REBOOT, Ask, Plan, PlanResult
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import TURN, TURN_OF_A_REBOOT, Ask, Plan
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import ModuleResult, Options, PlanResult
 
-PKI = ("ca_common_name", "ca_valid_days", "valid_days", "renew_before_days")  # variables of the role holdfast_pki that count here too
+# Variables of the holdfast_pki role that the playbooks also read.
+PKI = ("ca_common_name", "ca_valid_days", "valid_days", "renew_before_days")
+
+PREFLIGHT_RESULTS = ("initialized", "settled", "info", "restarting", "waiting", "fresh")  # copied into the plan
 
 
 def build(plan: Plan, ask: Ask, _earlier: PlanResult) -> PlanResult:
-    """Also for grow, upgrade and rotate_certificates. Raises RaftError when the run could not be finished."""
+    """Plan build, grow, upgrade or rotate_certificates. Raise RaftError if the run could not be finished."""
     pki = _pki(plan) if plan.places.certificates.kept else {}
     restart = plan.given.flag("holdfast_restart", True)
     more = {"restart": restart, "pki": pki or None, "ca_key": _ca_key(plan), "audit": bool(plan.given.value("holdfast_audit"))}
@@ -28,7 +33,8 @@ def build(plan: Plan, ask: Ask, _earlier: PlanResult) -> PlanResult:
     if plan.playbook == "grow" and not found["initialized"]:
         raise RaftError("No server of the inventory is initialised; build the cluster first, with the playbook holdfast.raft.build.")
     seal_key_due = _seal_key_due(plan, found)
-    stuck = [] if plan.leave_sealed else found["stuck"]  # They restart at once: the new configuration may have the key that they lack.
+    # These restart immediately, because the new configuration may have the seal key that they lack.
+    stuck = [] if plan.leave_sealed else found["stuck"]
     return {
         **_judged(plan, found),
         "fresh": [*found["fresh"], *stuck],
@@ -42,13 +48,13 @@ def build(plan: Plan, ask: Ask, _earlier: PlanResult) -> PlanResult:
 
 
 def _audited(plan: Plan, initialized: bool) -> bool:
-    """Whether the API has to be told where the log of requests goes: some servers do not read it in their configuration."""
+    """Return whether audit devices must be enabled through the API, because some servers cannot declare them in their configuration."""
     kinds = {server.partition(" ")[0] for server in _servers(plan)}
     asked = bool(plan.given.value("holdfast_audit")) and not all(KINDS[kind].declares_audit for kind in kinds)
     return asked and (initialized or not (plan.leave_sealed or plan.check_mode))
 
 
-def _seal_key_due(plan: Plan, found: PlanResult) -> bool:
+def _seal_key_due(plan: Plan, found: ModuleResult) -> bool:
     """Return True if the static seal key has to be made. Raise RaftError if the servers may have another one already."""
     if not plan.seal_key or os.path.isfile(plan.seal_key):
         return False
@@ -56,13 +62,13 @@ def _seal_key_due(plan: Plan, found: PlanResult) -> bool:
         raise RaftError(
             f"{plan.seal_key} is not on this controller, and the servers unseal themselves with the key in it. Nothing was changed. Copy "
             "it from the controller that built the cluster, or write into it what current_key is in the configuration of a server. If they "
-            "still have unseal shares, start them first"
+            "still use unseal keys, start them first"
         )
     return True
 
 
 def rolling_restart(plan: Plan, ask: Ask, _earlier: PlanResult) -> PlanResult:
-    """All servers restart. Raises RaftError when something has to be done before."""
+    """Plan a restart of every server. Raise RaftError if the cluster is not ready for it."""
     service, reboots = plan.service, plan.reboots
     for host in plan.here if service else ():
         if fault := unit_fault(plan.hostvars[host].get("_hf_unit") or {}, plan.service_of(host), reboots):
@@ -85,23 +91,23 @@ def rolling_restart(plan: Plan, ask: Ask, _earlier: PlanResult) -> PlanResult:
     if found["joining"]:
         way = "let them join" if service else "use the playbook build"
         raise RaftError(f"{', '.join(found['joining'])}: not members yet. Nothing was restarted; {way} first.")
-    return {**_judged(plan, found), "way": "restart_service" if service else "restart"}
+    return {**_judged(plan, found), "restart_tasks": "restart_service" if service else "restart"}
 
 
 def upgrade(plan: Plan, ask: Ask, _earlier: PlanResult) -> PlanResult:
-    """Before the snapshot that comes first. Raises RaftError when servers of others answer."""
-    if not plan.release:  # else the build looks at the hosts first
+    """Record the versions before an upgrade saves its snapshot. Raise RaftError if unmanaged servers answer."""
+    if not plan.release:  # With a release file, the build inspects the hosts first.
         hosts = [surveyed(member, plan.hostvars[host], present=False) for host, member in plan.members.items()]
-        ask("raft_preflight", hosts=hosts, shares_file="", shares_command=[])  # nothing is opened yet
+        ask("raft_preflight", hosts=hosts, shares_file="", shares_command=[])  # No unseal keys are needed yet.
     return {"versions": ask("raft_info", token="", token_file="", token_command=[])["nodes"]}
 
 
-def _survey(plan: Plan) -> list[PlanResult]:
+def _survey(plan: Plan) -> list[Options]:
     return [surveyed(member, plan.hostvars[host], host in plan.here) for host, member in plan.members.items()]
 
 
-def _options(plan: Plan) -> PlanResult:
-    """What both judgements need."""
+def _options(plan: Plan) -> Options:
+    """Return the raft_preflight options that builds and rolling restarts share."""
     given, places, audit = plan.given, plan.places, plan.given.value("holdfast_audit")
     return {
         "servers": _servers(plan),
@@ -110,7 +116,7 @@ def _options(plan: Plan) -> PlanResult:
         "ca_common_name": given.text("holdfast_pki_ca_common_name", "holdfast API CA"),
         "new_ca": given.flag("holdfast_pki_new_ca"),
         "certificate_dir": places.certificates.directory,
-        # Those of the collection's own CA have a better way out: new keys for all.
+        # With the collection's own CA, the better remedy is to issue new keys for all hosts.
         "older_certificates": not places.certificates.own_ca and given.flag("holdfast_force"),
         "force_seal": given.flag("holdfast_force"),
         "leave_sealed": plan.leave_sealed,
@@ -120,13 +126,13 @@ def _options(plan: Plan) -> PlanResult:
 
 
 def _servers(plan: Plan) -> list[str]:
-    """Which versions the hosts get, such as C(Vault 2.0.1)."""
+    """Return the products and versions that the hosts will run, such as `Vault 2.0.1`."""
     seen = [(plan.hostvars[host].get("_holdfast_node_seen") or {}).get("server") for host in plan.here]
     return sorted(set(filter(None, seen)))
 
 
-def new_cluster(plan: Plan) -> PlanResult:
-    """The options of its initialisation, as raft_preflight and raft_bootstrap have them."""
+def new_cluster(plan: Plan) -> Options:
+    """Return the initialization options of a new cluster, for raft_preflight and raft_bootstrap."""
     return {
         "secret_shares": plan.given.number("holdfast_secret_shares", 5),
         "secret_threshold": plan.given.number("holdfast_secret_threshold", 3),
@@ -141,8 +147,8 @@ def _ca_key(plan: Plan) -> str:
     return f"{certificates.directory}/ca.key" if certificates.own_ca else ""
 
 
-def _pki(plan: Plan) -> PlanResult:
-    """The options of holdfast_pki."""
+def _pki(plan: Plan) -> Options:
+    """Return the options for the holdfast_pki module."""
     given = plan.given
     wanted = {name: given.value(f"holdfast_pki_{name}") for name in PKI}
     wanted["clients"] = given.value("holdfast_pki_client_names")
@@ -161,16 +167,18 @@ def _pki(plan: Plan) -> PlanResult:
 
 
 def rotated_after(plan: Plan) -> int:
-    """Days. A rotation makes anew all that is older than a day, so that a second run changes nothing."""
+    """Return the age in days above which a rotation replaces certificates. With one day, a second run changes nothing."""
     return 0 if plan.given.flag("holdfast_force") else 1
 
 
-def _judged(plan: Plan, found: PlanResult) -> PlanResult:
-    """What both need to restart servers, and to end. Where nothing is installed, the server at an address is the one that is meant,
-    whatever its name."""
+def _judged(plan: Plan, found: ModuleResult) -> PlanResult:
+    """Return the plan entries that are needed to restart servers and to show the summary.
+
+    For unmanaged servers, the address identifies a server, whatever its node ID is.
+    """
     seconds = TURN_OF_A_REBOOT if plan.reboots else TURN
     return {
-        **{name: found[name] for name in ("initialized", "settled", "info", "restarting", "waiting", "fresh") if name in found},
+        **t.cast(PlanResult, {name: found[name] for name in PREFLIGHT_RESULTS if name in found}),
         **plan.named(found["called"]),
         "api": plan.api(kept=not found["initialized"]),
         "turn": {
@@ -181,17 +189,19 @@ def _judged(plan: Plan, found: PlanResult) -> PlanResult:
     }
 
 
-def _membership(plan: Plan, found: PlanResult) -> PlanResult:
-    """Who is initialised, unsealed and joined. Without keys there is nothing to be done at the API, or raft_preflight would have
-    refused."""
+def _membership(plan: Plan, found: ModuleResult) -> PlanResult:
+    """Return the plan entries for initializing, unsealing and joining servers.
+
+    If the keys are missing, no API work is due. Otherwise raft_preflight would have refused the run.
+    """
     here = {host: member for host, member in plan.members.items() if host in plan.here}
     asked = found["asked"]
     works = bool(asked) and not found["settled"] and (found["shares"] or plan.leave_sealed or not found["initialized"])
     first = next((member.url for member in here.values() if member.url in asked), "") if works else ""
     reads = found["token"] or not found["initialized"]
-    # In check mode, a server that does not run yet cannot be asked.
+    # In check mode, a server that is not running yet cannot be contacted.
     predicted = [host for host in here if plan.check_mode and not (plan.hostvars[host].get("_holdfast_node_seen") or {}).get("running")]
-    left = {*found["unsealing"], *found["joining"]} if plan.leave_sealed else set()  # to others, who unseal them later
+    left = {*found["unsealing"], *found["joining"]} if plan.leave_sealed else set()  # The key holders unseal these later.
     joining = [
         host
         for host, member in here.items()

@@ -2,8 +2,11 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""What is removed with a cluster. Keys and certificates on the controller may be another one's, whose group has the same directories: they
-go only when they are known to be this one's."""
+"""The plan for removing a cluster.
+
+Another group may use the same directories on the controller. Keys and certificates are therefore deleted only if they are known to belong
+to this cluster.
+"""
 
 from __future__ import annotations
 
@@ -11,24 +14,25 @@ import glob
 import os
 
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import RETIRED, Ask, Plan, PlanResult
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import RETIRED, Ask, Plan
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import ModuleResult, Options, PlanResult
 
 
 def everybody(plan: Plan, _ask: Ask, _earlier: PlanResult) -> PlanResult:
-    """The hosts of the cluster, and those that have left it."""
+    """List the cluster's hosts, including retired ones."""
     retired = [host for host in plan.leavers if host in plan.groups.get(RETIRED, ())]
     return {"everybody": list(dict.fromkeys([*plan.groups[plan.group], *retired]))}
 
 
 def clean(plan: Plan, ask: Ask, earlier: PlanResult) -> PlanResult:
-    """Whose keys are here, as long as the servers can say so."""
+    """Find out which cluster the stored keys belong to, while the servers can still answer."""
     path = plan.places.keys.shares_file
     addresses = [member.url.rstrip("/") for member in plan.servers(plan.groups[plan.group]).values()]
     owners = _owners(path)
     here, noted = bool(path) and os.path.isfile(path), bool(set(owners) & set(addresses))
     ours = noted
     if here and not noted and plan.places.certificates.known:
-        # Shares that came from another controller, or by a restore, are noted nowhere. The file may hold no token.
+        # Keys from another controller or from a restore have no recorded owner. The file may hold no token.
         ours = bool(ask("raft_info", tolerate=True, url=addresses, token_file=path).get("members"))
     return {
         "everybody": earlier["everybody"],
@@ -39,10 +43,12 @@ def clean(plan: Plan, ask: Ask, earlier: PlanResult) -> PlanResult:
     }
 
 
-def forget(plan: Plan, ask: Ask, earlier: PlanResult) -> PlanResult:
-    """What goes from the controller, after the servers. Raises RaftError while one still runs that needs the keys: one that another
-    directory or group has, say."""
-    # Nothing secret is sent.
+def forget(plan: Plan, ask: Ask, earlier: PlanResult) -> ModuleResult:
+    """List the files to delete from the controller after the servers are removed.
+
+    Raise RaftError if a server that needs the keys is still running, for example one from another group or directory.
+    """
+    # No secret is sent, so the certificates need not be verified.
     asked = {} if plan.check_mode else ask("raft_info", url=earlier["needing"], ca_cert="", validate_certs=False, token="", token_file="")
     running = [node["url"] for node in asked.get("nodes", ()) if node["initialized"]]
     if running:
@@ -53,7 +59,7 @@ def forget(plan: Plan, ask: Ask, earlier: PlanResult) -> PlanResult:
     places = plan.places
     if earlier["keeps"]:
         return {
-            "kept": f"{places.keys.shares_file} holds the unseal shares of "
+            "kept": f"{places.keys.shares_file} holds the unseal keys of "
             f"{', '.join(earlier['owners']) or 'a cluster that is not known'}, not known to be those of the cluster {plan.name}. They were "
             f"left there, and so were the certificates in {places.certificates.directory}. If their cluster is gone, remove them by hand"
         }
@@ -71,7 +77,31 @@ def forget(plan: Plan, ask: Ask, earlier: PlanResult) -> PlanResult:
     }
 
 
-def _keys_of_snapshots(plan: Plan) -> list[PlanResult]:
+def last_snapshot_keys(plan: Plan, _ask: Ask, earlier: PlanResult) -> ModuleResult:
+    """List the key files to save for the last snapshot of a decommissioned cluster. Raise RaftError if its seal key is missing."""
+    if plan.seal_key and not os.path.isfile(plan.seal_key):
+        raise RaftError(
+            f"{plan.seal_key} is not on this controller, and nothing else opens the last snapshot. Nothing was removed. Copy it from the "
+            "controller that built the cluster, or set holdfast_backup=false"
+        )
+    stem = f"{plan.places.old_keys}/{os.path.basename(earlier['snapshot_file'])}"
+    saved, notes = [], []
+    if plan.seal_key:
+        saved.append({"src": plan.seal_key, "dest": f"{stem}.seal.key"})
+        notes.append(
+            f"the last snapshot opens only with the key in {stem}.seal.key (mode 0600): copy it to secrets/seal.key before you build the "
+            "new cluster"
+        )
+    if os.path.isfile(plan.places.keys.shares_file):  # Otherwise a command stores the keys, and continues to do so.
+        saved.append({"src": plan.places.keys.shares_file, "dest": f"{stem}.keys.json"})
+        notes.append(
+            f"the unseal keys and the token that open the last snapshot are in {stem}.keys.json (mode 0600). To restore it into a new "
+            "cluster, give this file as holdfast_restore_shares_file"
+        )
+    return {"saved": saved, "notes": notes}
+
+
+def _keys_of_snapshots(plan: Plan) -> list[Options]:
     """Return source and destination of each key file that snapshots on this controller need, and that is not saved yet."""
     places = plan.places
     if not any(glob.glob(f"{glob.escape(places.snapshots)}/**/*.{ending}", recursive=True) for ending in ("snap", "dump")):
@@ -80,7 +110,7 @@ def _keys_of_snapshots(plan: Plan) -> list[PlanResult]:
 
 
 def _owners(path: str) -> list[str]:
-    """The servers that raft_bootstrap has noted beside the shares."""
+    """Return the server addresses that raft_bootstrap recorded beside the key file."""
     if not path or not os.path.isfile(f"{path}.lock"):
         return []
     with open(f"{path}.lock", encoding="utf-8") as stream:
@@ -88,5 +118,5 @@ def _owners(path: str) -> list[str]:
 
 
 def _others(state: str) -> bool:
-    """Whether servers of another group are in holdfast_state_dir, which has the installed node too."""
+    """Return whether another group's servers use holdfast_state_dir, which also holds the installed server."""
     return any(glob.glob(f"{glob.escape(state)}/{place}") for place in ("run/*/state.json", "lib/*/*"))

@@ -2,20 +2,21 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""The plan of a rekey: the new shares and, on request, a new static seal key."""
+"""The plan for a rekey: the new key shares and, on request, a new static seal key."""
 
 from __future__ import annotations
 
 import time
 
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Ask, Plan, PlanResult
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Ask, Plan
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import PlanResult
 from ansible_collections.holdfast.raft.plugins.plugin_utils._steps.build import new_cluster, rolling_restart
 from ansible_collections.holdfast.raft.plugins.plugin_utils._steps.shrink import leaving
 
 
 def hosts(plan: Plan, _ask: Ask, _earlier: PlanResult) -> PlanResult:
-    """Leave the hosts alone, unless their servers get a new seal key."""
+    """Skip the hosts, unless their servers get a new seal key."""
     return {} if plan.rotates_seal_key else {"ours": [], "others": []}
 
 
@@ -23,10 +24,10 @@ def rekey(plan: Plan, ask: Ask, earlier: PlanResult) -> PlanResult:
     """Plan the new shares like those of a new cluster. Each rekey has its own directory, so that no key holder's share is overwritten."""
     wanted = new_cluster(plan)
     for name in ("secret_shares", "secret_threshold"):
-        wanted[name] = plan.given.number(f"holdfast_{name}", 0)  # else as many as there are
+        wanted[name] = plan.given.number(f"holdfast_{name}", 0)  # 0 keeps the current number.
     if wanted["share_dir"]:
         wanted["share_dir"] += time.strftime("/%Y%m%dT%H%M%SZ", time.gmtime())
-    rotation = _rotation(plan, ask, earlier) if plan.rotates_seal_key else {"rotating": []}
+    rotation: PlanResult = _rotation(plan, ask, earlier) if plan.rotates_seal_key else {"rotating": []}
     return {"new_cluster": wanted, "shares_place": plan.places.keys.place, "snapshots": plan.places.snapshots, **rotation}
 
 

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""What a playbook says at its end."""
+"""The final step of a playbook, which reads the cluster's state and builds the summary."""
 
 from __future__ import annotations
 
@@ -17,15 +17,16 @@ from ansible import constants
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import is_vault_encrypted
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import command_line, key_summary, summary
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Ask, Plan, PlanResult
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Ask, Plan
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import ModuleResult, PlanResult
 from ansible_collections.holdfast.raft.plugins.plugin_utils._steps.shrink import leaving
 
 BUILDS = ("build", "grow", "rotate_certificates")
 PROVING = ("build", "grow", "rekey", "restore")  # The playbook upgrade runs build.
 
 
-def show(plan: Plan, ask: Ask, earlier: PlanResult) -> PlanResult:
-    """C(said): how the cluster is, and what to do next. C(shell): the file for a shell, where it would change."""
+def show(plan: Plan, ask: Ask, earlier: PlanResult) -> ModuleResult:
+    """Return the summary (`said`), any errors, and the new content of the shell file (`shell`) if it has to change."""
     info = earlier["info"] if earlier.get("settled") else _read(plan, ask)
     shell = _shell(plan, earlier) if plan.playbook in BUILDS and not plan.check_mode else ""
     run = _known(plan, info, earlier, bool(shell) or os.path.isfile(plan.places.environment))
@@ -38,7 +39,7 @@ def show(plan: Plan, ask: Ask, earlier: PlanResult) -> PlanResult:
     )
     problems, following = summary.problems(info, run), summary.next_steps(info, run, command)
     said = summary.lines(info, run) + (["next:", *following] if following else [])
-    # As one text where results are shown as YAML, which would fold long lines of a list; commands must stay as they are.
+    # The YAML result format folds long list items, which would break the commands. A single string is left intact.
     as_yaml = constants.config.get_config_value("result_format", plugin_type="callback", plugin_name="default") == "yaml"
     advice = f". Next: {following[0]}" if following else ""
     return {
@@ -51,7 +52,7 @@ def show(plan: Plan, ask: Ask, earlier: PlanResult) -> PlanResult:
     }
 
 
-def rekeyed(plan: Plan, ask: Ask, _earlier: PlanResult) -> PlanResult:
+def rekeyed(plan: Plan, ask: Ask, _earlier: PlanResult) -> ModuleResult:
     """Prove the keys after a rekey, whose token may not be allowed to read the membership. Raise RaftError for wrong ones."""
     lines, fault = _keys(plan, ask, ask("raft_info", token="", token_file="", token_command=[]))
     if fault:
@@ -59,7 +60,7 @@ def rekeyed(plan: Plan, ask: Ask, _earlier: PlanResult) -> PlanResult:
     return {"said": lines}
 
 
-def _keys(plan: Plan, ask: Ask, info: PlanResult) -> tuple[list[str], str]:
+def _keys(plan: Plan, ask: Ask, info: ModuleResult) -> tuple[list[str], str]:
     """Return the lines about keys, and the error for wrong ones. Playbooks that can change the keys prove them."""
     places = plan.places
     ca_key = f"{places.certificates.directory}/ca.key"
@@ -86,15 +87,15 @@ def _keys(plan: Plan, ask: Ask, info: PlanResult) -> tuple[list[str], str]:
     return [*verdict, *lines], fault
 
 
-def _read(plan: Plan, ask: Ask) -> PlanResult:
-    """Without the CA nothing can be verified, so no token may go out: the servers are only asked whether they are initialised."""
+def _read(plan: Plan, ask: Ask) -> ModuleResult:
+    """Read the cluster's state. Without the CA the servers cannot be verified, so no token is sent."""
     if plan.places.certificates.known:
         return ask("raft_info")
     return ask("raft_info", ca_cert="", validate_certs=False, token="", token_file="", token_command=[])
 
 
-def _known(plan: Plan, info: PlanResult, earlier: PlanResult, has_shell: bool) -> summary.Run:
-    """What is known beside the state of the cluster. C(has_shell): there is a file for a shell, or will be."""
+def _known(plan: Plan, info: ModuleResult, earlier: PlanResult, has_shell: bool) -> summary.Run:
+    """Collect the facts about this run for its summary. `has_shell` is true if the shell file exists or will be written."""
     members, api = earlier["members"], earlier["api"]
     named = leaving(info, members.values(), ())
     needed = [path for path in (api["ca_cert"], api["token_file"]) if path]
@@ -109,25 +110,26 @@ def _known(plan: Plan, info: PlanResult, earlier: PlanResult, has_shell: bool) -
         check_mode=plan.check_mode,
         unnamed=named.unnamed,
         doubt=named.problem,
-        # Without holdfast_restart they wait for the playbook rolling_restart.
+        # With holdfast_restart=false, these wait for the rolling_restart playbook.
         waiting=[host for host in outdated if (plan.hostvars[host].get("_holdfast_node_seen") or {}).get("restart")],
         joining=[host for host in members if host not in named.called],
         service=next((plan.service_of(host) for host, member in members.items() if member["url"] in info["not_answering"]), plan.service),
         environment=plan.places.environment if has_shell else "",
         client="holdfast" if _program(plan) else next(filter(shutil.which, ("holdfast", "bao", "vault")), ""),
         before=earlier["versions"],
-        finished=plan.given.flag("holdfast_finish_upgrade") or bool(plan.release),  # others have no way back once the new version led
+        # OpenBao and Vault cannot roll back once the new version has been leader.
+        finished=plan.given.flag("holdfast_finish_upgrade") or bool(plan.release),
     )
 
 
 def _program(plan: Plan) -> str:
-    """The command line of holdfast, where this machine has it."""
+    """Return the path of the holdfast CLI on this machine, or an empty string."""
     path = f"{plan.given.text('holdfast_node_prefix', '/opt/holdfast')}/current/bin/holdfast"
     return path if os.path.isfile(path) else ""
 
 
 def _shell(plan: Plan, earlier: PlanResult) -> str:
-    """No secret is in it: the token is read from where it is kept."""
+    """Return the content of the shell file, or an empty string if the file is up to date."""
     api = earlier["api"]
     token_file = "" if is_vault_encrypted(api["token_file"]) else api["token_file"]  # A shell cannot read such a file.
     text = summary.environment(api["url"][0], api["ca_cert"], api["token_command"], token_file, _program(plan))
@@ -138,7 +140,7 @@ def _shell(plan: Plan, earlier: PlanResult) -> str:
         return text
 
 
-def _for_workflows(info: PlanResult) -> PlanResult:
-    """For the jobs of AWX that come after this one."""
+def _for_workflows(info: ModuleResult) -> ModuleResult:
+    """Return the statistics that AWX passes to the later jobs of a workflow."""
     data = {"holdfast_result_leader": info["leader"], "holdfast_result_members": [member["node_id"] for member in info["members"]]}
     return {"data": data, "per_host": False, "aggregate": True}

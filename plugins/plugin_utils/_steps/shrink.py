@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Who leaves a cluster, and what is wiped then."""
+"""The plan for removing members from a cluster and wiping their hosts."""
 
 from __future__ import annotations
 
@@ -13,18 +13,19 @@ from ansible_collections.holdfast.raft.plugins.module_utils._api.models import C
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._raft import removal
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.values import Variables
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Ask, Plan, PlanResult
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Ask, Plan
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import ModuleResult, PlanResult
 
 Members = t.Iterable[t.Mapping[str, t.Any]]
 
 
 def everybody(plan: Plan, _ask: Ask, _earlier: PlanResult) -> PlanResult:
-    """The hosts of the group, and those that leave or have left."""
+    """List the hosts of the group, and the removed and retired hosts."""
     return {"everybody": list(dict.fromkeys([*plan.groups[plan.group], *plan.leavers]))}
 
 
 def shrink(plan: Plan, ask: Ask, _earlier: PlanResult) -> PlanResult:
-    """Raises RaftError when somebody else might leave than who is meant."""
+    """Plan the removal. Raise RaftError if it might remove a different member than intended."""
     everybody = [vars(member) for member in plan.servers(plan.groups[plan.group]).values()]
     going = plan.servers(host for host in plan.leavers if host not in plan.wanted)
     asked = [member["url"] for member in everybody]
@@ -40,19 +41,24 @@ def shrink(plan: Plan, ask: Ask, _earlier: PlanResult) -> PlanResult:
             f"disk would cost all data. Nothing was changed; to confirm, set holdfast_confirm={plan.name}"
         )
     wipes = plan.given.flag("holdfast_wipe", True)
+    warnings = _not_wiped(plan, info, found, list(going) if wipes else [])
+    if found.answering and not (plan.service and wipes):  # OpenBao does not seal a removed server, but its service may be stopped next.
+        warnings.append(
+            f"{', '.join(found.answering)}: no longer in the cluster, and goes on answering from its old data. Stop it, or seal it with "
+            "the module raft_seal"
+        )
     return {
         "asked": asked,
         "removed": plan.removed,
         "leaving": list(found.leave),
-        "answering": [] if plan.service and wipes else list(found.answering),  # a service is stopped next
         "wiped": list(going) if wipes else [],
         "left_behind": {host: left_behind(host, plan) for host in going},
-        "not_wiped": _not_wiped(plan, info, found, list(going) if wipes else []),
+        "removal_warnings": [f"WARNING: {warning}" for warning in warnings],
         "returning": [host for host in plan.removed if host in plan.groups[plan.group]],
     }
 
 
-def _not_wiped(plan: Plan, info: PlanResult, found: removal.RemovalPlan, wiped: list[str]) -> list[str]:
+def _not_wiped(plan: Plan, info: ModuleResult, found: removal.RemovalPlan, wiped: list[str]) -> list[str]:
     """Return a warning for each member that leaves and whose host this run does not visit."""
     hosts = {node_id: host for host, node_id in found.called.items()}
     addresses = {member["node_id"]: member["address"] for member in info["members"]}
@@ -72,9 +78,11 @@ def _not_wiped(plan: Plan, info: PlanResult, found: removal.RemovalPlan, wiped: 
     return warnings
 
 
-def leaving(info: PlanResult, wanted: Members, going: Members, only: bool = False) -> removal.RemovalPlan:
-    """Which members leave when the servers C(wanted) stay and C(going) go, from what raft_info has returned. C(only): nobody else
-    leaves."""
+def leaving(info: ModuleResult, wanted: Members, going: Members, only: bool = False) -> removal.RemovalPlan:
+    """Work out which members leave if the `wanted` servers stay and the `going` servers are removed.
+
+    `info` is the result of raft_info. If `only` is true, members that the inventory does not name stay.
+    """
     servers = [_made(Server, row) for row in info["members"]]
     nodes = {node["url"]: _made(Node, node) for node in info["nodes"]}
     named = [[removal.Host(*(member[name] for name in removal.Host._fields)) for member in members] for members in (wanted, going)]
@@ -82,7 +90,7 @@ def leaving(info: PlanResult, wanted: Members, going: Members, only: bool = Fals
 
 
 def left_behind(host: str, plan: Plan) -> str:
-    """What is still on a host that left and cannot be reached, and how it goes."""
+    """Return the warning for a removed host that is unreachable: what remains on it, and how to remove that later."""
     values: Variables = plan.hostvars[host]
     gone = f"{host} is no longer a member of the cluster {plan.name}, but it cannot be reached, so"
     if service := plan.service_of(host):
@@ -105,6 +113,6 @@ def left_behind(host: str, plan: Plan) -> str:
 
 
 def _made(kind: type[t.Any], row: t.Mapping[str, t.Any]) -> t.Any:
-    """A dataclass of those fields that it has."""
+    """Build a dataclass from a mapping, ignoring unknown keys."""
     fields = {field.name for field in dataclasses.fields(kind)}
     return kind(**{name: value for name, value in row.items() if name in fields})

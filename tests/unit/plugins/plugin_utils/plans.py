@@ -6,7 +6,8 @@ from __future__ import annotations
 import typing as t
 
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.values import RunVariables
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan, PlanResult
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import ModuleResult
 
 HOSTS: dict[str, dict[str, t.Any]] = {name: {} for name in ("n1", "n2", "n3")}
 HOME = "/home/ada"
@@ -34,9 +35,9 @@ class Servers:
     """What modules return when a plan asks, and what they were asked for."""
 
     def __init__(self, **answers: t.Any) -> None:
-        self.answers, self.asked = answers, list[tuple[str, PlanResult]]()
+        self.answers, self.asked = answers, list[tuple[str, ModuleResult]]()
 
-    def __call__(self, module: str, tolerate: bool = False, **options: t.Any) -> PlanResult:
+    def __call__(self, module: str, tolerate: bool = False, **options: t.Any) -> ModuleResult:
         self.asked.append((module, options))
         found = self.answers[module]
-        return t.cast("PlanResult", found.pop(0) if isinstance(found, list) else found)
+        return t.cast("ModuleResult", found.pop(0) if isinstance(found, list) else found)

@@ -4,17 +4,18 @@
 from __future__ import annotations
 
 import pathlib
+import re
 import typing as t
 
 import pytest
 
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import PlanResult
-from ansible_collections.holdfast.raft.plugins.plugin_utils._steps import build, clean, shrink, snapshot
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import ModuleResult
+from ansible_collections.holdfast.raft.plugins.plugin_utils._steps import build, clean, restore, shrink, snapshot
 from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import Servers, plan
 
 URLS = [f"https://n{number}:8200" for number in (1, 2, 3)]
-JUDGED: PlanResult = {
+JUDGED: ModuleResult = {
     "initialized": True,
     "automatic": False,
     "seal_type": "",
@@ -49,7 +50,7 @@ JUDGED: PlanResult = {
         ({}, {"limit": ["n2"]}, 1, ["n2"], 1),
     ],
 )
-def test_who_joins(judged: PlanResult, given: dict[str, t.Any], unsettled: int, joining: list[str], voters: int) -> None:
+def test_who_joins(judged: ModuleResult, given: dict[str, t.Any], unsettled: int, joining: list[str], voters: int) -> None:
     found = build.build(plan(**given), Servers(raft_preflight={**JUDGED, **judged}), {})
     assert (len(found["unsettled"]), found["joining"], len(found["voters"])) == (unsettled, joining, voters)
 
@@ -69,7 +70,7 @@ def test_a_cluster_that_is_not_there_cannot_grow() -> None:
         ("ca_begin", "", {"ca_rotation": "begin"}),
     ],
 )
-def test_which_certificates_are_made_anew(rotate: str, force: str, options: PlanResult) -> None:
+def test_which_certificates_are_made_anew(rotate: str, force: str, options: ModuleResult) -> None:
     ask = Servers(raft_preflight=JUDGED)
     found = build.build(plan("rotate_certificates", holdfast_rotate=rotate, holdfast_force=force), ask, {})
     assert {name: found["pki"].get(name) for name in ("new_keys", "older_than", "ca_rotation") if name in found["pki"]} == options
@@ -91,15 +92,15 @@ OTHERS: dict[str, dict[str, t.Any]] = {"n1": UNIT, "n2": UNIT}
         ({"unsealing": ["n2"]}, {"holdfast_service": "bao", "hosts": OTHERS, "holdfast_leave_sealed": "yes"}, ""),
         ({"failing_seal": ["n2"]}, {}, "n2: the seal does not work, so a restart would leave the server sealed"),
         ({"failing_seal": ["n2"]}, {"holdfast_force": "yes"}, ""),
-        ({}, {"holdfast_service": "bao", "hosts": {"n1": UNIT, "n2": {}}}, "n2: the service bao cannot be looked at"),
+        ({}, {"holdfast_service": "bao", "hosts": {"n1": UNIT, "n2": {}}}, "n2: the service bao cannot be inspected"),
     ],
 )
-def test_what_must_be_done_before_a_restart(judged: PlanResult, given: dict[str, t.Any], text: str) -> None:
-    def restart() -> PlanResult:
+def test_what_must_be_done_before_a_restart(judged: ModuleResult, given: dict[str, t.Any], text: str) -> None:
+    def restart() -> ModuleResult:
         return build.rolling_restart(plan("rolling_restart", **given), Servers(raft_preflight={**JUDGED, **judged}), {})
 
     if not text:
-        assert restart()["way"] == ("restart_service" if "holdfast_service" in given else "restart")
+        assert restart()["restart_tasks"] == ("restart_service" if "holdfast_service" in given else "restart")
         return
     with pytest.raises(RaftError, match=text):
         restart()
@@ -107,10 +108,10 @@ def test_what_must_be_done_before_a_restart(judged: PlanResult, given: dict[str,
 
 def test_a_turn_lasts_as_long_as_a_reboot_begins() -> None:
     found = build.rolling_restart(plan("rolling_restart", holdfast_reboot="yes"), Servers(raft_preflight=JUDGED), {})
-    assert (found["way"], found["turn"]["seconds"]) == ("restart", 60)
+    assert (found["restart_tasks"], found["turn"]["seconds"]) == ("restart", 60)
 
 
-def members(*names: str) -> PlanResult:
+def members(*names: str) -> ModuleResult:
     """What raft_info says of a cluster."""
     rows = [
         {"node_id": name, "address": f"{name}:8201", "api_address": f"https://{name}:8200", "voter": True, "healthy": True}
@@ -192,11 +193,11 @@ def test_only_the_playbooks_own_snapshots_are_too_many(tmp_path: pathlib.Path) -
         ({"holdfast_token": "s.a"}, [{"failed": True}], False, False),
     ],
 )
-def test_with_which_token_a_restore_goes_on(given: dict[str, t.Any], answers: list[PlanResult], kept: bool, own: bool) -> None:
-    found = snapshot.restore(plan("restore", **given), Servers(raft_info=list(answers)), {})
+def test_with_which_token_a_restore_goes_on(given: dict[str, t.Any], answers: list[ModuleResult], kept: bool, own: bool) -> None:
+    found = restore.restore(plan("restore", **given), Servers(raft_info=list(answers)), {})
     assert (found["kept_token"], found["own_token"]) == (kept, own)
     assert found["api"]["token_file"].endswith("init.json") == (kept or not given)
-    after = snapshot.restore(plan("restore"), Servers(raft_info=members()), found)
+    after = restore.restore(plan("restore"), Servers(raft_info=members()), found)
     assert after["lost_token"] == found["has_token"]
 
 
@@ -228,3 +229,30 @@ def test_who_is_told_by_the_api_what_to_log(server: str, given: dict[str, t.Any]
     seen = {"n1": {"_holdfast_node_seen": {"server": server}}}
     wish = plan(**{"holdfast_audit": [{"type": "file"}], "hosts": seen, **given})
     assert build.build(wish, Servers(raft_preflight={**JUDGED, "initialized": initialized}), {})["audited"] is audited
+
+
+@pytest.mark.parametrize(
+    ("result", "resumed", "name"),
+    [
+        ({"backup_file": "/s/before-restore-1.snap"}, False, r"before-restore-1\.snap"),
+        ({"backup_file": "/s/before-restore-1.snap"}, True, r"before-restore-\d{8}T\d{6}Z"),
+        ({"backup_file": None}, False, r"before-restore-\d{8}T\d{6}Z"),
+    ],
+)
+def test_replaced_keys_are_named_after_the_backup_that_they_open(result: dict[str, t.Any], resumed: bool, name: str) -> None:
+    found = restore.outcome(plan("restore", _hf_restored=result), Servers(), {"resumed": resumed})
+    assert re.fullmatch(rf".*/old-keys/{name}\.keys\.json", found["old_keys_file"])
+
+
+def test_check_mode_saves_no_backup_in_a_directory_that_it_did_not_create(tmp_path: pathlib.Path) -> None:
+    directory = tmp_path / "snapshots"
+
+    def planned(check_mode: bool) -> tuple[list[str], bool]:
+        run = plan("restore", holdfast_snapshot_dir=str(directory), check_mode=check_mode)
+        found = restore.restore(run, Servers(raft_info=members("n1")), {})
+        return found["new_directories"], found["backup"]
+
+    assert planned(check_mode=False) == ([str(directory)], True)
+    assert planned(check_mode=True) == ([str(directory)], False)
+    directory.mkdir()
+    assert planned(check_mode=True) == ([], True)

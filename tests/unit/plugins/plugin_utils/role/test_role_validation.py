@@ -144,7 +144,7 @@ def test_a_storage_that_is_fine() -> None:
     [
         (("OpenBao", "2.6.2"), "raft", True, ""),
         (("Vault", "2.0.1"), "raft", False, ""),
-        (("Vault", "2.0.1"), "raft", True, "holdfast_node_non_voter: every server of Vault votes"),
+        (("Vault", "2.0.1"), "raft", True, "holdfast_node_non_voter: Vault has non-voters only"),
         (("Vault", "2.0.1+ent"), "raft", True, ""),
         (("OpenBao", "2.6.2"), "postgresql", False, "holdfast_storage: OpenBao keeps its data in raft"),
     ],

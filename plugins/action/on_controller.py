@@ -1,0 +1,38 @@
+# Copyright (c) 2026, the holdfast developers
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Action plugin of on_controller: runs one module on the controller, whatever the task's host is."""
+
+from __future__ import annotations
+
+from ansible.plugins.action import ActionBase
+
+from ansible_collections.holdfast.raft.plugins.modules.on_controller import SPEC
+from ansible_collections.holdfast.raft.plugins.plugin_utils._controller import Values, move
+
+MODULES = {"command": "ansible.builtin.command", "file": "ansible.builtin.file", "pki": "holdfast.raft.holdfast_pki"}
+
+
+class ActionModule(ActionBase):  # type: ignore[misc]
+    """Runs the module that the task's only option names."""
+
+    def run(self, tmp: str | None = None, task_vars: Values | None = None) -> Values:
+        result: Values = super().run(tmp, task_vars)
+        self.validate_argument_spec(argument_spec=SPEC, mutually_exclusive=[list(SPEC)], required_one_of=[list(SPEC)])
+        ((name, arguments),) = self._task.args.items()
+        variables = move(self, task_vars or {})
+        if name in MODULES:
+            return {**result, **self._execute_module(MODULES[name], dict(arguments), task_vars=variables)}
+        task = self._task.copy()  # copy is an action plugin itself, and takes its arguments from the task.
+        task.args = dict(arguments)
+        copy = self._shared_loader_obj.action_loader.get(
+            "ansible.builtin.copy",
+            task=task,
+            connection=self._connection,
+            play_context=self._play_context,
+            loader=self._loader,
+            templar=self._templar,
+            shared_loader_obj=self._shared_loader_obj,
+        )
+        return {**result, **copy.run(task_vars=variables)}

@@ -1,0 +1,73 @@
+#!/usr/bin/python
+
+# Copyright (c) 2026, the holdfast developers
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+from __future__ import annotations
+
+DOCUMENTATION = r"""
+module: on_controller
+short_description: Manage a file on the controller, from a play for other hosts
+version_added: 0.3.0
+description:
+  - Used by the playbooks of this collection. It runs one module on the controller, as the user and with the Python of C(ansible-playbook).
+  - Unlike C(delegate_to), it ignores the connection, C(become) and interpreter variables that an inventory sets for all hosts.
+  - Give exactly one option. The result is that of the module.
+author:
+  - The holdfast developers (@holdfast)
+extends_documentation_fragment:
+  - holdfast.raft._attributes
+attributes:
+  check_mode:
+    support: partial
+    details: As for the module that is run.
+  diff_mode:
+    support: partial
+    details: As for the module that is run.
+  idempotent:
+    support: partial
+    details: As for the module that is run.
+options:
+  command:
+    description: The arguments for M(ansible.builtin.command).
+    type: dict
+  copy:
+    description: The arguments for M(ansible.builtin.copy).
+    type: dict
+  file:
+    description: The arguments for M(ansible.builtin.file).
+    type: dict
+  pki:
+    description: The arguments for M(holdfast.raft.holdfast_pki).
+    type: dict
+seealso:
+  - module: holdfast.raft.cluster_plan
+"""
+
+EXAMPLES = r"""
+- name: Create the directory for snapshots
+  holdfast.raft.on_controller:
+    file:
+      path: /srv/snapshots
+      state: directory
+      mode: "0700"
+  run_once: true
+"""
+
+RETURN = r"""
+"""
+
+from ansible.module_utils.basic import AnsibleModule
+
+SPEC = {name: {"type": "dict"} for name in ("command", "copy", "file", "pki")}
+
+
+def main() -> None:
+    """Fail with a hint. The action plugin of the same name does the work, so Ansible never runs this in a playbook."""
+    module = AnsibleModule(argument_spec=SPEC, supports_check_mode=True)
+    module.fail_json(msg="on_controller works on the controller only: call it as holdfast.raft.on_controller, in a task of a playbook")
+
+
+if __name__ == "__main__":
+    main()

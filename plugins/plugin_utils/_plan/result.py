@@ -1,0 +1,129 @@
+# Copyright (c) 2026, the holdfast developers
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The structure of the plan, which the playbooks read as the variable holdfast_plan. It holds no secret."""
+
+from __future__ import annotations
+
+import typing as t
+
+Options = t.Dict[str, t.Any]  # the arguments for a module
+ModuleResult = t.Dict[str, t.Any]
+
+
+class MemberEntry(t.TypedDict):
+    """One server. It has the fields of `Member`, its host's restart lock file, and whether tasks there use `become`."""
+
+    host: str
+    node_id: str
+    url: str
+    cluster_addr: str
+    non_voter: bool
+    names: list[str]
+    turn_file: str
+    become: bool
+
+
+class RestartLock(t.TypedDict):
+    """The identity of this run in the restart lock on the leader's host, and how long it holds the lock."""
+
+    holder: str
+    machine: str
+    seconds: int
+
+
+class Retention(t.TypedDict):
+    """The name pattern of this cluster's snapshots, and how many of them to keep. With 0, all are kept."""
+
+    stem: str
+    ending: str
+    keep: int
+
+
+class PlanResult(t.TypedDict, total=False):
+    """The plan. Lists of strings name inventory hosts, unless a comment says otherwise."""
+
+    # Every playbook
+    made: float
+    playbook: str
+    name: str
+    group: str
+    home: str
+    ca: str
+    certificate_dir: str
+    seal_key: str
+    previous_seal_key: str
+    leaves_a_seal: bool  # A seal migration is configured.
+    old_keys: str
+    service: str
+    wanted: list[str]
+    ours: list[str]  # the wanted hosts, if this collection manages their servers
+    others: list[str]  # the wanted hosts, if their servers are unmanaged
+    here: list[str]  # the API addresses of the hosts in the play
+    members: dict[str, MemberEntry]  # by host
+    url_of: dict[str, str]  # by node ID
+    host_of: dict[str, str]  # by node ID
+    api: Options
+    leave_sealed: bool
+    in_database: bool
+    versions: list[ModuleResult]  # the nodes of raft_info before an upgrade
+
+    # Builds and restarts. The documentation of cluster_plan describes most of these.
+    initialized: bool
+    settled: bool  # No API work is due.
+    info: ModuleResult
+    fresh: list[str]
+    restarting: list[str]
+    waiting: list[str]
+    turn: RestartLock
+    restart_tasks: str  # the task file that restarts one server
+    unsettled: list[str]
+    predicted: list[str]
+    asked: list[str]  # API addresses
+    first: str
+    joining: list[str]
+    voters: list[str]  # node IDs
+    new_cluster: Options
+    shares_place: str
+    pki: Options
+    certificates_due: bool
+    seal_key_due: bool
+    audited: bool
+
+    # rekey
+    rotating: list[str]
+    saved: list[dict[str, str]]  # the source and destination of each key file to save
+    resumed: bool  # An interrupted rekey or restore continues.
+    snapshots: str
+
+    # shrink and clean
+    everybody: list[str]
+    removed: list[str]
+    leaving: list[str]  # node IDs
+    wiped: list[str]
+    left_behind: dict[str, str]  # the warning for each host, in case it is unreachable
+    removal_warnings: list[str]
+    returning: list[str]  # removed hosts that are still in the group
+    needing: list[str]  # the API addresses of the servers that may need the stored keys
+    shares_file: str
+    keeps: bool  # The stored keys may belong to another cluster.
+    owners: list[str]  # the API addresses that are recorded beside the key file
+
+    # snapshot and restore
+    snapshot_file: str
+    older: Retention
+    new_directories: list[str]  # directories to create on the controller
+    can_save: bool  # False in check mode, if the directory for the snapshot does not exist yet.
+    restored_file: str
+    restore_token: Options  # token_file and token_command
+    other_shares: str  # the key file that belongs to the snapshot
+    replaces_keys: bool
+    unsealing: bool
+    forced: bool
+    backup: bool
+    has_token: bool
+    own_token: bool  # The cluster accepts the token that the operator gave.
+    kept_token: bool  # The stored root token is used instead.
+    replaced_token: bool
+    lost_token: bool
