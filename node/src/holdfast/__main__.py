@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""`python -m holdfast` and the console script."""
+"""The entry point of `python -m holdfast` and of the console script."""
 
 from __future__ import annotations
 
@@ -8,8 +8,8 @@ import sys
 
 
 def main() -> None:
-    """Run the command line and end the process with its status."""
-    gc.disable()  # nothing that is loaded now is garbage; the server enables it again (cli/server.py)
+    """Run the command line and exit with its status."""
+    gc.disable()  # Imports create no garbage. The server enables collection again (cli/server.py).
     from holdfast.cli.main import run
     from holdfast.cli.stdio import as_bao, flush_log
 

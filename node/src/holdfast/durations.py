@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Go durations as OpenBao reads them, in requests and in its configuration."""
+"""Parsing of Go durations as OpenBao accepts them in requests and in its configuration."""
 
 from __future__ import annotations
 
@@ -22,9 +22,10 @@ _MAX_SECONDS = 2**63 / 10**9  # a Go duration is an int64 of nanoseconds
 
 
 def parse(value: object) -> float:
-    """Seconds of a number (seconds), a digit string, a Go duration ("1h30m", "-1s") or days ("7d"); nothing is 0.
+    """Return a duration in seconds. Raise ValueError with Go's message if it is invalid.
 
-    Raises ValueError with Go's text for anything else.
+    Accepted are a number of seconds (also as a string), a Go duration such as "1h30m" or "-1s", and days such as "7d".
+    None and "" are 0.
     """
     if value is None or value == "":
         return 0.0
@@ -33,7 +34,7 @@ def parse(value: object) -> float:
     if isinstance(value, int | float):
         return _bounded(float(value), value)
     text = str(value).strip()
-    if len(text) > _LONGEST:  # each part takes time on the event loop
+    if len(text) > _LONGEST:  # Parsing many parts would block the event loop.
         raise ValueError(f'time: invalid duration "{text[:20]}…": it has more than {_LONGEST} characters')
     sign = -1 if text.startswith("-") else 1
     body = text[1:] if text[:1] in ("+", "-") else text

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Assembly and life cycle of a server: configuration → storage → core → listeners, and back again."""
+"""Startup and shutdown of a server, which is assembled from its configuration, storage, core and listeners."""
 
 from __future__ import annotations
 
@@ -42,16 +42,16 @@ from holdfast.storage.member import BackendContext
 from holdfast.storage.types import Backend
 from holdfast.telemetry import set_level
 
-_HANDOVER = 3.0  # seconds to give leadership away before the process ends
-_GRACE = 10.0  # seconds for requests in flight
+_HANDOVER = 3.0  # The time to transfer leadership before the process exits.
+_GRACE = 10.0  # The time for running requests to finish.
 
 
 class NodeError(Exception):
-    """The server cannot start. The text is one sentence."""
+    """The server cannot start. The message is one sentence."""
 
 
 class Node:
-    """One server process: `handle_signals`, `start`, `run`, `stop`."""
+    """One server process. Call `handle_signals`, `start`, `run` and `stop` in this order."""
 
     def __init__(self, config: Config, logger: logging.Logger) -> None:
         self.config = config
@@ -65,14 +65,16 @@ class Node:
         self._audit = AuditReloader()
 
     async def start(self) -> None:
-        """Bring everything up; on an error everything is taken down again. Raises NodeError, TlsError, ListenError…"""
+        """Start all components. On an error, stop them again and raise it, typically NodeError, TlsError or
+        ListenError.
+        """
         for listener in self.config.listeners:
             if not listener.tls_disable:
-                server_context(listener)  # bad certificates are refused before the data directory is touched
+                server_context(listener)  # Refuse bad certificates before the data directory is touched.
         if fault := await check_start(self.config.audit):
             raise NodeError(fault)
         try:
-            self.storage = storage = self.config.storage.open(self._surroundings())
+            self.storage = storage = self.config.storage.open(self._backend_context())
             await storage.start()
             self.core = make_core(storage, self.config, self.router.paths, self.seals)
             await self.core.known.load()
@@ -115,25 +117,28 @@ class Node:
         self.core.keep_joining([parse(stanza.params(*how), configured=True) for stanza in storage_config.retry_join])
 
     def handle_signals(self, reread: Callable[[], Config] | None = None) -> None:
-        """From now on SIGTERM and SIGINT end `run`; SIGHUP has `reload` called, and SIGUSR2 logs the stack of every thread."""
+        """Install the signal handlers.
+
+        SIGTERM and SIGINT end `run`, SIGHUP reloads, and SIGUSR2 logs the stack of every thread.
+        """
         loop = asyncio.get_running_loop()
         for number in (signal.SIGTERM, signal.SIGINT):
             loop.add_signal_handler(number, self._stopping.set)
         loop.add_signal_handler(signal.SIGHUP, self.reload, reread)
         for number in (signal.SIGUSR1, signal.SIGUSR2):
-            signal.signal(number, signal.SIG_IGN)  # they would end the process
+            signal.signal(number, signal.SIG_IGN)  # By default they would end the process.
         if sys.stderr is not None:
-            faulthandler.register(signal.SIGUSR2, sys.stderr)  # also when the loop does not turn any more
+            faulthandler.register(signal.SIGUSR2, sys.stderr)  # This works even if the event loop is blocked.
 
     async def run(self) -> None:
-        """Serve until a signal says stop."""
+        """Serve until a signal stops the server."""
         await self._stopping.wait()
 
     def reload(self, reread: Callable[[], Config] | None = None) -> None:
-        """Take up new certificates, and of `reread()` what needs no restart: log level, lease times, `RELOADED` of the listeners,
-        audit blocks. Audit logs are opened anew.
+        """Reload the certificates, reopen the audit logs, and apply the reloadable settings from `reread()`.
 
-        Whatever is wrong is logged, and the old stays in use.
+        These are the log level, lease TTLs, audit blocks and the listeners' reloadable settings. An error is logged,
+        and the old value stays in use.
         """
         listeners = {server.listener.address: server.listener for server in self.servers}
         if hasattr(self, "core"):
@@ -144,7 +149,7 @@ class Node:
             except Exception as error:
                 self._logger.error("configuration not reloaded", extra={"fields": {"error": str(error)}})
             else:
-                self._take_up(config)
+                self._apply(config)
                 listeners |= {listener.address: listener for listener in config.listeners}
         for server in self.servers:
             try:
@@ -153,7 +158,7 @@ class Node:
                 self._logger.error("certificate not reloaded", extra={"fields": {"error": str(error)}})
         self._logger.info("reloaded")
 
-    def _take_up(self, config: Config) -> None:
+    def _apply(self, config: Config) -> None:
         set_level(config.log_level)
         if hasattr(self, "core"):
             self.core.change_limits(config.default_lease_ttl, config.max_lease_ttl)
@@ -163,11 +168,14 @@ class Node:
             self._logger.warning("changes that need a restart", extra={"fields": {"settings": ", ".join(waiting)}})
 
     async def stop(self) -> None:
-        """Hand leadership over, finish requests, seal in memory, stop storage. Safe at any stage."""
+        """Transfer leadership, finish running requests, seal, and stop the storage.
+
+        This is safe at any stage of startup.
+        """
         if self.servers:
-            await self._attempt("leadership was not handed over", self._hand_over(self.storage))
+            await self._attempt("leadership was not handed over", self._step_down(self.storage))
         if hasattr(self, "core"):
-            self.core.stop_joining()  # a join waits for a stranger: no reason to wait for it
+            self.core.stop_joining()  # A join may be waiting for another server, so cancel it.
         await asyncio.gather(*(server.stop(_GRACE) for server in self.servers), return_exceptions=True)
         self.servers.clear()
         if hasattr(self, "core"):
@@ -176,7 +184,7 @@ class Node:
         if hasattr(self, "storage"):
             await self._attempt("the storage did not stop cleanly", self.storage.stop())
 
-    async def _hand_over(self, storage: Backend) -> None:
+    async def _step_down(self, storage: Backend) -> None:
         ha, raft = storage.high_availability, storage.membership
         alone = raft is not None and sum(server.voter for server in raft.servers()) <= 1
         if ha is not None and ha.is_leader() and not alone:
@@ -184,13 +192,13 @@ class Node:
                 await ha.step_down()
 
     async def _attempt(self, trouble: str, work: Awaitable[None]) -> None:
-        """One step of the shutdown: an error is logged and the next step follows."""
+        """Run one shutdown step. An error is logged, and the shutdown continues."""
         try:
             await work
         except Exception as error:
             self._logger.warning(trouble, extra={"fields": {"error": str(error) or type(error).__name__}})
 
-    def _surroundings(self) -> BackendContext:
+    def _backend_context(self) -> BackendContext:
         return BackendContext(
             cluster_listen=tuple(listener.cluster_address for listener in self.config.listeners),
             cluster_addr=self.config.cluster_addr.partition("://")[2],
@@ -220,7 +228,7 @@ class Node:
 
 
 def make_core(storage: Backend, config: Config, paths: Paths, seals: ConfiguredSeals) -> HoldfastCore:
-    """The core over a storage."""
+    """Create the core on top of a storage backend."""
     return HoldfastCore(
         storage,
         version=__version__,
@@ -237,9 +245,11 @@ def make_core(storage: Backend, config: Config, paths: Paths, seals: ConfiguredS
 
 @contextlib.contextmanager
 def pid_file(path: str) -> Any:
-    """Write this process's id to `path` while the block runs ("": nothing). Raises NodeError.
+    """Keep this process's ID in the file `path` while the block runs.
 
-    Only a server that has started may do it: the file belongs to the one that runs.
+    An empty path does nothing. Raise NodeError on failure.
+
+    Use this only after the server has started, because the file may belong to another server that is running.
     """
     if not path:
         yield

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The API on the wire: bytes to requests and answers to bytes, with TLS, limits, the envelope, and forwarding to the leader.
+"""The HTTP layer: parsing of requests, encoding of responses, TLS, limits, and forwarding to the leader.
 
-Knows no path: which one streams, or is answered here, the route table of the pipeline says. May import `core`, `logical` and
-`storage`. Doors: `server.HttpServer` on a `listener.Listener`, `app.Application` over a `context.Context`.
+It knows no API paths, and takes their properties from the pipeline's route table. It may import `core`, `logical` and
+`storage`. Its entry points are `server.HttpServer` and `app.Application`.
 """

@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Accepting connections within a limit, so that clients never use up the descriptors that the journal needs."""
+"""Acceptance of client connections within a limit, so that clients cannot use up the file descriptors that the WAL
+needs.
+"""
 
 from __future__ import annotations
 
@@ -21,21 +23,25 @@ from holdfast.eventloop.fair_share import FairScheduler
 from holdfast.http import tls
 
 _BACKLOG = 2048
-_BATCH = 256  # the part of all connections that gives way at once is one of so many
-_AT_ONCE = 64  # connections taken in one turn of the loop
-_HANDSHAKE = 5.0  # seconds for a TLS handshake
-_PAUSE = 1.0  # seconds without accepting when the system has no descriptor left
-_KEPT = 128  # descriptors for the journal, the state and the peers
-_CLUSTER_PORT = 256  # and for those who connect to the cluster port, as far as the limit has room
+_BATCH = 256  # One in this many connections is evicted at a time.
+_AT_ONCE = 64  # Connections accepted in one iteration of the event loop.
+_HANDSHAKE = 5.0
+_PAUSE = 1.0  # Accepting pauses for this long when the system has no descriptor left.
+_KEPT = 128  # Descriptors reserved for the WAL, the state files and the peers.
+_CLUSTER_PORT = 256  # Descriptors reserved for incoming cluster connections, if the limit allows.
 _MOST = 16_384
-# Bytes that the buffers of a TLS connection can grow to; those of all connections get half of the machine's memory.
+# The size to which the buffers of one TLS connection can grow. All connections together may use half of the machine's
+# memory.
 _MEMORY = 640 * 1024
 
 
 def outcome(task: asyncio.Task[None]) -> BaseException | None:
-    """How a task failed, if it did; without the frames, which know the task: only the garbage collector could part the two."""
+    """Return the exception of a finished task, or None.
+
+    Its traceback is dropped, because the frames refer to the task and would form a reference cycle.
+    """
     try:
-        task.result()  # which gives up the traceback, as `exception` does not
+        task.result()  # Unlike `exception`, this releases the task's traceback.
     except BaseException as failure:
         failure.__traceback__ = failure.__cause__ = failure.__context__ = None
         return failure
@@ -43,17 +49,17 @@ def outcome(task: asyncio.Task[None]) -> BaseException | None:
 
 
 def raise_descriptor_limit() -> None:
-    """Use as many descriptors as the system allows this process at most."""
+    """Raise this process's soft limit of file descriptors to the hard limit."""
     soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
     if soft != hard:
         try:
             resource.setrlimit(resource.RLIMIT_NOFILE, (hard, hard))
-        except (ValueError, OSError):  # some systems refuse "unlimited"
+        except (ValueError, OSError):  # Some systems refuse "unlimited".
             return
 
 
 def connection_limit() -> int:
-    """How many connections of clients leave enough descriptors and memory for everything else."""
+    """Return the number of client connections that leaves enough descriptors and memory for the rest of the server."""
     soft, _ = resource.getrlimit(resource.RLIMIT_NOFILE)
     most = min(_MOST, os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE") // 2 // _MEMORY)
     if soft == resource.RLIM_INFINITY:
@@ -62,7 +68,7 @@ def connection_limit() -> int:
 
 
 class ConnectionSlots:
-    """The connections that may be open at once, over all listeners: `acceptors` are at work."""
+    """The limit on open connections, shared by all listeners."""
 
     def __init__(self, total: int = 0) -> None:
         self.total = total or connection_limit()
@@ -70,14 +76,15 @@ class ConnectionSlots:
         self.acceptors: list[Acceptor] = []
 
     def make_room(self) -> bool:
-        """Have connections give way where most are open: a flood at one listener is no matter of the others."""
+        """Evict connections from the listener that has the most, so that a flood on one does not affect the others."""
         return any(acceptor.make_room() for acceptor in sorted(self.acceptors, key=len, reverse=True))
 
 
 class Acceptor:
-    """Accepts on one socket. `factory` makes ApiProtocols; `connections` are the open ones.
+    """Accepts connections on one socket.
 
-    `tell(sentence, kind)` logs, now and then one of a kind.
+    `factory` creates an ApiProtocol, and `connections` holds the open ones. `tell(message, kind)` logs a warning,
+    rate-limited for each kind.
     """
 
     def __init__(
@@ -93,11 +100,12 @@ class Acceptor:
         self.sock = sock
         self._factory = factory
         self._ssl = context
-        self._places = places
-        self._rounds = rounds
+        self._slots = places
+        self._scheduler = rounds
         self._connections = connections
-        self._tell = tell
-        # With what gives its place back; oldest first. The first have not said anything yet.
+        self._warn = tell
+        # Connections that are not open yet, oldest first, each with the function that frees its slot. The silent ones
+        # have sent nothing.
         self._silent: dict[asyncio.Task[None], Callable[[], None]] = {}
         self._opening: dict[asyncio.Task[None], Callable[[], None]] = {}
         self._loop = asyncio.get_running_loop()
@@ -105,22 +113,22 @@ class Acceptor:
         self._pause: asyncio.TimerHandle | None = None
 
     def use(self, context: ssl.SSLContext) -> None:
-        """New connections get this one's certificate."""
+        """Use this TLS context for new connections."""
         self._ssl = context
 
     def start(self) -> None:
-        """Listen and accept."""
+        """Start listening and accepting."""
         self.sock.listen(_BACKLOG)
         self._spare = _spare()
         self._loop.add_reader(self.sock, self._accept)
-        self._places.acceptors.append(self)
+        self._slots.acceptors.append(self)
 
     def __len__(self) -> int:
         return len(self._silent) + len(self._opening) + len(self._connections)
 
     def stop(self) -> None:
-        """Accept nothing more; unfinished handshakes end."""
-        self._places.acceptors.remove(self)
+        """Stop accepting, and cancel unfinished handshakes."""
+        self._slots.acceptors.remove(self)
         self._loop.remove_reader(self.sock)
         if self._pause is not None:
             self._pause.cancel()
@@ -133,8 +141,8 @@ class Acceptor:
 
     def _accept(self) -> None:
         for _ in range(_AT_ONCE):
-            if self._ssl is None and self._opening and self._places.taken >= self._places.total:
-                return  # those are open in the next turn, and give way before any that was used
+            if self._ssl is None and self._opening and self._slots.taken >= self._slots.total:
+                return  # They open in the next loop iteration, and can then be evicted before any used connection.
             try:
                 connection, address = self.sock.accept()
             except (BlockingIOError, InterruptedError):
@@ -144,15 +152,15 @@ class Acceptor:
             except OSError as error:
                 self._without_descriptor(error)
                 return
-            if self._places.taken >= self._places.total:
-                self._tell(
-                    f"{self._places.total} connections are open, which is the limit; idle ones give way to new ones",
+            if self._slots.taken >= self._slots.total:
+                self._warn(
+                    f"{self._slots.total} connections are open, which is the limit; idle ones give way to new ones",
                     "limit",
                 )
-                if not self._places.make_room():
+                if not self._slots.make_room():
                     connection.close()
                     continue
-            self._places.taken += 1
+            self._slots.taken += 1
             task = self._loop.create_task(self._open(connection, str(address[0]), release := self._release_once()))
             (self._opening if self._ssl is None else self._silent)[task] = release
             task.add_done_callback(partial(self._opened, connection, release, str(address[0])))
@@ -163,12 +171,12 @@ class Acceptor:
         def release() -> None:
             if held:
                 held.clear()
-                self._places.taken -= 1
+                self._slots.taken -= 1
 
         return release
 
     async def _open(self, connection: socket.socket, address: str, release: Callable[[], None]) -> None:
-        """Hand the connection to a protocol; with TLS after the handshake."""
+        """Pass the connection to a protocol, after the TLS handshake if there is one."""
         tls.connection.set(connection)
         connection.setblocking(False)
         connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
@@ -176,8 +184,8 @@ class Acceptor:
             await self._connect(connection, release)
             return
         async with asyncio.timeout(_HANDSHAKE):
-            await readable(connection)  # TLS takes 300 KiB for its buffers: not for those who say nothing
-            await self._rounds.turn(address)
+            await readable(connection)  # TLS buffers take 300 KiB, so wait until the client sends something.
+            await self._scheduler.turn(address)
             task = asyncio.current_task()
             assert task is not None
             self._opening[task] = self._silent.pop(task)
@@ -198,21 +206,21 @@ class Acceptor:
         self._silent.pop(task, None)
         self._opening.pop(task, None)
         error = outcome(task)
-        if error is not None:  # it gave way, has gone, or has no handshake that we take
+        if error is not None:  # It was evicted, was closed by the client, or failed the handshake.
             release()
             connection.close()
         if isinstance(error, ssl.SSLError) and error.reason:
-            self._tell(f"no TLS connection with {address}: {tls.explained(error)}", error.reason)
+            self._warn(f"no TLS connection with {address}: {tls.explained(error)}", error.reason)
 
     def make_room(self) -> bool:
-        """End what has waited longest: of connections that have said nothing, else of those without any request, else of
-        handshakes, else of idle ones. Their places are free at once.
+        """Evict the connections that have waited longest, and free their slots immediately.
 
-        A look at all connections takes milliseconds, so it makes room for several.
+        Silent connections go first, then those without any request, then unfinished handshakes, then idle connections.
+        Scanning all connections takes milliseconds, so several are evicted at once.
         """
         if self._cancel(self._silent, 1):
             return True
-        several = max(1, self._places.total // _BATCH)
+        several = max(1, self._slots.total // _BATCH)
         waiting = [(rank, connection) for connection in self._connections if (rank := connection.waiting) is not None]
         longest = nsmallest(several, waiting, key=itemgetter(0))
         unused = [item for item in longest if not item[0][0]]
@@ -223,7 +231,10 @@ class Acceptor:
         return bool(longest)
 
     def _cancel(self, tasks: dict[asyncio.Task[None], Callable[[], None]], count: int) -> bool:
-        """Whether there was one. Whose task is done is an open connection, though that is noted in the next turn only."""
+        """Cancel up to `count` unfinished tasks, and return whether there were any.
+
+        A finished task is already an open connection.
+        """
         found = list(islice((task for task in tasks if not task.done()), count))
         for task in found:
             tasks.pop(task)()
@@ -231,12 +242,12 @@ class Acceptor:
         return bool(found)
 
     def _without_descriptor(self, error: OSError) -> None:
-        """The next connection is taken with the spare descriptor and closed; left waiting it would wake us for ever.
+        """Accept and close the next connection with the spare descriptor. Left pending, it would wake the loop forever.
 
-        Others give way too: the journal may need a descriptor.
+        Other connections are evicted too, because the WAL may need a descriptor.
         """
-        self._tell(f"a connection was not accepted: {(error.strerror or str(error)).lower()}", "accept")
-        self._places.make_room()
+        self._warn(f"a connection was not accepted: {(error.strerror or str(error)).lower()}", "accept")
+        self._slots.make_room()
         if self._spare is not None:
             os.close(self._spare)
             with contextlib.suppress(OSError):

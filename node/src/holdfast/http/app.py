@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The application: from the request of a listener through the pipeline to the bytes of its answer. It knows no path.
+"""The HTTP application, which passes a listener's requests through the pipeline and encodes the responses.
 
-`admit` and `answer` serve whole requests (http/exchange.py); as an ASGI application it serves what is streamed.
+It knows no API paths. `admit` and `answer` serve requests that fit in memory (http/exchange.py). The ASGI interface
+serves streamed requests.
 """
 
 from __future__ import annotations
@@ -29,30 +30,36 @@ from holdfast.storage.types import Body, BufferedBody, NotLeader, close
 
 
 class Aborted(Exception):
-    """A download failed after its first byte: the connection has to break, so that nobody takes the file for whole."""
+    """A download failed after its first byte.
+
+    The connection must be broken, so that the client does not take the file as complete.
+    """
 
 
 class Application:
-    """An ASGI 3 application over one `Context`."""
+    """The ASGI 3 application of one listener."""
 
     def __init__(self, context: Context) -> None:
         self.context = context
-        self.common_headers = CommonHeaders()  # of every answer; the listener keeps their date
+        self.common_headers = CommonHeaders()  # For every response. The listener updates the Date header.
         self._pipeline = context.pipeline
         self._streams = tuple(PREFIX + path for path in self._pipeline.router.streams)
         self._limit = TimeLimit(context.max_request_duration)
         self._unexpected = unexpected(context.logger)
-        self._from_standbys: dict[str, Request] = {}  # under way, by id
-        self._large = asyncio.Lock()  # a document of a stranger takes 30 times its size while it is read
+        self._from_standbys: dict[str, Request] = {}  # Forwarded requests in progress, by ID.
+        self._large = asyncio.Lock()  # Decoding an unauthenticated document can take 30 times its size.
 
     def streams(self, path: str) -> bool:
-        """Whether bodies of requests for `path` (with "/v1/") go through ASGI, piece by piece."""
-        if not path.startswith(self._streams):  # nearly always
+        """Return whether requests for `path`, which includes "/v1/", are streamed through ASGI."""
+        if not path.startswith(self._streams):  # the common case
             return False
         return self._pipeline.router.find(path[len(PREFIX) :])[0].form is BodyFormat.STREAM
 
     async def admit(self, request: Request) -> Reply | None:
-        """The head half. None: the body may come, `limit_of` bytes of it; else the refusal. Never raises."""
+        """Run the head phase. Return an error response, or None if a body of up to `limit_of` bytes may follow.
+
+        Never raise.
+        """
         try:
             await self._head(request)
         except Exception as error:
@@ -60,7 +67,7 @@ class Application:
         return None
 
     def limit_of(self, request: Request) -> int:
-        """The largest body of an admitted request in bytes."""
+        """Return the maximum body size of an admitted request, in bytes."""
         route = request.route
         assert route is not None
         limit = forwarding.limits(self.context, request)[0]
@@ -69,13 +76,13 @@ class Application:
         return min(limit, ANONYMOUS_LIMIT, route.open_limit or route.limit or limit)
 
     async def refuse(self, request: Request, error: Exception) -> Reply:
-        """The answer to a request that cannot be served; the audit point sees it. Never raises."""
+        """Return the error response for a request that cannot be served, and audit it. Never raise."""
         if not isinstance(error, Redirect | Disconnected):
             error = await self._pipeline.refused(request, error)
         return reply_for(error, request, self._unexpected)
 
     async def answer(self, request: Request) -> Reply:
-        """The answer to a request whose body is complete. Never raises."""
+        """Return the response to a request whose body is complete. Never raise."""
         if request.route is None:
             try:
                 await self._head(request)
@@ -89,7 +96,10 @@ class Application:
             return await self._forward(request)
 
     async def forwarded(self, head: bytes, body: Body) -> tuple[bytes, Body]:
-        """Handler for `HighAvailability.on_forward`: answers a request that a standby has sent on. Raises NotLeader."""
+        """Answer a request that a standby has forwarded. Raise NotLeader if this server is not the leader.
+
+        This is the handler for `HighAvailability.on_forward`.
+        """
         reply: Reply | Stream
         if gone := forwarding.gone_request(head):
             if gone in self._from_standbys:
@@ -102,7 +112,7 @@ class Application:
         else:
             self._from_standbys[request.request_id] = request
             try:
-                reply = await self._carried(request, body)
+                reply = await self._run_forwarded(request, body)
             except StandbyError:
                 raise NotLeader("not leader") from None
             finally:
@@ -127,8 +137,8 @@ class Application:
         except Exception as error:
             return await self.refuse(request, error)
 
-    async def _carried(self, request: Request, body: Body) -> Reply | Stream:
-        """Run here what another server has sent on. Raises StandbyError when this one does not lead."""
+    async def _run_forwarded(self, request: Request, body: Body) -> Reply | Stream:
+        """Run a forwarded request on this server. Raise StandbyError if it is not the leader."""
         try:
             route = await self._head(request)
             if route.served_by is ServedBy.HERE:
@@ -142,7 +152,7 @@ class Application:
         return await (self._stream(request, body) if route.form is BodyFormat.STREAM else self._local(request))
 
     async def _local(self, request: Request) -> Reply:
-        """Run an admitted request here. Raises StandbyError when another server has to do it."""
+        """Run an admitted request on this server. Raise StandbyError if the leader has to run it."""
         try:
             response = await self._run(request)
             if request.operation in (Operation.LIST, Operation.SCAN):
@@ -150,14 +160,15 @@ class Application:
             return encode(response, request.operation, request.request_id)
         except StandbyError:
             raise
-        except Exception as error:  # the audit point has seen it
+        except Exception as error:  # The pipeline has audited it.
             return reply_for(error, request, self._unexpected)
 
     async def _run(self, request: Request) -> Response | None:
         pipeline, route = self._pipeline, request.route
         assert route is not None
         work = pipeline.run(request, self._decode)
-        if route.served_by is ServedBy.HERE:  # never cut short: an interrupted init would lose its keys
+        # No time limit applies, because an interrupted initialization would lose its keys.
+        if route.served_by is ServedBy.HERE:
             return await work
         try:
             return await self._limit.run(work)
@@ -176,10 +187,10 @@ class Application:
                 return await decode(request, json)
         return await decode(request, json)
 
-    # -- streams
+    # Streamed requests
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
-        """Answer one HTTP request whose route streams."""
+        """Answer one HTTP request on a streaming route."""
         request = _request_of(scope, self.context.proxies)
         try:
             reply = await self._streamed(request, receive, send)
@@ -192,7 +203,7 @@ class Application:
             await send({"type": "http.response.body", "body": b"" if request.method == "HEAD" else reply.body})
 
     async def _streamed(self, request: Request, receive: Receive, send: Send) -> Reply | None:
-        """None when the answer has been streamed. Raises Disconnected and Aborted."""
+        """Return a response to send, or None if it has been streamed already. Raise Disconnected or Aborted."""
         if (refusal := await self.admit(request)) is not None:
             return refusal
         upload = request.operation in (Operation.UPDATE, Operation.PATCH)
@@ -205,7 +216,7 @@ class Application:
         return None
 
     async def _stream_anywhere(self, request: Request, body: forwarding.SingleUseBody) -> Reply | Stream:
-        """Run an admitted request whose bodies come in pieces here or on the leader. Raises Disconnected."""
+        """Run an admitted streaming request on this server or on the leader. Raise Disconnected if the client leaves."""
         try:
             return await self._stream(request, body)
         except StandbyError:
@@ -219,7 +230,7 @@ class Application:
                 return await self.refuse(request, error)
 
     async def _stream(self, request: Request, body: Body) -> Reply | Stream:
-        """Run an admitted request whose bodies come in pieces here. Raises StandbyError and Disconnected."""
+        """Run an admitted streaming request on this server. Raise StandbyError or Disconnected."""
         request.stream = body
         try:
             response = await self._pipeline.run(request)
@@ -228,15 +239,18 @@ class Application:
             return encode(response, request.operation, request.request_id)
         except (StandbyError, Disconnected):
             raise
-        except asyncio.CancelledError:  # a download whose client has gone
+        except asyncio.CancelledError:  # The client of a download has disconnected.
             if request.audited:
                 await self._pipeline.refused(request, Disconnected())
             raise
-        except Exception as error:  # the audit point has seen it
+        except Exception as error:  # The pipeline has audited it.
             return reply_for(error, request, self._unexpected)
 
     async def _send(self, reply: Stream, receive: Receive | None, send: Send) -> None:
-        """Send it on, as long as the client is there (`receive` tells, unless a body may still come in). Raises Aborted."""
+        """Stream the response to the client. Raise Aborted if the source fails.
+
+        `receive` detects a disconnect. It is None while a request body may still arrive.
+        """
         gone = asyncio.ensure_future(_disconnected(receive)) if receive is not None else None
         start = {"type": "http.response.start", "status": reply.status, "headers": reply.headers}
         started = False
@@ -265,7 +279,10 @@ class Application:
 
 
 async def _while_there(work: Coroutine[Any, Any, Reply | Stream], receive: Receive) -> Reply | Stream:
-    """The result of `work`, which ends early when the client goes: a download is long before its first byte. Raises Disconnected."""
+    """Return the result of `work`.
+
+    Cancel it and raise Disconnected if the client leaves, since a download can take long to start.
+    """
     answer, gone = asyncio.ensure_future(work), asyncio.ensure_future(_disconnected(receive))
     try:
         await asyncio.wait((answer, gone), return_when=asyncio.FIRST_COMPLETED)
@@ -285,7 +302,7 @@ async def _disconnected(receive: Receive) -> None:
 
 
 def too_large() -> ApiError:
-    """413."""
+    """Return the 413 error for a body that is too large."""
     return ApiError(413, "http: request body too large")
 
 
@@ -296,7 +313,8 @@ def _request_of(scope: Scope, proxies: Proxies | None) -> Request:
         path=scope["path"],
         method=scope["method"],
         query=scope["query_string"],
-        headers=proxies.headers(headers) if proxies else dict(headers[::-1]),  # the first counts, as in Go
+        # The first of repeated headers counts, as in Go.
+        headers=proxies.headers(headers) if proxies else dict(headers[::-1]),
         remote_addr=client[0] if client else "",
         request_id=request_id(),
         encoded=scope["raw_path"].decode("ascii"),

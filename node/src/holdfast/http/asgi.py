@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The few ASGI types that are used here."""
+"""The ASGI types that this package uses."""
 
 from __future__ import annotations
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Request bodies: reading them within the limits, and decoding JSON with OpenBao's refusals."""
+"""Reading and decoding of request bodies, with OpenBao's error messages."""
 
 from __future__ import annotations
 
@@ -19,19 +19,25 @@ from holdfast.logical import numbers
 from holdfast.logical.numbers import Number
 from holdfast.logical.response import ApiError
 
-_AT_ONCE = 64 * 1024  # bytes that Python's decoder may be given in one go
-_FEW = 10_000  # values in a larger body that is given to it all the same
+_AT_ONCE = 64 * 1024  # Bodies up to this size go to Python's decoder in one call.
+_FEW = 10_000  # So do somewhat larger bodies with fewer values than this.
 
 
 class Disconnected(ApiError):
-    """The client went away before its request was complete; there is no one to answer, but audit log and metrics see it."""
+    """The client disconnected before its request was complete.
+
+    No response is sent, but the audit log and metrics record it.
+    """
 
     def __init__(self) -> None:
         super().__init__(400, "the client closed the connection")
 
 
 async def pieces(receive: Receive, patience: float) -> AsyncIterator[bytes]:
-    """A body, piece by piece. Raises ApiError 408 when nothing comes for `patience` seconds (0: no limit), Disconnected."""
+    """Yield the chunks of a request body.
+
+    Raise ApiError 408 if nothing arrives for `patience` seconds (0: no limit), and Disconnected if the client leaves.
+    """
     more = True
     while more:
         try:
@@ -47,7 +53,10 @@ async def pieces(receive: Receive, patience: float) -> AsyncIterator[bytes]:
 
 
 def decode_form(body: bytes) -> dict[str, Any]:
-    """The fields of a form; several values of a name are one text with commas, as in OpenBao. Raises ApiError 400."""
+    """Return the fields of a form.
+
+    Repeated fields are joined with commas, as in OpenBao. Raise ApiError 400 if it is invalid.
+    """
     if len(body) > _AT_ONCE:
         raise ApiError(400, f"error parsing form data: it may have {_AT_ONCE} bytes; send JSON")
     found: dict[str, Any] = {}
@@ -66,9 +75,9 @@ _SPACE = b" \t\n\r\v\f"
 
 
 async def decode_object(body: bytes, limits: JsonLimits) -> dict[str, Any]:
-    """The JSON object in `body`; an empty body is an empty object. Raises ApiError(400) with the reason.
+    """Return the JSON object in `body`. An empty body is an empty object. Raise ApiError 400 if it is invalid.
 
-    A large body never holds the event loop for long.
+    A large body is decoded in steps, so it never blocks the event loop for long.
     """
     if not body or (body[0] in _SPACE and len(body) <= MAX_SPACE and body.isspace()):
         return {}
@@ -93,8 +102,8 @@ async def decode_object(body: bytes, limits: JsonLimits) -> dict[str, Any]:
 
 
 async def _in_turns(work: Iterator[None]) -> Any:
-    """The result of `work`, with a rest for everyone else after every few milliseconds."""
-    await asyncio.sleep(0)  # the body has just been put together
+    """Run the generator `work` and return its result, yielding to the event loop every few milliseconds."""
+    await asyncio.sleep(0)  # Joining the body has just taken some time.
     with TimeSlicer() as rest:
         while True:
             try:
@@ -105,7 +114,7 @@ async def _in_turns(work: Iterator[None]) -> Any:
 
 
 def json_kind(value: Any) -> str:
-    """Go's name for the JSON type of `value`."""
+    """Return Go's name for the JSON type of `value`."""
     if isinstance(value, bool):
         return "bool"
     if isinstance(value, int | float | Number):
@@ -116,7 +125,10 @@ def json_kind(value: Any) -> str:
 
 
 def _reason(error: Exception, body: bytes) -> str:
-    """Go's two usual texts. The document itself is never quoted beyond one character: it may hold secrets."""
+    """Describe a decoding error in Go's words.
+
+    At most one character of the document is quoted, because it may hold secrets.
+    """
     if isinstance(error, RecursionError | TooDeep):
         return "the document is nested too deeply"
     if isinstance(error, UnicodeDecodeError):

@@ -1,27 +1,27 @@
 # SPDX-License-Identifier: Apache-2.0
-"""How much memory the bodies of requests may take: for one request, and for all of them together."""
+"""Memory limits for request bodies, for one request and for all requests together."""
 
 from __future__ import annotations
 
-ANONYMOUS_LIMIT = 1_048_576  # bytes of a body without a valid token, whatever max_request_size says
-LARGE = 65_536  # bytes; larger bodies without a valid token are read one at a time, and end the connection
-BODIES_LIMIT = 67_108_864  # bytes of bodies that are arriving or being worked on, over all connections
-STRANGERS_LIMIT = 16_777_216  # of them, what requests that need no token may take
+ANONYMOUS_LIMIT = 1_048_576  # Maximum bytes of an unauthenticated body, regardless of max_request_size.
+LARGE = 65_536  # Larger unauthenticated bodies are decoded one at a time, and their connection is closed.
+BODIES_LIMIT = 67_108_864  # Maximum bytes of all bodies that are arriving or being processed.
+STRANGERS_LIMIT = 16_777_216  # The part of that limit that unauthenticated requests may use.
 
 
 class Budget:
-    """Bytes that many share."""
+    """A number of bytes that several requests share."""
 
     def __init__(self, total: int = BODIES_LIMIT) -> None:
         self._left = total
 
     def take(self, size: int) -> bool:
-        """Whether there is room for `size` more bytes; they are taken then."""
+        """Reserve `size` bytes. Return False if not enough are left."""
         if size > self._left:
             return False
         self._left -= size
         return True
 
     def give(self, size: int) -> None:
-        """Return what was taken."""
+        """Release `size` reserved bytes."""
         self._left += size

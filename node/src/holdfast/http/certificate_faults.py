@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What is wrong with the certificate and the key of a listener, where OpenSSL only says that they cannot be used."""
+"""Diagnosis of a listener's certificate and key, for which OpenSSL reports only that they cannot be used."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ _INDENTED = re.compile(rb"^[ \t]+-----BEGIN ", re.MULTILINE)
 
 
 def explain(certificate: str, key: str) -> str:
-    """One sentence with what to do, or "" when nothing is found that explains it."""
+    """Return a sentence that describes the problem with these files, or "" if none is found."""
     try:
         contents = {path: Path(path).read_bytes() for path in (certificate, key)}
     except OSError:

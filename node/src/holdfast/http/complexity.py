@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Limits on the structure of a JSON document, judged before it is decoded: OpenBao's two, counted as there, and a depth.
+"""Limits on the structure of a JSON document, checked before it is decoded.
 
-A document is counted with a few calls in C for every piece, never value by value.
+The memory and string limits are OpenBao's and are counted in the same way. The depth limit is added. Each chunk of a
+document is counted with a few C calls, never value by value.
 """
 
 from __future__ import annotations
@@ -12,9 +13,9 @@ from dataclasses import dataclass
 from itertools import accumulate
 
 MAX_DEPTH = 100
-_ARRAY, _OBJECT, _NUMBER, _WORD, _STRING = 40, 88, 24, 17, 32  # bytes that a value is taken to need
-_PIECE = 32 * 1024  # of structure that is counted at once
-STRING_PIECE = 256 * 1024  # of a string
+_ARRAY, _OBJECT, _NUMBER, _WORD, _STRING = 40, 88, 24, 17, 32  # estimated bytes for each value
+_PIECE = 32 * 1024  # bytes between strings that are counted at once
+STRING_PIECE = 256 * 1024  # bytes of a string that are counted at once
 # Matches the next part of a string's content, and never ends within an escape. Each repetition of the group costs memory, so their
 # number is limited. The group must not be possessive: Python 3.11.2 then keeps the start of an incomplete escape.
 STRING = re.compile(rb'[^"\\]*(?:\\(?:u[0-9a-fA-F]{4}|[^u])[^"\\]*){0,4096}')
@@ -26,22 +27,25 @@ _DELIMITER = re.compile(rb"[\s,:\[\]{}]")
 
 @dataclass(frozen=True, slots=True)
 class JsonLimits:
-    """`memory` in estimated bytes, `strings` counts keys too; negative: no limit."""
+    """Limits on a document's estimated `memory` in bytes, and on its number of `strings`, including keys.
+
+    Negative means no limit.
+    """
 
     memory: int = 34_078_720
     strings: int = 1_000
 
 
 class TooComplex(ValueError):
-    """A limit is exceeded; the text says which."""
+    """The document exceeds a limit. The message names it."""
 
 
 class TooDeep(ValueError):
-    """There are more than MAX_DEPTH values within each other."""
+    """The document is nested more than MAX_DEPTH levels deep."""
 
 
 def is_plain(body: bytes, limits: JsonLimits) -> bool:
-    """Whether a look at the number of quotes, brackets and bytes is enough to know that no limit is exceeded."""
+    """Return whether the counts of quotes, brackets and bytes alone prove that no limit is exceeded."""
     return (
         (limits.memory < 0 or len(body) * _OBJECT <= limits.memory)
         and (limits.strings < 0 or body.count(b'"') <= 2 * limits.strings)
@@ -50,7 +54,10 @@ def is_plain(body: bytes, limits: JsonLimits) -> bool:
 
 
 def check(body: bytes, limits: JsonLimits) -> Iterator[None]:
-    """Count in steps of a few milliseconds. Raises TooComplex or TooDeep. Invalid JSON is left to the decoder."""
+    """Check the limits, yielding every few milliseconds.
+
+    Raise TooComplex or TooDeep. Invalid JSON is left to the decoder.
+    """
     counter = _Counter(limits)
     position, end = 0, len(body)
     while position < end:
@@ -76,7 +83,7 @@ def _pieces(body: bytes, start: int, end: int) -> Iterator[bytes]:
     while start < end:
         cut = min(start + _PIECE, end)
         if cut < end and (found := _DELIMITER.search(body, cut, min(cut + _PIECE, end))):
-            cut = found.start()  # not within a number
+            cut = found.start()  # Do not split a number.
         yield body[start:cut]
         start = cut
 
@@ -89,7 +96,7 @@ class _Counter:
         self.depth = 0
 
     def string(self) -> None:
-        """One more string; its bytes are counted already."""
+        """Count one more string. Its bytes have been counted already."""
         self.memory += _STRING
         self._check()
         self.strings += 1
@@ -97,7 +104,7 @@ class _Counter:
             raise TooComplex("exceeded maximum number of strings")
 
     def structure(self, piece: bytes) -> None:
-        """What stands between strings."""
+        """Count the brackets and scalar values in the text between two strings."""
         arrays, objects = piece.count(b"["), piece.count(b"{")
         if arrays or objects or b"]" in piece or b"}" in piece:
             brackets = piece.translate(None, _NOT_BRACKETS)

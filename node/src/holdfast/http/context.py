@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What a listener works with: the pipeline, the cluster (if any) and the listener's settings."""
+"""The pipeline, cluster and settings that a listener uses."""
 
 from __future__ import annotations
 
@@ -17,19 +17,20 @@ from holdfast.storage.types import HighAvailability
 
 @dataclass(slots=True)
 class Context:
-    """Shared by all requests. Sizes in bytes, times in seconds (0: no limit)."""
+    """The state that all requests of a listener share. Sizes are in bytes, and times in seconds (0: no limit)."""
 
     pipeline: Pipeline
     cluster: HighAvailability | None = None
     max_request_size: int = 33_554_432
     bodies: Budget = field(default_factory=Budget)
-    strangers: Budget = field(default_factory=lambda: Budget(STRANGERS_LIMIT))  # a part of `bodies`
+    # for unauthenticated requests, within `bodies`
+    strangers: Budget = field(default_factory=lambda: Budget(STRANGERS_LIMIT))
     rounds: FairScheduler = field(default_factory=FairScheduler)
     json_limits: JsonLimits = field(default_factory=JsonLimits)
     max_request_duration: float = 90.0
     read_timeout: float = 30.0
     election_wait: float = 1.0  # how long a request waits for a leader before it fails
-    without: frozenset[str] = frozenset()  # settings that take a path, or its need of a token, off this listener
+    without: frozenset[str] = frozenset()  # Settings that disable a path, or its token check, on this listener.
     extra_headers: Headers = ()
-    proxies: Proxies | None = None  # who may send X-Forwarded-For
+    proxies: Proxies | None = None  # proxies that may send X-Forwarded-For
     logger: logging.Logger = field(default_factory=lambda: logging.getLogger("holdfast.http"))

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""How an answer goes onto the wire: head and body in one write, where uvicorn makes two (with TLS: two records)."""
+"""A response cycle that sends head and body in one write. uvicorn uses two writes, which with TLS are two records."""
 
 from __future__ import annotations
 
@@ -12,16 +12,18 @@ from holdfast.http.message import BODILESS
 
 
 class ApiCycle(RequestResponseCycle):
-    """uvicorn's cycle with a `send` that holds the head back until the first piece of the body.
+    """uvicorn's cycle, with a `send` that holds back the head until the first chunk of the body.
 
-    Headers come from this package only (lower-case names, values without line breaks), so they are not searched again.
+    Headers come only from this package and are already valid, so they are not checked again.
     """
 
     common_headers: CommonHeaders
     _head: bytes
 
     async def send(self, message: Any) -> None:
-        """The ASGI `send`. Raises RuntimeError when messages come in the wrong order or a body has the wrong length."""
+        """Send an ASGI message. Raise RuntimeError if messages come in the wrong order or the body has the wrong
+        length.
+        """
         if self.flow.write_paused and not self.disconnected:
             await self.flow.drain()
         if self.disconnected:

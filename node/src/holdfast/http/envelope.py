@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Bodies of answers: the envelope of logical responses, bare JSON, and errors (reference/api.md: HTTP contract)."""
+"""Encoding of response bodies: the standard envelope, bare JSON and errors (reference/api.md: HTTP contract)."""
 
 from __future__ import annotations
 
@@ -11,23 +11,23 @@ from holdfast.logical.numbers import Encoded, encode_line
 from holdfast.logical.numbers import encode as encode_json
 from holdfast.logical.response import ApiError, Operation, Response
 
-_AT_ONCE = 10_000  # keys
-_HERE = b"\0"  # where the list belongs; JSON has no such byte
+_AT_ONCE = 10_000  # keys encoded in one step
+_HERE = b"\0"  # A placeholder for the key list. JSON never contains this byte.
 _READS = (Operation.READ, Operation.LIST, Operation.SCAN, Operation.HEADER)
 
 
 def bare(body: Any, status: int = 200) -> Reply:
-    """JSON as it is, with the trailing newline that Go's encoder writes."""
+    """Return a JSON response without the envelope. It ends in a newline, as Go's encoder writes it."""
     return Reply(status, encode_line(body))
 
 
 def errors(status: int, *texts: str) -> Reply:
-    """`{"errors": […]}`."""
+    """Return an error response of the form `{"errors": […]}`."""
     return bare({"errors": list(texts)}, status)
 
 
 async def encode_in_turns(response: Response | None, operation: Operation | None, request_id: str) -> Reply:
-    """As `encode`. A very long list of keys would hold up everybody else, even while its megabytes are copied."""
+    """Encode a response like `encode`, but a long list of keys in steps, so that it does not block the event loop."""
     keys = response.data.get("keys") if response is not None and response.data is not None else None
     if response is None or not isinstance(keys, list) or len(keys) <= _AT_ONCE:
         return encode(response, operation, request_id)
@@ -45,7 +45,10 @@ async def encode_in_turns(response: Response | None, operation: Operation | None
 
 
 def encode(response: Response | None, operation: Operation | None, request_id: str) -> Reply:
-    """An answer as bytes: 204 and 404 for None, the data alone where it is bare, else the envelope."""
+    """Encode a response in the envelope, or only its data if it is bare.
+
+    None becomes 404 for a read and 204 for a write.
+    """
     if response is None:
         return errors(404) if operation in _READS else Reply(204)
     if response.bare:
@@ -63,7 +66,7 @@ def encode(response: Response | None, operation: Operation | None, request_id: s
 
 
 def api_error(error: ApiError, request_id: str) -> Reply:
-    """The answer to an ApiError; with data or warnings but no text it keeps the envelope."""
+    """Encode an ApiError. An error that has data or warnings but no message keeps the envelope."""
     if error.errors or (error.data is None and not error.warnings):
         return errors(error.status, *error.errors)
     response = Response(data=error.data, warnings=error.warnings, status=error.status)

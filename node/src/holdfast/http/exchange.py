@@ -1,9 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
-"""One request and its answer, both whole in memory: the way of every API call but snapshots.
+"""A request and response that both fit in memory. Every API call except snapshots is handled this way.
 
-uvicorn's ASGI cycle costs a scope, an event, three messages and a timer for each request, a third of a small read. Here
-the body is gathered first, the application is asked once, and its answer leaves in one write. A body that does not come
-in one packet with its head is taken only when the application has admitted the request.
+uvicorn's ASGI cycle needs a scope, an event, three messages and a timer for each request, which is a third of the cost
+of a small read. Here the body is collected first, the application is called once, and the response is sent in one
+write. If the body does not arrive together with the head, it is read only after the application has admitted the
+request.
 """
 
 from __future__ import annotations
@@ -21,36 +22,36 @@ from holdfast.http.message import Reply
 from holdfast.logical.response import ApiError
 
 _BUSY = "too many request bodies are arriving at once; try again"
-# How much of a body, in bytes and seconds, is still read after its refusal, so that the client reads that: of a stranger,
-# and of an admitted request (hvac sends its body to the end before it looks at the answer).
+# How many bytes, and for how many seconds, a refused body is still read, so that the client gets to see the error.
+# Admitted requests have higher limits, because hvac sends its whole body before it reads the response.
 DRAIN = (1_048_576, 1.0)
 ADMITTED_DRAIN = (134_217_728, 10.0)
-_PIECE = 262_144  # bytes of an answer that are written at once
-_ANSWERED = Request(None, "")  # an exchange is kept until its connection has another one, but not what was in its body
+_PIECE = 262_144  # bytes of a response that are written at once
+_ANSWERED = Request(None, "")  # Replaces a finished request, so that an idle connection does not keep its body.
 
 
 class Exchange:
-    """`done` is called after the answer is written.
+    """One request on a connection, from its head until its response is written.
 
-    `alone`: no earlier request of the connection waits for its answer; `turn` says when that is so.
-    `request.path` is the whole path of the URL.
+    `done` is called after the response is written. `alone` is true if no earlier request on the connection waits for
+    its response; otherwise `turn` is called once that is so. `request.path` is the whole path of the URL.
     """
 
     __slots__ = (
+        "_admission",
         "_alone",
+        "_anonymous",
         "_app",
         "_body",
+        "_discarded",
         "_done",
+        "_expects_continue",
         "_flow",
-        "_judging",
         "_left",
         "_length",
         "_refusal",
-        "_strange",
         "_taken",
-        "_thrown_away",
         "_transport",
-        "_waits",
         "drain",
         "keep_alive",
         "request",
@@ -76,22 +77,22 @@ class Exchange:
         self._done = done
         self._alone = alone
         self._refusal: Reply | None = None
-        self._judging: asyncio.Task[Reply | None] | None = None  # brings what the audit point has seen
+        self._admission: asyncio.Task[Reply | None] | None = None  # Its result is an error that has been audited.
         self._taken = 0
-        self._strange = False  # admitted without a token
-        self._thrown_away = 0
+        self._anonymous = False  # admitted without a token
+        self._discarded = 0
         self.drain = DRAIN
         self._left: int | None = None  # bytes that may still come; None until the request is admitted
         self._body: list[bytes] = []
         length = request.headers.get(b"content-length")
         self._length = int(length) if length is not None else 0
-        self._waits = request.headers.get(b"expect", b"").lower() == b"100-continue"
+        self._expects_continue = request.headers.get(b"expect", b"").lower() == b"100-continue"
 
     def body(self, piece: bytes) -> None:
-        """One more piece of the body; too many of them are refused."""
+        """Add a chunk of the body. Refuse the request if the body is too large or no memory is left."""
         if self.refused:
-            self._thrown_away += len(piece)
-            if self._thrown_away > self.drain[0]:
+            self._discarded += len(piece)
+            if self._discarded > self.drain[0]:
                 self.enough()
         elif self._left is not None and len(piece) > self._left:
             self.refuse(too_large())
@@ -100,38 +101,38 @@ class Exchange:
         else:
             if self._left is not None:
                 self._left -= len(piece)
-            elif self._judging is not None:  # reading was taken up again for another request of the connection
+            elif self._admission is not None:  # Reading was resumed for another request on the connection.
                 self._flow.pause_reading()
             self._body.append(piece)
 
     def _take(self, size: int) -> bool:
-        """Whether there is memory for `size` more bytes. Strangers cannot use up what others need."""
+        """Reserve memory for `size` more bytes, or return False. Unauthenticated requests have a smaller budget."""
         context = self._app.context
         if not context.bodies.take(size):
             return False
-        if self._strange and not context.strangers.take(size):
+        if self._anonymous and not context.strangers.take(size):
             context.bodies.give(size)
             return False
         self._taken += size
         return True
 
     def judge(self) -> None:
-        """More of the body is to come: nothing is read until the application has admitted the request."""
-        if self._judging is None and not self.refused:
+        """Stop reading the incomplete body until the application has admitted the request."""
+        if self._admission is None and not self.refused:
             self._flow.pause_reading()
-            self._judging = asyncio.get_running_loop().create_task(self._judge())
+            self._admission = asyncio.get_running_loop().create_task(self._admit())
 
-    async def _judge(self) -> Reply | None:
+    async def _admit(self) -> Reply | None:
         try:
             refusal = await self._app.admit(self.request)
         finally:
             self._flow.resume_reading()
-        if self.refused:  # the client was too slow meanwhile
+        if self.refused:  # The client has timed out in the meantime.
             return refusal
         if refusal is not None:
             self._refuse(refusal)
             return refusal
-        if not self._waits:
+        if not self._expects_continue:
             self.drain = ADMITTED_DRAIN
         limit = self._app.limit_of(self.request)
         if max(self._length, self._taken) > limit:
@@ -141,35 +142,35 @@ class Exchange:
             if not self._app.context.strangers.take(self._taken):
                 self.refuse(ApiError(503, _BUSY), (b"retry-after", b"1"))
                 return None
-            self._strange = True
+            self._anonymous = True
         self._left = limit - self._taken
-        if self._waits and self._alone:
+        if self._expects_continue and self._alone:
             self._transport.write(b"HTTP/1.1 100 Continue\r\n\r\n")
         return None
 
     @property
     def refused(self) -> bool:
-        """Whether the rest of the body is of no use."""
+        """Return whether the rest of the body can be discarded."""
         return self.response_complete or self._refusal is not None
 
     def release(self) -> None:
-        """The body's memory is free: the request is answered, refused, or its client has gone."""
+        """Release the body's memory, after the request was answered, refused or abandoned."""
         self._body = []
         taken, self._taken = self._taken, 0
         self._app.context.bodies.give(taken)
-        if self._strange:
+        if self._anonymous:
             self._app.context.strangers.give(taken)
 
     def abandon(self) -> None:
-        """The client has gone."""
-        if self._judging is not None:
-            self._judging.cancel()
+        """Clean up after the client has disconnected."""
+        if self._admission is not None:
+            self._admission.cancel()
         self.release()
 
     async def run(self) -> None:
-        """Have the request, which is complete now, answered."""
-        if self._judging is not None and not self._judging.done():
-            await asyncio.wait({self._judging})
+        """Run the complete request and write its response."""
+        if self._admission is not None and not self._admission.done():
+            await asyncio.wait({self._admission})
         if self._refusal is not None:
             self._write(self._refusal)
             return
@@ -181,14 +182,14 @@ class Exchange:
         try:
             reply = await self._app.answer(self.request)
             if self.request.client is None:
-                if len(self.request.body) > LARGE:  # buffers of TLS stay as large as they have once been
+                if len(self.request.body) > LARGE:  # TLS buffers never shrink, so close the connection.
                     self.keep_alive = False
                 self.request.body = b""
                 self.release()
                 await self._app.context.rounds.turn(self.request.remote_addr, hurried=not self._alone)
             if self._flow.write_paused:
                 await self._flow.drain()
-        except asyncio.CancelledError:  # the server stops and would not wait longer
+        except asyncio.CancelledError:  # The server is stopping, and its grace period is over.
             self.release()
             self._transport.close()
             raise
@@ -198,12 +199,12 @@ class Exchange:
             self._write(reply)
 
     def refuse(self, error: ApiError, *headers: tuple[bytes, bytes]) -> None:
-        """Answer before the request is complete, or in its turn when others come before it. Its body is thrown away."""
+        """Refuse an incomplete request and discard its body. The error is sent after the responses to earlier requests."""
         if self.refused:
             return
-        self._refusal = Reply(error.status)  # from now on nothing more is kept
+        self._refusal = Reply(error.status)  # From now on the body is discarded.
         self.release()
-        judging = self._judging
+        judging = self._admission
 
         async def answer() -> Reply | None:
             reply = await judging if judging is not None else None
@@ -214,16 +215,16 @@ class Exchange:
             self._refuse(reply)
             return reply
 
-        self._judging = asyncio.get_running_loop().create_task(answer())
+        self._admission = asyncio.get_running_loop().create_task(answer())
 
     def turn(self) -> None:
-        """What came before it on the connection is answered."""
+        """Note that all earlier requests on the connection have been answered, and send a pending error."""
         self._alone = True
-        if self._refusal is not None and (self._judging is None or self._judging.done()):
+        if self._refusal is not None and (self._admission is None or self._admission.done()):
             self._write(self._refusal, early=True)
 
     def enough(self) -> None:
-        """Nothing more is read of a refused body. First the refusal leaves, and before it what is to be answered earlier."""
+        """Stop reading a refused body. The connection closes once the earlier responses and the error have been sent."""
         if self.response_complete:
             self._transport.close()
         else:
@@ -238,7 +239,9 @@ class Exchange:
             self._refusal = reply
 
     def _write(self, reply: Reply, *, early: bool = False) -> None:
-        """`early`: the body has not come to its end. It is thrown away then, for a while, before the connection closes."""
+        """Write the response. If `early` is true, the body is still arriving, and is discarded for a while before the
+        connection closes.
+        """
         self.response_complete = True
         self.release()
         if self._transport.is_closing():
@@ -251,7 +254,7 @@ class Exchange:
         self._done()
 
     async def _write_in_pieces(self, reply: Reply) -> None:
-        """As `_write`; to encrypt a large answer takes long, and others have their turn in between."""
+        """Write a large response in chunks. Encrypting it takes long, so other tasks run in between."""
         self.release()
         rest, body = self._head(reply), memoryview(reply.body)
         for start in range(0, len(body), _PIECE):

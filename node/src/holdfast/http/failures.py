@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Every exception a handler may raise, as the answer the client gets."""
+"""Conversion of exceptions into error responses."""
 
 from __future__ import annotations
 
@@ -15,17 +15,19 @@ from holdfast.telemetry.rate_limit import RateLimitedLog
 NO_ACTIVE_NODE = "local node not active but active cluster node not found"
 
 
-_FRAMES = 30  # of a traceback, the last ones
+_FRAMES = 30  # Only the last frames of a traceback are logged.
 
 
 def unexpected(logger: logging.Logger) -> RateLimitedLog:
-    """Lines for `reply_for`: somebody may have found a request that causes them."""
+    """Return the log for unexpected errors. It is rate-limited, because a client may be able to trigger one repeatedly."""
     return RateLimitedLog(logger, burst=20, rate=0.2, level=logging.ERROR)
 
 
 def reply_for(error: Exception, request: Request, lines: RateLimitedLog) -> Reply:
-    """The answer to `error`, as `Pipeline.refused` gives it. An unexpected error is logged with its traceback; the client
-    gets the request id only."""
+    """Return the response for an error from `Pipeline.refused`.
+
+    An unexpected error is logged with its traceback, and the client gets only the request ID.
+    """
     if isinstance(error, ApiError):
         return api_error(error, request.request_id)
     if isinstance(error, Redirect):

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Type checks of the bare endpoints' bodies, with the texts of Go's JSON decoder (seen in the transcripts)."""
+"""Type checks for the bodies of endpoints without an envelope, with the error messages of Go's JSON decoder."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ STRING, BOOL, INT, UINT, STRINGS = "string", "bool", "int", "uint", "[]string"
 
 
 async def typed(body: bytes, limits: JsonLimits, struct: str, fields: Collection[Parameter]) -> dict[str, Any]:
-    """The body's object with the types of `fields` checked; null is as good as absent. Raises ApiError(400)."""
+    """Decode the body and check the types of `fields`. A null counts as absent. Raise ApiError 400 for a wrong type."""
     data = _named(await decode_object(body, limits), [field.name for field in fields])
     for field in fields:
         name, kind = field.name, field.kind
@@ -35,7 +35,7 @@ async def typed(body: bytes, limits: JsonLimits, struct: str, fields: Collection
 
 
 def _named(data: dict[str, Any], names: Iterable[str]) -> dict[str, Any]:
-    """With keys that are `names` but for their case under these names, as Go finds the fields of a struct; the last one counts."""
+    """Match keys to `names` ignoring case, as Go does for struct fields. If several keys match, the last one counts."""
     if data.keys() <= set(names):
         return data
     folded = {name.casefold(): name for name in names}

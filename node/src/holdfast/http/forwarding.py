@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What a standby does with a request that only the leader can serve: forward it, or send the client there.
+"""Handling of requests that only the leader can serve: a standby forwards them, or redirects the client.
 
-In msgpack the head of a forwarded request is `[method, target, [[name, value]…], remote address]`, that of its answer is
-`[status, [[name, value]…]]`; their bodies follow as they are. The head `["gone", request id]` tells the leader that the client
-of a write has closed its connection. Earlier versions refuse it as malformed.
+The head of a forwarded request is the msgpack array `[method, target, [[name, value]…], remote address]`. The head of
+its response is `[status, [[name, value]…]]`. The bodies follow unchanged. The head `["gone", request id]` tells the
+leader that the client of a write has closed its connection. Earlier versions refuse it as malformed.
 """
 
 from __future__ import annotations
@@ -35,9 +35,9 @@ from holdfast.storage.types import (
 )
 
 _NO_REDIRECT_TARGET = "no active Vault instance found"
-_LONGEST = 3600.0  # seconds that a forwarded request may take where max_request_duration sets no limit
-_POLL = 0.02  # seconds between two looks for a leader during an election
-# Headers that mean something to the leader; hop-by-hop headers and lengths are not carried.
+_LONGEST = 3600.0  # The time limit of a forwarded request if max_request_duration sets none.
+_POLL = 0.02  # How often to check for a leader during an election.
+# The headers that are forwarded. Hop-by-hop headers and lengths are not.
 _CARRIED = (
     b"x-vault-token",
     b"authorization",
@@ -46,14 +46,14 @@ _CARRIED = (
     b"x-vault-request",
     b"content-type",
 )
-_LIMITS = b"x-holdfast-limits"  # of the listener that took the request: body size, JSON memory, JSON strings
-_READS = ("GET", "HEAD", "LIST", "SCAN")  # may be asked again when the answer was lost
+_LIMITS = b"x-holdfast-limits"  # The receiving listener's limits: body size, JSON memory, JSON strings.
+_READS = ("GET", "HEAD", "LIST", "SCAN")  # These can be retried if the response was lost.
 _MAX_HEADERS = 100
 _GONE = "gone"
-_ABANDONED = b"x-holdfast-gone"  # the client had left before the request was sent on
-_NOTICE = 5.0  # seconds for the delivery of such a notice
-_notices: set[asyncio.Task[None]] = set()  # under way; the event loop keeps only weak references
-_PIECE = 262_144  # bytes of a long answer that are sent at once
+_ABANDONED = b"x-holdfast-gone"  # The client disconnected before the request was forwarded.
+_NOTICE = 5.0  # The time limit for delivering a "gone" notice.
+_notices: set[asyncio.Task[None]] = set()  # The event loop keeps only weak references to tasks.
+_PIECE = 262_144  # bytes of a long response that are sent at once
 _MOVED = "leadership moved while the request was received; nothing was changed: send it again"
 
 Local = Callable[[Request], Awaitable[Reply]]
@@ -61,7 +61,7 @@ T = TypeVar("T")
 
 
 class SingleUseBody:
-    """A body that can be sent as long as nothing has been read of it."""
+    """A streamed body that can be sent again only if nothing has been read from it."""
 
     def __init__(self, pieces: AsyncIterator[bytes]) -> None:
         self._pieces = pieces
@@ -76,10 +76,10 @@ class SingleUseBody:
 
 
 async def send_to_leader(context: Context, request: Request, local: Local) -> Reply:
-    """Have the leader answer `request`, whose body is complete; `local` runs it here when this node has become the leader meanwhile.
+    """Forward a complete request to the leader. `local` runs it here if this server has become the leader.
 
-    Waits up to `context.election_wait` seconds for a leader, and as long again when the one that was asked is lost. A read is
-    asked again then; the outcome of anything else is unknown. Raises OutcomeUnknown.
+    Wait up to `context.election_wait` seconds for a leader, and as long again if that leader is lost. A read is then
+    retried. For any other request, raise OutcomeUnknown.
     """
 
     async def ask(cluster: HighAvailability, time_left: float) -> Reply:
@@ -87,7 +87,7 @@ async def send_to_leader(context: Context, request: Request, local: Local) -> Re
             request.on_abandon = partial(_report_gone, cluster, request.request_id)
         head, body = await cluster.forward(_pack(context, request), BufferedBody(request.body), time_left)
         status, headers = _unpack_answer(head)
-        whole = bytearray()  # not joined at the end: to copy megabytes at once would hold up everybody else
+        whole = bytearray()  # Joining megabytes at the end would block the event loop.
         async for piece in body:
             whole += piece
         reply = Reply(status, whole)
@@ -105,7 +105,7 @@ def _report_gone(cluster: HighAvailability, request_id: str) -> None:
 
     async def report() -> None:
         with contextlib.suppress(StorageError):
-            # With a body it takes the same connection as a small request, and so arrives after it.
+            # With a body, it uses the same connection as a small request, and so arrives after it.
             _, body = await cluster.forward(msgpack.packb([_GONE, request_id]), BufferedBody(b"-"), _NOTICE)
             await close(body)
 
@@ -115,7 +115,7 @@ def _report_gone(cluster: HighAvailability, request_id: str) -> None:
 
 
 def gone_request(head: bytes) -> str:
-    """Return the request id in a notice of `_report_gone`, or "" for any other head."""
+    """Return the request ID in a notice from `_report_gone`, or "" for any other head."""
     fields = _unpacked(head, 2) if head[:1] == b"\x92" else None  # an array of two
     return fields[1] if fields is not None and fields[0] == _GONE and isinstance(fields[1], str) else ""
 
@@ -126,7 +126,10 @@ async def stream_to_leader(
     body: SingleUseBody,
     local: Callable[[Body], Awaitable[Reply | Stream]],
 ) -> Reply | Stream:
-    """`send_to_leader` for bodies of any length both ways; without a time limit. Raises OutcomeUnknown, and what `body` raises."""
+    """Forward a streamed request like `send_to_leader`, but without a time limit.
+
+    Raise OutcomeUnknown, or any error of `body`.
+    """
     empty = request.method in _READS
 
     async def ask(cluster: HighAvailability, _time_left: float) -> Reply | Stream:
@@ -179,7 +182,7 @@ async def _have_done(
 
 
 def redirect_to_leader(context: Context, request: Request) -> Reply:
-    """307 to the leader's advertised API address; raises ApiError 503 when there is no leader to go to."""
+    """Return a 307 redirect to the leader's API address. Raise ApiError 503 if there is no leader to redirect to."""
     leader = context.cluster.leader() if context.cluster else None
     if leader is None or not leader.api_addr or (context.cluster and leader.node_id == context.cluster.node_id):
         raise ApiError(503, _NO_REDIRECT_TARGET)
@@ -188,7 +191,7 @@ def redirect_to_leader(context: Context, request: Request) -> Reply:
 
 
 def request_of(head: bytes) -> Request:
-    """The leader's side: the request that a standby has sent on, still without its body. Raises ApiError 400 for what is none."""
+    """Parse the head of a forwarded request on the leader. Raise ApiError 400 if it is malformed."""
     fields = _unpacked(head, 4)
     if fields is None or not all(isinstance(fields[number], str) for number in (0, 1, 3)):
         raise ApiError(400, "a standby has sent a malformed request")
@@ -209,16 +212,18 @@ def request_of(head: bytes) -> Request:
 
 
 def limits(context: Context, request: Request) -> tuple[int, JsonLimits]:
-    """The largest body in bytes, and what its JSON may hold, as the listener says that took the request: here or on a standby."""
+    """Return the body size limit and the JSON limits of the listener that received the request, which may be on a
+    standby.
+    """
     if request.forwarded:
-        with contextlib.suppress(ValueError):  # servers of earlier versions do not say
+        with contextlib.suppress(ValueError):  # Earlier versions do not send their limits.
             size, memory, strings = map(int, request.headers.get(_LIMITS, b"").split())
             return size, JsonLimits(memory, strings)
     return context.max_request_size, context.json_limits
 
 
 async def read_whole(body: Body, limit: int) -> bytes:
-    """A body of at most `limit` bytes. Raises ApiError 413."""
+    """Read a whole body. Raise ApiError 413 if it has more than `limit` bytes."""
     parts, size = [], 0
     async for piece in body:
         size += len(piece)
@@ -229,7 +234,7 @@ async def read_whole(body: Body, limit: int) -> bytes:
 
 
 def pack_answer(reply: Reply | Stream) -> tuple[bytes, Body]:
-    """Head and body of the leader's answer."""
+    """Return the head and body of the leader's response to a standby."""
     if isinstance(reply, Stream):
         headers, body = reply.headers, reply.pieces
     else:
@@ -273,7 +278,7 @@ def _unpacked(head: bytes, count: int) -> list[Any] | None:
 
 
 def _headers(raw: Any) -> list[tuple[bytes, bytes]]:
-    """The headers in `raw`: pairs of bytes without a line break."""
+    """Return the valid headers in `raw`, which are pairs of byte strings without line breaks."""
     if not isinstance(raw, list):
         return []
     return [

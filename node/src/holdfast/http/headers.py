@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The headers that every answer carries, with those of `custom_response_headers`. Pure."""
+"""The headers of every response, including those of `custom_response_headers`."""
 
 from __future__ import annotations
 
@@ -8,13 +8,13 @@ from collections.abc import Mapping
 from holdfast.http.message import Headers
 
 Custom = Mapping[str, Headers]
-"""By "default", a class of statuses ("4xx") or a status ("404"); the more exact one wins, header by header."""
+"""Headers for "default", a status class ("4xx") or a status ("404"). For each header, the most specific key wins."""
 
 STRICT_TRANSPORT = (b"strict-transport-security", b"max-age=31536000; includeSubDomains")
 
 
 class CommonHeaders(dict[int, bytes]):
-    """Status → header lines, each with its line break; made when a status comes first. Custom ones replace common ones."""
+    """A cache of the encoded header lines for each status. Custom headers replace common ones of the same name."""
 
     def __init__(self, common: Headers = (), custom: Custom | None = None) -> None:
         super().__init__()

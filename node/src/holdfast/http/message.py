@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""An answer as it goes onto the wire; the same over HTTP and to a standby."""
+"""Encoded responses, which are the same for an HTTP client and for a standby."""
 
 from __future__ import annotations
 
@@ -8,12 +8,15 @@ from dataclasses import dataclass, field
 
 JSON = b"application/json"
 Headers = tuple[tuple[bytes, bytes], ...]
-BODILESS = (204, 304)  # statuses after which a client reads no body: one would be taken for the next answer
+BODILESS = (204, 304)  # These have no body. A client would read one as the next response.
 
 
 @dataclass(slots=True)
 class Reply:
-    """An answer that is complete in memory. `headers` beside Content-Type and Content-Length. A status without a body loses it."""
+    """A response that is complete in memory.
+
+    `headers` excludes Content-Type and Content-Length. The body is dropped if the status allows none.
+    """
 
     status: int
     body: bytes | bytearray = field(default=b"", repr=False)
@@ -25,7 +28,7 @@ class Reply:
             self.body = b""
 
     def header_list(self) -> list[tuple[bytes, bytes]]:
-        """All headers, as ASGI wants them."""
+        """Return all headers in the form that ASGI expects."""
         found = [*self.headers]
         if self.body or self.status != 307:
             found.append((b"content-type", self.content_type))
@@ -36,7 +39,7 @@ class Reply:
 
 @dataclass(slots=True)
 class Stream:
-    """An answer whose body comes in pieces, which are read to their end or closed; `headers` are all of them."""
+    """A streamed response with all of its `headers`. Its `pieces` must be read to the end or closed."""
 
     status: int
     headers: list[tuple[bytes, bytes]]
@@ -44,7 +47,7 @@ class Stream:
 
 
 class Redirect(Exception):
-    """The request is to be sent elsewhere; carries the finished answer."""
+    """The client must send its request to another URL. `reply` is the redirect response."""
 
     def __init__(self, reply: Reply) -> None:
         super().__init__(str(reply.status))

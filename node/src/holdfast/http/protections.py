@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Headers that ask for a protection. One that does not exist here is refused, for an answer without it would be taken for one."""
+"""Request headers that ask for a security feature.
+
+An unsupported feature is refused, because the client would otherwise assume that the response has it.
+"""
 
 from __future__ import annotations
 
@@ -14,7 +17,7 @@ _INLINE_AUTH = b"x-vault-inline-auth-path"
 
 
 def check_headers(request: Request) -> None:
-    """Fill in `request.wrap_ttl`. Raises ApiError 400 before the request has any effect."""
+    """Check these headers and set `request.wrap_ttl`. Raise ApiError 400 before the request has any effect."""
     headers = request.headers
     if _WRAP_TTL in headers:
         request.wrap_ttl = _wrap_ttl(headers[_WRAP_TTL].decode("latin-1"))
@@ -27,7 +30,7 @@ def check_headers(request: Request) -> None:
 
 
 def _wrap_ttl(text: str) -> float:
-    """Absent, empty and zero mean no wrapping, as in OpenBao."""
+    """Parse the wrap TTL. An empty value or zero means no wrapping, as in OpenBao."""
     try:
         seconds = parse_duration(text)
     except ValueError as error:
@@ -38,7 +41,7 @@ def _wrap_ttl(text: str) -> float:
 
 
 def _check_mfa(text: str) -> None:
-    """There are no methods that could ask for the credentials; malformed ones are refused, as in OpenBao."""
+    """Refuse a malformed MFA header, as OpenBao does. A valid one is ignored, because no auth method here uses MFA."""
     name, separator, value = text.partition(":")
     if separator and not (name and value):
         missing = "method value" if name else "method name or ID"

@@ -1,10 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
-"""uvicorn's httptools protocol, taught the verbs LIST and SCAN, and a time limit for request heads.
+"""uvicorn's httptools protocol, extended with the methods LIST and SCAN and with time limits.
 
 llhttp knows a fixed set of methods and answers 400 to LIST and SCAN, which hvac and the Vault clients send. The request
-line is therefore rewritten to GET before the parser sees it, and the real method is put into the ASGI scope. Only a
-method at the very start of a message is touched: the stream is cut at every place that looks like one, and the parser
-itself says (by its callbacks) whether a message had just ended there.
+line is therefore rewritten to GET before the parser sees it, and the real method is restored afterwards. Only a method
+at the very start of a message is rewritten. To find those, the stream is split before every possible match, and the
+parser's callbacks show whether a message has just ended there.
 """
 
 from __future__ import annotations
@@ -34,25 +34,26 @@ _VERBS = (b"LIST ", b"SCAN ")
 _STARTS = frozenset(verb[:length] for verb in _VERBS for length in range(1, 5))
 _START_ENDS = frozenset(start[-1] for start in _STARTS)
 _HIGH = re.compile(rb"[\x80-\xff]")
-_STUCK = 5.0  # seconds without taking anything after which a connection gives way when there are too many
+_STUCK = 5.0  # A connection without progress for this long may be evicted when there are too many.
 _MAX_HEAD = 65_536  # bytes of request line and headers
 _LARGE_HEAD = "request head too large"
-_MAX_TRAILERS = 65_536  # bytes after the last piece of a body in chunks, or between two pieces
-_AT_ONCE = 8  # requests that are taken from one packet; a packet has room for thousands
+_MAX_TRAILERS = 65_536  # bytes between two chunks of a body, or after the last one
+_AT_ONCE = 8  # Requests parsed at a time. One packet can hold thousands.
 _HEAD_END = b"\r\n\r\n"
 
 
 class ApiProtocol(HttpToolsProtocol):
-    """One client connection. `head_timeout`: seconds for the request line and headers to arrive (0: no limit);
-    `write_timeout`: seconds that the client may take nothing of an answer.
+    """One client connection.
 
-    `application` answers calls whose bodies are whole; what it streams goes through uvicorn's ASGI cycle.
+    `head_timeout` is the time in seconds for the request line and headers to arrive. `write_timeout` is how long the
+    client may leave a response unread. For both, 0 means no limit. Complete requests go directly to `application`, and
+    streamed ones go through uvicorn's ASGI cycle.
     """
 
     head_timeout: float = 10.0
     write_timeout: float = 0.0
     application: Application
-    released: Callable[[], None] = staticmethod(lambda: None)  # called when the connection is gone
+    released: Callable[[], None] = staticmethod(lambda: None)  # called when the connection closes
 
     def __init__(
         self,
@@ -62,40 +63,41 @@ class ApiProtocol(HttpToolsProtocol):
         _loop: asyncio.AbstractEventLoop | None = None,
     ) -> None:
         super().__init__(config, server_state, app_state, _loop)
-        self._between = True  # no message has begun: the next byte is the first of a request line
+        self._between = True  # No message has begun, so the next byte starts a request line.
         self._in_head = False
         self._head_bytes = 0
-        self._piece = 0  # bytes that the parser was given last
-        self._seen = 0  # ... and since this head began, with all of the piece in which it did
-        self._begun = 0  # heads that have begun
-        self._body_left = 0  # bytes of a body with Content-Length that are still to come
-        self._outside = 0  # bytes since the last piece of a body in chunks
-        self._held = b""  # the beginning of what may become LIST or SCAN
-        self._kept = b""  # requests that wait until those before them are answered
+        self._piece = 0  # size of the last chunk given to the parser
+        self._seen = 0  # bytes parsed since the start of the chunk in which this head began
+        self._begun = 0  # number of heads so far
+        self._body_left = 0  # remaining bytes of a body with Content-Length
+        self._outside = 0  # bytes since the last chunk of a chunked body
+        self._held = b""  # bytes that may be the start of LIST or SCAN
+        self._kept = b""  # pipelined requests that wait for earlier responses
         self._verb = ""  # the real method of the message that was rewritten
         self._head_timer: asyncio.TimerHandle | None = None
         self._body_timer: asyncio.TimerHandle | None = None
         self._write_timer: asyncio.TimerHandle | None = None
-        self._exchange: Exchange | None = None  # the one whose body is being gathered
-        self._running: Exchange | None = None  # the one that the application was asked last
-        self._behind: Any = None  # what came before it, to be answered first
+        self._exchange: Exchange | None = None  # the request whose body is being collected
+        self._running: Exchange | None = None  # the request that was last passed to the application
+        self._behind: Any = None  # the earlier request that must be answered first
         self._made = 0.0
-        self._active = 0.0  # loop time of the last piece that came, or answer that left
+        self._active = 0.0  # loop time of the last received data or sent response
         self._gives_way = False
-        self._idle_since: float | None = None  # loop time; None while a request is under way
-        self._stuck_since: float | None = None  # since when the client takes no more of an answer
+        self._idle_since: float | None = None  # loop time, or None during a request
+        self._stuck_since: float | None = None  # loop time at which the client stopped reading a response
 
     @property
     def arriving(self) -> bool:
-        """Whether a request has been announced but its body is not complete."""
+        """Return whether a request's head has arrived but its body is incomplete."""
         return self._exchange is not None and not self._exchange.response_complete
 
     @property
     def waiting(self) -> tuple[bool, float] | None:
-        """Whether there has been a request, and since when there has been none; None while one is under way.
+        """Return whether the connection has had a request and since when it is idle, or None if a request is in
+        progress.
 
-        Who has taken nothing of an answer for a while, or sent nothing of a request that it has begun, counts as one that asks for
-        nothing; also when the connection is to be closed after that answer.
+        A client that has stopped reading a response, or stopped sending a request, counts as idle after a while. This
+        also applies if the connection is due to close after that response.
         """
         if self._gives_way:
             return None
@@ -110,7 +112,10 @@ class ApiProtocol(HttpToolsProtocol):
         return None if self._idle_since is None else (True, self._idle_since)
 
     def give_way(self) -> None:
-        """End at once, and free the place: with TLS a close would wait for the other side, with the descriptor held."""
+        """Abort the connection and free its slot.
+
+        A normal TLS close would hold the descriptor while it waits for the peer.
+        """
         self._gives_way = True
         self.released()
         self.transport.abort()
@@ -121,7 +126,7 @@ class ApiProtocol(HttpToolsProtocol):
         self._start_head_timer()
 
     def discard(self) -> None:
-        """The connection never came to be. The parser knows this object: only the garbage collector could part them."""
+        """Clean up after a connection that never opened, by breaking the reference cycle with the parser."""
         self.parser = None  # type: ignore[assignment]
 
     def connection_lost(self, exc: Exception | None) -> None:
@@ -143,9 +148,9 @@ class ApiProtocol(HttpToolsProtocol):
         super().connection_lost(exc)
 
     def data_received(self, data: bytes) -> None:
-        """Feed the parser; of many requests in one packet a few at a time."""
+        """Feed the parser. If a packet holds many requests, parse only a few at a time."""
         self._active = self.loop.time()
-        if self._kept:  # reading has been paused, but this was on its way
+        if self._kept:  # Reading is paused, but this data was already in transit.
             self._kept += data
             return
         while data.count(_HEAD_END, self._body_left) > _AT_ONCE:
@@ -162,10 +167,10 @@ class ApiProtocol(HttpToolsProtocol):
         self._take(data)
 
     def _take(self, data: bytes) -> None:
-        """Feed the parser, with every LIST and SCAN that begins a message replaced by GET."""
+        """Feed the parser, replacing each LIST or SCAN at the start of a message with GET."""
         if self._held:
             data, self._held = self._held + data, b""
-        # Nothing can begin inside a body whose length is known: large uploads go straight through.
+        # No message can begin inside a body of known length, so large uploads are not searched.
         if self._body_left >= len(data):
             self._parse(data)
             return
@@ -185,7 +190,7 @@ class ApiProtocol(HttpToolsProtocol):
             if self.parser is None or self.transport.is_closing():
                 return
         rest = data[position:] if position else data
-        if rest and rest[-1] not in _START_ENDS:  # nearly always
+        if rest and rest[-1] not in _START_ENDS:  # the common case
             self._feed(rest)
         else:
             self._feed_tail(rest)
@@ -199,7 +204,7 @@ class ApiProtocol(HttpToolsProtocol):
             if self._body_timer is None and (self._exchange is not None or self._answered_early()):
                 self._start_body_timer()
             return
-        if was_in_head and begun == self._begun:  # no other head, which began somewhere in this piece
+        if was_in_head and begun == self._begun:  # No new head began in this chunk.
             self._head_bytes += len(data)
         if self._head_bytes > _MAX_HEAD or self._large_head():
             self.send_400_response(_LARGE_HEAD)
@@ -207,7 +212,7 @@ class ApiProtocol(HttpToolsProtocol):
             self._start_head_timer()
 
     def _feed_tail(self, data: bytes) -> None:
-        """Feed the last piece, but hold back its end when that may be the beginning of a LIST or SCAN."""
+        """Feed the last chunk, but hold back its end if that may be the start of LIST or SCAN."""
         position = 0
         for length in range(min(4, len(data)), 0, -1):
             if data[-length:] in _STARTS:
@@ -239,13 +244,13 @@ class ApiProtocol(HttpToolsProtocol):
         except httptools.HttpParserUpgrade as upgrade:
             head = head_without(self.headers, self.parser.get_http_version())
             self.parser = httptools.HttpRequestParser(Resumed(self))
-            self.parser.set_dangerous_leniencies(lenient_data_after_close=True)  # as uvicorn's own
+            self.parser.set_dangerous_leniencies(lenient_data_after_close=True)  # as in uvicorn's parser
             self._parse(head + data[upgrade.args[0] :])
         except httptools.HttpParserError:
             self.send_400_response("Invalid HTTP request received.")
 
     def _end_body(self, status: int, text: str) -> None:
-        """Give up a body that does not end; what is to be answered is answered first."""
+        """Give up on a body that does not end. Pending responses are sent first."""
         exchange = self._exchange
         if exchange is None:
             self.transport.close()
@@ -255,7 +260,7 @@ class ApiProtocol(HttpToolsProtocol):
             exchange.refuse(ApiError(status, text))
 
     def _answered_early(self) -> bool:
-        """Whether the answer to a request has left before its body was complete."""
+        """Return whether the response was sent before the request's body was complete."""
         return self.cycle is not None and self.cycle.response_complete
 
     # parser callbacks
@@ -272,29 +277,29 @@ class ApiProtocol(HttpToolsProtocol):
         self.url += url
 
     def on_header(self, name: bytes, value: bytes) -> None:
-        if self._in_head:  # trailers mean nothing here
+        if self._in_head:  # Trailers are ignored.
             name = name.lower()
             if name == b"expect" and value.lower() == b"100-continue":
                 self.expect_100_continue = True
             self.headers.append((name, value))
 
     def _large_head(self) -> bool:
-        """Whether what the parser has found in this head is too much."""
-        if self._seen <= _MAX_HEAD:  # nearly always
+        """Return whether the parsed request line and headers exceed the size limit."""
+        if self._seen <= _MAX_HEAD:  # the common case
             return False
         return len(self.url) + sum(len(name) + len(value) for name, value in self.headers) > _MAX_HEAD
 
     def on_headers_complete(self) -> None:
         self._in_head = False
-        if self._seen > _MAX_HEAD and self._large_head():  # it came in one piece
-            raise ValueError(_LARGE_HEAD)  # ends the parser
-        self._outside = 0  # what came in the same piece before this body were other messages
+        if self._seen > _MAX_HEAD and self._large_head():  # The head came in one chunk.
+            raise ValueError(_LARGE_HEAD)  # This stops the parser.
+        self._outside = 0  # Earlier bytes of this chunk belonged to other messages.
         if self._head_timer is not None:
             self._stop_head_timer()
         method, self._verb = self._verb or self.parser.get_method().decode("ascii"), ""
         encoded, query = _target(self.url)
         path = unquote(encoded) if "%" in encoded else encoded
-        headers = dict(self.headers[::-1])  # of a repeated header the first counts, as in Go
+        headers = dict(self.headers[::-1])  # The first of repeated headers counts, as in Go.
         if self.application.context.proxies is not None:
             headers = self.application.context.proxies.headers(self.headers)
         length = headers.get(b"content-length")
@@ -327,10 +332,10 @@ class ApiProtocol(HttpToolsProtocol):
 
     def _begin_stream(self, method: str) -> None:
         url, headers, expect = self.url, self.headers, self.expect_100_continue
-        super().on_message_begin()  # makes the scope, which nothing else needs
+        super().on_message_begin()  # This creates the ASGI scope, which only streams need.
         self.url, self.headers[:], self.expect_100_continue = url, headers, expect
         super().on_headers_complete()
-        # The task that runs the application has been created but has not started: it sees these changes.
+        # The application's task has been created but has not started, so it sees these changes.
         self.cycle.__class__ = ApiCycle
         self.cycle.common_headers = self.application.common_headers  # type: ignore[attr-defined]
         self.scope["method"] = method
@@ -345,7 +350,7 @@ class ApiProtocol(HttpToolsProtocol):
             super().on_body(body)
 
     def on_message_complete(self) -> None:
-        if self.parser.should_upgrade():  # only the head is: `_parse` goes on
+        if self.parser.should_upgrade():  # Only the head is complete. `_parse` continues with the body.
             return
         self._between = True
         self._body_left = 0
@@ -357,7 +362,7 @@ class ApiProtocol(HttpToolsProtocol):
             self._rest_if_idle()
             return
         behind, self._behind = self._behind, None
-        if exchange.response_complete:  # refused before; the client has had its say
+        if exchange.response_complete:  # It was refused earlier, and the client has now finished sending.
             self.transport.close()
             return
         if behind is None or behind.response_complete:
@@ -376,7 +381,7 @@ class ApiProtocol(HttpToolsProtocol):
         self.tasks.add(task)
 
     def send_400_response(self, msg: str) -> None:
-        """Answer what is not HTTP, or too large a head."""
+        """Send a 400 response for invalid HTTP or an oversized head, and close the connection."""
         body = (_LARGE_HEAD if self._large_head() else msg).encode()
         head = b"content-type: text/plain; charset=utf-8\r\ncontent-length: %d\r\nconnection: close\r\n\r\n" % len(body)
         common = self.application.common_headers[400]
@@ -399,15 +404,15 @@ class ApiProtocol(HttpToolsProtocol):
         waiting = self._exchange
         if waiting is not None and not waiting.response_complete:
             waiting.turn()
-            if waiting.response_complete:  # refused already; this has been called again for it
+            if waiting.response_complete:  # It was refused, which called this method again.
                 return
-        if not self._between:  # answered before the body was complete
+        if not self._between:  # The response was sent before the body was complete.
             self._stop_body_timer()
             self._start_body_timer()
         self._rest_if_idle()
 
     def _read_on(self) -> None:
-        """All requests but one that were read are answered."""
+        """Resume parsing, now that at most one parsed request is unanswered."""
         data, self._kept = self._kept, b""
         if data:
             self.data_received(data)
@@ -415,8 +420,9 @@ class ApiProtocol(HttpToolsProtocol):
             self.flow.resume_reading()
 
     def _rest_if_idle(self) -> None:
-        """Begin to count idle time, unless a request is under way or the timer for heads runs."""
-        # One timer a connection, not one a request: it looks how long nothing has happened, and waits on.
+        """Start counting idle time, unless a request is in progress."""
+        # Each connection has one timer instead of one for each request. When it fires early, it waits for the remaining
+        # time.
         if self.cycle is None or not self.cycle.response_complete:
             return
         self._idle_since = self.loop.time()
@@ -461,18 +467,18 @@ class ApiProtocol(HttpToolsProtocol):
         self._body_timer = None
         if not self._between and not self.transport.is_closing():
             self._end_body(408, "the request body did not arrive in time")
-            if not self.transport.is_closing():  # refused, but others are to be answered first
+            if not self.transport.is_closing():  # The request was refused, but earlier responses come first.
                 self._start_body_timer()
 
     def pause_writing(self) -> None:
-        """More of an answer waits than the transport would hold."""
+        """Start the write timeout when the transport's buffer is full."""
         super().pause_writing()
         self._stuck_since = self.loop.time()
         if self.write_timeout > 0:
             self._write_timer = self.loop.call_later(self.write_timeout, self.transport.abort)
 
     def resume_writing(self) -> None:
-        """The client has taken most of it."""
+        """Stop the write timeout when the client has read most of the buffer."""
         self._stuck_since = None
         self._stop_write_timer()
         super().resume_writing()
@@ -498,13 +504,13 @@ class ApiProtocol(HttpToolsProtocol):
 
 
 def _escaped(data: bytes) -> bytes:
-    """Raw UTF-8 in a request line as the parser takes it, which is stricter than Go's."""
+    """Percent-encode raw UTF-8 in the request line, because this parser is stricter than Go's."""
     line, end, rest = data.partition(b"\n")
     return _HIGH.sub(lambda match: b"%%%02X" % match[0][0], line) + end + rest
 
 
 def _target(url: bytes) -> tuple[str, bytes]:
-    """Path and query of a request target, both still encoded. Raises ValueError for one that is not ASCII."""
+    """Return the path and query of a request target, both still encoded. Raise ValueError if the path is not ASCII."""
     if url[:1] != b"/" or b"#" in url:
         parsed = httptools.parse_url(url)
         raw, query = parsed.path or b"", parsed.query or b""
@@ -514,6 +520,6 @@ def _target(url: bytes) -> tuple[str, bytes]:
 
 
 def protocol_class(listener: Listener, application: Application) -> type[ApiProtocol]:
-    """An `ApiProtocol` with the time limits of `listener`."""
+    """Return a subclass of `ApiProtocol` with the time limits of `listener`."""
     limits = {"head_timeout": listener.http_read_header_timeout, "write_timeout": listener.http_write_timeout}
     return type("ListenerProtocol", (ApiProtocol,), {**limits, "application": application})

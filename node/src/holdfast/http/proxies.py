@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""X-Forwarded-For: which address a request counts as coming from, and which requests are refused for it, as in OpenBao."""
+"""Handling of X-Forwarded-For as in OpenBao: it determines the client's address, or causes the request to be refused."""
 
 from __future__ import annotations
 
@@ -16,7 +16,10 @@ _HEADER = b"x-forwarded-for"
 
 @dataclass(frozen=True, slots=True)
 class Proxies:
-    """Who may say for whom a request is. `hop_skips`: how many of the last addresses in the header are proxies too."""
+    """The proxies that may send X-Forwarded-For.
+
+    `hop_skips` is the number of trailing addresses in it that are proxies too.
+    """
 
     authorized: tuple[Network, ...]
     hop_skips: int = 0
@@ -24,7 +27,10 @@ class Proxies:
     reject_not_authorized: bool = False
 
     def headers(self, received: Iterable[tuple[bytes, bytes]]) -> dict[bytes, bytes]:
-        """Headers as a request has them, where the first of a name counts, but with every value of this one."""
+        """Return the headers by name.
+
+        The first of repeated headers counts, except that all X-Forwarded-For values are joined.
+        """
         received = list(received)
         found = dict(received[::-1])
         if _HEADER in found:
@@ -32,7 +38,7 @@ class Proxies:
         return found
 
     def check(self, request: Request) -> None:
-        """Put the client's address into `request.remote_addr`. Raises ApiError 400."""
+        """Set `request.remote_addr` to the client's address. Raise ApiError 400 if the settings reject the request."""
         value = request.headers.get(_HEADER)
         if value is None:
             if self.reject_not_present:
@@ -55,5 +61,5 @@ class Proxies:
 
     def _trusts(self, text: str) -> bool:
         address = ipaddress.ip_address(text.partition("%")[0])
-        address = getattr(address, "ipv4_mapped", None) or address  # of an IPv4 client on a socket for both
+        address = getattr(address, "ipv4_mapped", None) or address  # an IPv4 client on a dual-stack socket
         return any(address in network for network in self.authorized)

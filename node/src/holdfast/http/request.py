@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""From an HTTP request to `core.request.Request`: path, verb, token, namespace, body (reference/api.md: HTTP contract)."""
+"""Parsing of an HTTP request's path, method, token, namespace and body (reference/api.md: HTTP contract)."""
 
 from __future__ import annotations
 
@@ -33,15 +33,15 @@ _RESERVED = ("list", "scan", "help")
 
 
 def request_id() -> str:
-    """A random UUID (version 4); a third of the cost of uuid.uuid4(), on the path of every request."""
+    """Return a random version 4 UUID. Every request needs one, and this costs a third of uuid.uuid4()."""
     text = urandom(16).hex()
     return f"{text[:8]}-{text[8:12]}-4{text[13:16]}-a{text[17:20]}-{text[20:]}"
 
 
 def prepare(request: Request) -> None:
-    """Read what the head of a request says; `request.path` is the whole path of the URL and loses its "/v1/".
+    """Parse the request's head, and remove "/v1/" from `request.path`.
 
-    Raises Redirect for a path in another than its clean form, and ApiError for what cannot be served.
+    Raise Redirect if the path is not in its clean form, and ApiError if the request is invalid.
     """
     path = request.path
     if not request.forwarded:
@@ -64,9 +64,10 @@ def prepare(request: Request) -> None:
 
 
 def _check_path(path: str, encoded: str, request: Request) -> None:
-    """Refuse a path outside the API, and redirect unclean paths to their clean form, as Go's server does.
+    """Refuse a path outside the API, and redirect an unclean path to its clean form, as Go's server does.
 
-    What the client has encoded is part of a name: it is never resolved, for that would be another secret.
+    Percent-encoded dots and slashes are part of a name. They are never resolved, because the result would name another
+    secret.
     """
     if "%" in encoded and _NO_ESCAPE.search(encoded):
         raise ApiError(400, "the path has a % that is followed by no two hexadecimal digits")
@@ -85,7 +86,7 @@ def _check_path(path: str, encoded: str, request: Request) -> None:
 
 
 def _token(request: Request) -> str:
-    """`X-Vault-Token`, else `Authorization: Bearer …`, else ""."""
+    """Return the token from `X-Vault-Token` or else `Authorization: Bearer`, or ""."""
     headers = request.headers
     token = headers.get(b"x-vault-token")
     if token:
@@ -95,7 +96,9 @@ def _token(request: Request) -> str:
 
 
 def _of_query(request: Request) -> Operation:
-    """READ, or what `?help`, `?list=true` and `?scan=true` make of it; a value that is not a boolean is refused."""
+    """Return the operation of a GET with `?help`, `?list=true` or `?scan=true`, or else READ. Refuse a value that is
+    not a boolean.
+    """
     query = request.query_values()
     if query.get("help", [""])[0]:
         return Operation.HELP
@@ -113,7 +116,10 @@ def _of_query(request: Request) -> Operation:
 
 
 def _check_patch(request: Request) -> None:
-    """PATCH wants `application/merge-patch+json`: 400 without a type, 415 for another type (seen on OpenBao)."""
+    """Require the content type `application/merge-patch+json`.
+
+    As in OpenBao, no type gives 400 and another type gives 415.
+    """
     kind = request.headers.get(b"content-type", b"").partition(b";")[0].strip().lower()
     if not kind:
         raise ApiError(400, "mime: no media type")
@@ -123,7 +129,10 @@ def _check_patch(request: Request) -> None:
 
 
 def _is_form(request: Request) -> bool:
-    """As OpenBao: what begins as JSON is JSON, whatever its type says, which curl sets without being asked."""
+    """Return whether the body is a form.
+
+    As in OpenBao, a body that starts like JSON is JSON, since curl sets the form type by default.
+    """
     if request.body[:1] == b"{" or request.body[:LARGE].lstrip()[:1] in (b"", b"{", b"["):
         return False
     kind = request.headers.get(b"content-type", b"").partition(b";")[0]
@@ -131,7 +140,10 @@ def _is_form(request: Request) -> bool:
 
 
 async def decode(request: Request, limits: JsonLimits) -> dict[str, Any]:
-    """The data of a request: of its body, or of the query where it has none. Raises ApiError 400."""
+    """Return the request's data, from the body of a write and otherwise from the query.
+
+    Raise ApiError 400 if it is invalid.
+    """
     if request.operation in (Operation.UPDATE, Operation.PATCH):
         if request.route is not None and request.route.struct:
             return await typed(request.body, limits, request.route.struct, request.route.parameters)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""uvicorn inside our own loop: its protocol and connection bookkeeping, our sockets, certificates and graceful stop."""
+"""An HTTP listener that uses uvicorn's protocol on our own event loop, with our own sockets, TLS and graceful shutdown."""
 
 from __future__ import annotations
 
@@ -26,17 +26,17 @@ from holdfast.http.protocol import protocol_class
 from holdfast.http.tls import server_context
 from holdfast.telemetry.metrics import Family, Kind, gauge
 
-_TELL_EVERY = 60.0  # seconds between two log lines of a kind about connections that are not taken
-_POLL = 0.01  # seconds between two looks at what is still running at shutdown
+_TELL_EVERY = 60.0  # The minimum time between two similar warnings about rejected connections.
+_POLL = 0.01  # How often shutdown checks for running requests.
 _NO_STORE = (b"cache-control", b"no-store")
 
 
 class ListenError(Exception):
-    """The listener's address cannot be used. The text is one sentence."""
+    """The listener's address cannot be bound. The message is one sentence."""
 
 
 class HttpServer:
-    """One listener. `start` binds and accepts; `stop` finishes what is in flight."""
+    """One listener. `start` binds and accepts connections, and `stop` finishes the requests in progress."""
 
     def __init__(
         self,
@@ -47,13 +47,13 @@ class HttpServer:
     ) -> None:
         self.listener = listener
         self._app = app
-        self._places = places or ConnectionSlots()
+        self._slots = places or ConnectionSlots()
         self._logger = logger or logging.getLogger("holdfast.http")
         self._state = ServerState()
         self._acceptor: Acceptor | None = None
-        self._told: dict[str, float] = {}  # by kind of line
+        self._last_warning: dict[str, float] = {}  # time of the last warning of each kind
         self._ssl: ssl.SSLContext | None = None
-        self.certificate_end: float | None = None  # of what is served, in Unix seconds
+        self.certificate_end: float | None = None  # expiry of the served certificate, in Unix seconds
         self._clock: asyncio.TimerHandle | None = None
         self._common: Headers = (_NO_STORE, *app.context.extra_headers)
         if not listener.tls_disable:
@@ -61,12 +61,12 @@ class HttpServer:
 
     @property
     def port(self) -> int:
-        """The port in use (for a configured port 0, the one the system chose)."""
+        """Return the port in use. If port 0 is configured, this is the one that the system chose."""
         assert self._acceptor is not None
         return int(self._acceptor.sock.getsockname()[1])
 
     async def start(self) -> None:
-        """Bind and accept. Raises TlsError or ListenError."""
+        """Bind the socket and accept connections. Raise TlsError or ListenError on failure."""
         listener = self.listener
         self._ssl = None if listener.tls_disable else self._load_certificate()
         config = UvicornConfig(
@@ -89,25 +89,26 @@ class HttpServer:
 
         sock = _bind(listener.address)
         self._acceptor = Acceptor(
-            sock, connection, self._ssl, self._places, self._app.context.rounds, self._state.connections, self._tell
+            sock, connection, self._ssl, self._slots, self._app.context.rounds, self._state.connections, self._warn
         )
         self._acceptor.start()
 
-    def _tell(self, text: str, kind: str) -> None:
+    def _warn(self, text: str, kind: str) -> None:
         now = time.monotonic()
-        if kind not in self._told or now - self._told[kind] >= _TELL_EVERY:
-            self._told[kind] = now
+        if kind not in self._last_warning or now - self._last_warning[kind] >= _TELL_EVERY:
+            self._last_warning[kind] = now
             self._logger.warning(text)
 
     def reload(self, listener: Listener) -> None:
-        """Take up new certificate files, and of `listener` what needs no restart.
+        """Reload the certificate files, and apply the reloadable settings of `listener`.
 
-        Raises TlsError; the old certificate then stays in use.
+        Raise TlsError if the new files are unusable. The old certificate then stays in use.
         """
         self.listener = self.listener.taking_up(listener)
         self._app.context.without = self.listener.without
         if self._ssl is not None and self._acceptor is not None:
-            # A context keeps one certificate for each type of key: in the old one a new type would not replace the other.
+            # A context keeps one certificate for each key type. In the old context, a new type would not replace the
+            # previous one.
             self._ssl = self._load_certificate()
             self._acceptor.use(self._ssl)
 
@@ -119,11 +120,11 @@ class HttpServer:
 
     @property
     def load(self) -> tuple[int, int]:
-        """How many connections are open, and how many requests are being answered."""
+        """Return the numbers of open connections and of running requests."""
         return len(self._state.connections), len(self._state.tasks)
 
     async def stop(self, grace: float = 10.0) -> None:
-        """Accept nothing more, close idle connections, wait up to `grace` seconds for running requests."""
+        """Stop accepting, close idle connections, and wait up to `grace` seconds for running requests."""
         if self._acceptor is None:
             return
         self._acceptor.stop()
@@ -131,7 +132,7 @@ class HttpServer:
             connection.shutdown()
         loop = asyncio.get_running_loop()
         deadline = loop.time() + grace
-        while (late := self._under_way()) and loop.time() < deadline:
+        while (late := self._in_progress()) and loop.time() < deadline:
             await asyncio.sleep(_POLL)
         for task in list(self._state.tasks):
             task.cancel()
@@ -143,13 +144,13 @@ class HttpServer:
             self._clock.cancel()
         self._acceptor = None
 
-    def _under_way(self) -> int:
-        """How many requests are being answered or still arriving."""
+    def _in_progress(self) -> int:
+        """Return the number of requests that are running or still arriving."""
         arriving = sum(1 for connection in self._state.connections if getattr(connection, "arriving", False))
         return len(self._state.tasks) + arriving
 
     def _tick(self) -> None:
-        """Refresh the headers that every answer carries (Date has a resolution of one second)."""
+        """Refresh the common response headers. The Date header has a resolution of one second."""
         date = formatdate(time.time(), usegmt=True).encode("ascii")
         common = ((b"date", date), *self._common)
         self._app.common_headers = CommonHeaders(common, self.listener.custom_response_headers)
@@ -157,14 +158,14 @@ class HttpServer:
 
 
 def figures(servers: Sequence[HttpServer], cluster: str) -> Iterator[Family]:
-    """The metrics of the listeners of a server."""
+    """Yield the metrics of a server's listeners."""
     loads = [server.load for server in servers]
     yield gauge("holdfast.listener.connections", "Connections of clients.", sum(load[0] for load in loads))
     running = sum(load[1] for load in loads)
     yield gauge("vault.core.in_flight_requests", "Requests that are being answered.", running, cluster=cluster)
     ends = [({"listener": _name(s.listener)}, s.certificate_end) for s in servers if s.certificate_end is not None]
     if ends:
-        text = "When the first certificate ends of the chain that a listener serves."
+        text = "The earliest expiry time in a listener's certificate chain."
         yield Family("holdfast.listener.certificate_expiry_timestamp_seconds", Kind.GAUGE, text, ends)
 
 

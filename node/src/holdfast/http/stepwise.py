@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A JSON decoder that works in steps: Python's own holds the interpreter, and with it the server, until its end.
+"""A JSON decoder that works in steps. Python's own decoder would block the whole server until it finishes.
 
-Stretches without strings, and strings, are handed to the decoder in C, a piece at a time.
+Strings, and runs of values without strings, are passed to the C decoder one chunk at a time.
 """
 
 from __future__ import annotations
@@ -17,8 +17,8 @@ from holdfast.http.complexity import STRING, STRING_PIECE
 from holdfast.logical import numbers
 
 _PIECE = 16 * 1024
-_MAX_DIGITS = 4_300  # Python's own limit for whole numbers
-MAX_SPACE = 1_048_576  # bytes of white space in one place
+_MAX_DIGITS = 4_300  # Python's own limit for integers
+MAX_SPACE = 1_048_576  # bytes of consecutive whitespace
 _SPACE = re.compile(rb"[ \t\n\r]*+")
 _SCALAR = re.compile(rb'[^\[\]{}",:\s]++')
 _DELTA = [0] * 256
@@ -29,7 +29,7 @@ Steps = Generator[None, None, Any]
 
 
 class JsonSyntaxError(ValueError):
-    """No JSON; `position` is the byte where that shows."""
+    """The document is not valid JSON. `position` is the offset of the error in bytes."""
 
     def __init__(self, position: int) -> None:
         super().__init__(position)
@@ -37,7 +37,7 @@ class JsonSyntaxError(ValueError):
 
 
 def decode(body: bytes) -> Steps:
-    """Return the value in `body`, resting after every few milliseconds. Raises Syntax, or ValueError with a sentence."""
+    """Return the value in `body`, yielding every few milliseconds. Raise JsonSyntaxError, or ValueError with a message."""
     parser = _Parser(body)
     value = yield from parser.value()
     if parser.peek():
@@ -49,10 +49,10 @@ class _Parser:
     def __init__(self, body: bytes) -> None:
         self.body = body
         self.position = 0
-        self._look_from = 0  # where the next look for a stretch of whole values is worth its time
+        self._look_from = 0  # Searching for a run of values before this offset is not worthwhile.
 
     def peek(self) -> bytes:
-        """The next byte that is not white space; b"" at the end."""
+        """Skip whitespace and return the next byte, or b"" at the end."""
         end = self.position + MAX_SPACE
         self.position = _SPACE.match(self.body, self.position, end).end()  # type: ignore[union-attr]
         if self.position == end:
@@ -65,7 +65,7 @@ class _Parser:
         self.position += 1
 
     def value(self) -> Steps:
-        """Any value. Nesting is limited before (complexity.MAX_DEPTH), so recursion is."""
+        """Parse any value. The recursion is bounded, because complexity.MAX_DEPTH has been checked before."""
         first = self.peek()
         if first == b'"':
             return (yield from self._string())
@@ -89,7 +89,9 @@ class _Parser:
         return value
 
     def _stretch(self) -> bytes:
-        """Whole values of the present array up to a comma, without any string; b"" when there is none near."""
+        """Return a run of complete values of the current array that has no strings and ends before a comma, or b"" if
+        none is near.
+        """
         start = self.position
         if start < self._look_from:
             return b""
@@ -114,7 +116,7 @@ class _Parser:
         while True:
             while stretch := self._stretch():
                 values += self._plain(b"[" + stretch + b"]", 1)
-                self.position += 1  # the comma behind it
+                self.position += 1  # Skip the comma.
                 yield
             values.append((yield from self.value()))
             if self.peek() == b"]":
@@ -164,16 +166,16 @@ class _Parser:
                 if len(pieces) == 1:
                     return pieces[0]
                 joined = "".join(pieces)
-                yield  # to copy megabytes takes its time
+                yield  # Copying megabytes takes time.
                 return joined
-            if reached == self.position:  # the end of the document, or no escape
+            if reached == self.position:  # The document ends here, or has an invalid escape.
                 raise JsonSyntaxError(reached)
             self.position = reached
             yield
 
 
 def _mend(pieces: list[str]) -> None:
-    """Of the pieces of a string: a pair of surrogates that was cut apart becomes one character again."""
+    """Rejoin surrogate pairs that were split between two chunks of a string."""
     for index in range(len(pieces) - 1):
         before, after = pieces[index][-1:], pieces[index + 1][:1]
         if "\ud800" <= before <= "\udbff" and "\udc00" <= after <= "\udfff":

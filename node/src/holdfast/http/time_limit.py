@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A time limit for every request that costs next to nothing: one timer looks after all (asyncio.timeout arms one each)."""
+"""A cheap time limit for requests. One timer serves all of them, whereas asyncio.timeout sets one for each."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from collections.abc import Awaitable
 from typing import Any, TypeVar
 
 T = TypeVar("T")
-_SPARE = 1000  # jobs that are over, and not worth a clean-up
+_SPARE = 1000  # The number of finished jobs that may accumulate before a cleanup.
 
 
 class _Job:
@@ -17,7 +17,7 @@ class _Job:
 
     def __init__(self, due: float, task: asyncio.Task[Any] | None) -> None:
         self.due = due
-        self.task = task  # None once it is over
+        self.task = task  # None once the job has finished
         self.expired = False
 
 
@@ -26,16 +26,16 @@ class TimeLimit:
 
     def __init__(self, limit: float) -> None:
         self.limit = limit
-        self._jobs: deque[_Job] = deque()  # the limit is the same for all: oldest first
+        self._jobs: deque[_Job] = deque()  # Oldest first, since all have the same limit.
         self._full = _SPARE
         self._timer: asyncio.TimerHandle | None = None
 
     def __len__(self) -> int:
-        """How many jobs are remembered."""
+        """Return the number of tracked jobs."""
         return len(self._jobs)
 
     async def run(self, work: Awaitable[T]) -> T:
-        """The result of `work`. Raises TimeoutError when it took too long; it is cancelled then."""
+        """Return the result of `work`. If it takes too long, cancel it and raise TimeoutError."""
         if not self.limit:
             return await work
         job = self._begin()
@@ -53,7 +53,7 @@ class TimeLimit:
         jobs, loop = self._jobs, asyncio.get_running_loop()
         while jobs and jobs[0].task is None:
             jobs.popleft()
-        if len(jobs) >= self._full:  # behind one that takes long are all that came later
+        if len(jobs) >= self._full:  # One slow job keeps all later finished ones in the queue.
             self._jobs = jobs = deque(job for job in jobs if job.task is not None)
             self._full = 2 * len(jobs) + _SPARE
         job = _Job(loop.time() + self.limit, asyncio.current_task(loop))

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The TLS side of a listener: a server context that can take new certificates while it serves (SIGHUP)."""
+"""The TLS context of a listener, and explanations of handshake errors."""
 
 from __future__ import annotations
 
@@ -21,22 +21,24 @@ _OF_TLS13 = ("TLS_AES_128_GCM_SHA256", "TLS_AES_256_GCM_SHA384", "TLS_CHACHA20_P
 
 
 class TlsError(Exception):
-    """Certificate, key or CA cannot be used. The text is one sentence."""
+    """The certificate, key or CA cannot be used. The message is one sentence."""
 
 
 connection: ContextVar[socket.socket] = ContextVar("connection")
-"""What the present task makes a TLS connection of, so that a handshake which fails can end in an answer."""
+"""The socket of the current task's TLS handshake, so that a failed handshake can still send a response."""
 
 _PLAIN = b"HTTP/1.0 400 Bad Request\r\n\r\nClient sent an HTTP request to an HTTPS server.\n"
 
 
 class _Handshake(ssl.SSLObject):
-    """asyncio and uvloop close a connection whose handshake fails, and keep the alert that says why. Here it is sent."""
+    """An SSLObject that sends the alert of a failed handshake. asyncio and uvloop would close the connection without
+    it.
+    """
 
     outgoing: ssl.MemoryBIO
 
     def do_handshake(self) -> None:
-        """As its parent."""
+        """Run the handshake. If it fails, send the alert, or an HTTP error to a client that speaks plain HTTP."""
         try:
             super().do_handshake()
         except (ssl.SSLWantReadError, ssl.SSLWantWriteError):
@@ -52,7 +54,7 @@ class _Context(ssl.SSLContext):
     sslobject_class = _Handshake
 
     def wrap_bio(self, incoming: ssl.MemoryBIO, outgoing: ssl.MemoryBIO, *args: Any, **kwargs: Any) -> ssl.SSLObject:
-        """As its parent."""
+        """Create the SSLObject, and give it access to its outgoing buffer."""
         made = super().wrap_bio(incoming, outgoing, *args, **kwargs)
         assert isinstance(made, _Handshake)
         made.outgoing = outgoing
@@ -60,7 +62,7 @@ class _Context(ssl.SSLContext):
 
 
 def server_context(listener: Listener) -> ssl.SSLContext:
-    """A context with the listener's certificate, TLS 1.3 unless configured lower, and client verification if wanted."""
+    """Return a TLS context with the listener's certificate, protocol versions and client verification."""
     context = _Context(ssl.PROTOCOL_TLS_SERVER)
     context.minimum_version = _VERSIONS[listener.tls_min_version]
     context.maximum_version = _VERSIONS[listener.tls_max_version]
@@ -73,7 +75,8 @@ def server_context(listener: Listener) -> ssl.SSLContext:
             context.load_verify_locations(cafile=listener.tls_client_ca_file)
         except (OSError, ssl.SSLError) as error:
             raise TlsError(f"cannot use tls_client_ca_file {listener.tls_client_ca_file}: {_reason(error)}") from None
-        context.verify_flags |= ssl.VERIFY_X509_PARTIAL_CHAIN  # any certificate of the file is an anchor, as in Go
+        # As in Go, any certificate in the file is a trust anchor.
+        context.verify_flags |= ssl.VERIFY_X509_PARTIAL_CHAIN
         wanted = listener.tls_require_and_verify_client_cert
         context.verify_mode = ssl.CERT_REQUIRED if wanted else ssl.CERT_OPTIONAL
     return context
@@ -87,14 +90,14 @@ _HINTS = {
 
 
 def explained(error: ssl.SSLError) -> str:
-    """Why a client's handshake has failed."""
+    """Return the reason why a client's handshake failed."""
     return _HINTS.get(error.reason or "") or getattr(error, "verify_message", "") or _reason(error)
 
 
 def cipher_names(text: str) -> str:
-    """Go's names of cipher suites, with commas between them, as OpenSSL's, with colons; those of TLS 1.3 are left out.
+    """Convert a comma-separated list of Go's cipher suite names into OpenSSL's format. TLS 1.3 suites are left out.
 
-    Raises ValueError for one that OpenSSL does not have.
+    Raise ValueError for a suite that OpenSSL does not have.
     """
     found = []
     for name in filter(None, (part.strip() for part in text.split(","))):

@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Requests that ask for another protocol, as `curl --http2` does, are answered in this one (RFC 9110 §7.8).
+"""Support for ignoring protocol upgrades, such as that of `curl --http2` (RFC 9110 §7.8).
 
-httptools takes them, and CONNECT, for requests without a body, and the body for the next request: a stranger could put one of
-his own in front of what a proxy sends for others on one connection. So another parser reads such a message from the end of its
-head on.
+httptools treats upgrade and CONNECT requests as having no body, and would parse the body as the next request. An
+attacker could use that to smuggle a request into a proxy's connection. A new parser therefore reads such a message from
+the end of its head.
 """
 
 from __future__ import annotations
@@ -14,13 +14,13 @@ _FRAMING = (b"content-length", b"transfer-encoding", b"connection")
 
 
 def head_without(headers: list[tuple[bytes, bytes]], version: str) -> bytes:
-    """The head of a request with the same length and the same end, that asks for no other protocol. Names are in lower case."""
+    """Return a request head with the same framing headers but no upgrade. The header names must be in lower case."""
     lines = [b"%b: %b\r\n" % (name, value) for name, value in headers if name in _FRAMING]
     return b"POST / HTTP/%b\r\n%b\r\n" % (version.encode("ascii"), b"".join(lines))
 
 
 class Resumed:
-    """What a parser tells the protocol when it is given a message whose head the protocol knows already."""
+    """Parser callbacks that skip the first head, which the protocol has already seen, and pass on everything after it."""
 
     def __init__(self, protocol: Any) -> None:
         self._protocol = protocol

@@ -131,7 +131,7 @@ class FakePipeline(Pipeline):
             if self.core.restorer is None or "raft/snapshot" not in route.path:
                 return answer
         assert request.operation is not None
-        return await self._act(request, route, request.operation)
+        return await self._handle(request, route)
 
 
 @dataclass

@@ -66,7 +66,7 @@ async def serve(pipeline: Any, total: int, context: ssl.SSLContext | None = None
 async def given_back(server: HttpServer) -> None:
     """Wait until no place is taken."""
     async with asyncio.timeout(5):
-        while server._places.taken:
+        while server._slots.taken:
             await asyncio.sleep(0.01)
 
 
@@ -193,7 +193,7 @@ async def test_who_does_not_take_its_last_answer_gives_way(running: Any, monkeyp
             while not any(connection.transport.is_closing() for connection in server._state.connections):
                 await asyncio.sleep(0.01)
         await asyncio.sleep(0.4)
-        assert server._places.taken == 1
+        assert server._slots.taken == 1
         running.core.answer = lambda request: Response(data={"ok": 1})
         reader, writer = await asyncio.open_connection("127.0.0.1", server.port)
         writer.write(_GET)
@@ -209,7 +209,7 @@ async def test_a_flood_at_one_listener_is_no_matter_of_another(running: Any) -> 
     running.core.answer = lambda request: Response(data={"ok": 1})
     flooded = await serve(running.context.pipeline, 4)
     listener = Listener(address=("127.0.0.1", 0), tls_disable=True)
-    quiet = HttpServer(Application(Context(running.context.pipeline)), listener, places=flooded._places)
+    quiet = HttpServer(Application(Context(running.context.pipeline)), listener, places=flooded._slots)
     await quiet.start()
     opened = []
 
@@ -222,7 +222,7 @@ async def test_a_flood_at_one_listener_is_no_matter_of_another(running: Any) -> 
             opened.append(await asyncio.open_connection("127.0.0.1", server.port))
             await ask(*opened[-1])
         await ask(*opened[4])
-        assert flooded._places.taken <= 4
+        assert flooded._slots.taken <= 4
     finally:
         for _, writer in opened:
             writer.close()
@@ -258,7 +258,7 @@ async def test_a_connection_that_has_just_been_opened_keeps_its_place(running: A
             while acceptor._opening or not running.core.requests:
                 await asyncio.sleep(0)
         await asyncio.sleep(0.05)
-        assert server._places.taken == len(server._state.connections) == 1
+        assert server._slots.taken == len(server._state.connections) == 1
         writer.close()
     finally:
         release.set()
@@ -273,7 +273,7 @@ async def test_handshakes_that_do_not_end_give_way(running: Any) -> None:
         for reader, _ in opened[:3]:
             assert await ended(reader)
         await asyncio.sleep(0.05)
-        assert server._places.taken <= 2
+        assert server._slots.taken <= 2
     finally:
         await server.stop(1)
     await given_back(server)
@@ -311,7 +311,7 @@ async def test_one_look_makes_room_for_several(running: Any, monkeypatch: pytest
         opened.append(await asyncio.open_connection("127.0.0.1", server.port))
         for reader, _ in opened[:4]:
             assert await ended(reader)
-        assert server._places.taken == 5
+        assert server._slots.taken == 5
     finally:
         await server.stop(1)
     await given_back(server)
@@ -332,7 +332,7 @@ async def test_a_connection_that_says_nothing_gets_no_buffers_of_tls(running: An
         opened = [await asyncio.open_connection("127.0.0.1", server.port) for _ in range(3)]
         opened[0][1].write(b"\x16\x03")
         async with asyncio.timeout(5):
-            while not made or server._places.taken < 3:
+            while not made or server._slots.taken < 3:
                 await asyncio.sleep(0.01)
         assert len(made) == 1
     finally:

@@ -63,7 +63,7 @@ async def test_nothing_is_read_while_the_token_is_looked_up(running: Any, connec
         asked.set()
         await release.wait()
 
-    monkeypatch.setattr(running.context.pipeline, "_known", slow)
+    monkeypatch.setattr(running.context.pipeline, "_look_up_token", slow)
     connection.writer.write(head(20 * _MIB) + b'{"a":"')
     for _ in range(20):
         connection.writer.write(b"x" * (_MIB - 1))
@@ -143,7 +143,7 @@ async def test_a_request_whose_time_ends_while_its_token_is_looked_up_is_seen_on
             await release.wait()
             raise denied()
 
-        monkeypatch.setattr(running.context.pipeline, "_known", slow)
+        monkeypatch.setattr(running.context.pipeline, "_look_up_token", slow)
         connection = await running.connect()
         await connection.send(head(10) + b"{")
         await asyncio.sleep(0.15)

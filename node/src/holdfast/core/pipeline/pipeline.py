@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The way of every request, in two halves (architecture.md: Request flow).
+"""The request pipeline, which has two phases (architecture.md: Request flow).
 
-Head, before a byte of the body is kept: canonical path, route, is the token known? It runs on a standby too, on what that
-has applied. Whole, when the body is there: decode, policy, audit point, handler, errors, audit point.
+The head phase runs before the body is read. It normalizes the path, finds the route and checks that the token exists. A
+standby runs it too, on the state that it has applied. The second phase needs the whole body: it decodes the body,
+checks the policies, audits the request, runs the handler and audits the response.
 """
 
 from __future__ import annotations
@@ -39,13 +40,13 @@ from holdfast.logical.response import (
 )
 from holdfast.storage.types import NotLeader, StorageError, Unavailable
 
-_ELECTION = 1.0  # seconds that a request with a token that is not known waits for a leader
-_REPLACED = 5.0  # seconds that it waits on a standby whose state is being replaced; the leader's has been by then
+_ELECTION = 1.0  # How long a request with an unknown token waits for a leader.
+_REPLACED = 5.0  # How long it waits on a standby whose state is being replaced. The leader has finished by then.
 _POLL = 0.05
 _NOT_AUDITED = "no audit device has recorded this response; it is sent anyway, since its keys are valid now"
 _LISTS = (Operation.LIST, Operation.SCAN)
 _READS = (Operation.READ, Operation.LIST, Operation.SCAN, Operation.HEADER, Operation.HELP)
-_STORED = (Operation.READ, *_LISTS)  # reads of what is stored
+_STORED = (Operation.READ, *_LISTS)  # reads of stored data
 _WRITES = (Operation.UPDATE, Operation.PATCH)
 
 Decode = Callable[[Request], Awaitable[dict[str, Any]]]
@@ -56,19 +57,21 @@ async def _as_it_is(request: Request) -> dict[str, Any]:
 
 
 class Pipeline:
-    """Answers the requests of one server."""
+    """Runs one server's requests through authentication, authorization, audit and their handlers."""
 
     def __init__(self, core: HoldfastCore, router: Router) -> None:
         self.core = core
         self.router = router
         self.audit = core.audit.point
         self.traffic = RequestMetrics(self.audit)
-        self._refusals = DenialLog()
+        self._denials = DenialLog()
 
     async def head(self, request: Request) -> Route:
-        """The first half: fills in `path`, `route`, `params` and `client`. No use of the token is counted.
+        """Run the head phase, which sets the request's `path`, `route`, `params` and `client`.
 
-        Raises ApiError for what is refused whatever the body is.
+        It counts no use of the token.
+
+        Raise ApiError if the request must be refused regardless of its body.
         """
         operation = request.operation
         if operation is None:
@@ -76,7 +79,7 @@ class Pipeline:
             if request.method == "OPTIONS" and logical:
                 raise ApiError(400, "cannot handle internal-only request operation")
             raise ApiError(405)
-        path = self._normal(request)
+        path = self._canonical_path(request)
         route, params = self.router.find(path)
         if request.namespace and route.namespaces is not Namespaces.IGNORED:
             if route.namespaces is Namespaces.ROOT_ONLY:
@@ -91,12 +94,12 @@ class Pipeline:
                 raise ApiError(
                     400, "the answer of this path cannot be wrapped; send the request without X-Vault-Wrap-TTL"
                 )
-            request.wrap_ttl = 0.0  # a status, which clients ask for with the same header as all else
+            request.wrap_ttl = 0.0  # Clients send the wrap header with every request, including status reads.
         if route.served_by is ServedBy.LEADER:
             state = await self.core.ready()
             request.auth_requirement = route.token if route.open is None else self._requirement(route, request)
             if request.auth_requirement is not AuthRequirement.NONE:
-                request.client = await self._known(state, request)
+                request.client = await self._look_up_token(state, request)
         else:
             request.auth_requirement = route.token
         return route
@@ -107,24 +110,26 @@ class Pipeline:
         return AuthRequirement.NONE if not self.core.is_active() or route.open(self.core, request) else route.token
 
     async def run(self, request: Request, decode: Decode = _as_it_is) -> Response | None:
-        """Both halves, the first only where it has not been run. None: 204 for a write, 404 for a read.
+        """Run the request, including the head phase if that has not run yet.
 
-        `decode` makes `Request.data` of the body; raises ApiError 400.
-        Raises ApiError, or StandbyError on a standby that another server has to answer for; that one passes no audit point.
+        None means 204 for a write and 404 for a read.
+
+        `decode` parses the body into `Request.data`, or raises ApiError 400. Raise ApiError for a failed request. Raise
+        StandbyError if the leader has to answer; such a request is not audited here.
         """
         began = time.perf_counter()
         try:
             response = await self._run(request, decode)
         except StandbyError:
             if request.audited:
-                await self._passed_on(request)
+                await self._audit_forwarding(request)
             raise
         except Exception as error:
             raise await self.refused(request, error, began) from None
         status = status_of(None, request) if response is None else response.status or 200
         if self.audit.devices or request.audited:
             try:
-                await self._record_response(request, response, status)
+                await self._audit_response(request, response, status)
             except BaseException:
                 self.traffic.note(request, 500, began)
                 if response is not None and response.stream is not None:
@@ -133,7 +138,7 @@ class Pipeline:
         self.traffic.note(request, status, began)
         return response
 
-    async def _record_response(self, request: Request, response: Response | None, status: int) -> None:
+    async def _audit_response(self, request: Request, response: Response | None, status: int) -> None:
         try:
             await self.audit.response(request, Outcome(status, answer=response))
         except ApiError:
@@ -142,12 +147,15 @@ class Pipeline:
             response.warnings = [*(response.warnings or ()), _NOT_AUDITED]
 
     async def refused(self, request: Request, error: Exception, began: float | None = None) -> Exception:
-        """What the client gets for `error`, which the audit point has seen then. StandbyError comes back unseen."""
+        """Translate `error` into the error for the client, and audit it.
+
+        A StandbyError is returned without being audited.
+        """
         known = self.core.translate(error)
-        self._refusals.note(request, known)
+        self._denials.note(request, known)
         if isinstance(known, StandbyError):
             if request.audited:
-                await self._passed_on(request)
+                await self._audit_forwarding(request)
             return known
         status, texts, cause = (
             (known.status, known.errors, known.cause) if isinstance(known, ApiError) else (500, [], "")
@@ -164,49 +172,67 @@ class Pipeline:
 
     async def _run(self, request: Request, decode: Decode) -> Response | None:
         route = request.route or await self.head(request)
-        operation = request.operation
-        assert operation is not None
-        core = self.core
-        state, follows = None, False
-        if route.served_by is ServedBy.LEADER:
-            try:
-                state = core.serving() or await core.taking_over()
-            except StandbyError:
-                if not self._follows(request, route):
-                    raise
-                state, follows = await core.following(), True
-                if state.audit.lacking:
-                    raise
+        state, on_standby = await self._serving_state(request, route)
+        await self._parse(request, route, state, decode)
+        client = await self._authorize(request, route, state, on_standby=on_standby)
+        try:
+            if self.audit.devices:
+                await self._audit_request(request, on_standby=on_standby)
+            return await self._handle(request, route)
+        finally:
+            if client is not None and client.spent and state is not None:
+                await state.tokens.revoke(client.salted)
+
+    async def _serving_state(self, request: Request, route: Route) -> tuple[UnsealedState | None, bool]:
+        """Return the state to serve the request from, and whether this server is a standby.
+
+        The state is None on a route that every server answers itself. Raise StandbyError if the leader has to answer.
+        """
+        if route.served_by is not ServedBy.LEADER:
+            return None, False
+        try:
+            return self.core.serving() or await self.core.taking_over(), False
+        except StandbyError:
+            if not self._standby_may_answer(request, route):
+                raise
+            state = await self.core.following()
+            if state.audit.lacking:
+                raise
+            return state, True
+
+    async def _parse(self, request: Request, route: Route, state: UnsealedState | None, decode: Decode) -> None:
+        """Decode the body, find the request's mount, and check the field lengths against the mount's route."""
         decoded = route.form is BodyFormat.ENVELOPE or route.struct
         if decoded:
             request.data = await decode(request)
         if route.mounted and state is not None:
             request.mount, request.mount_route, request.params = state.mounts.locate(request.path)
-            if request.mount is None and route.commits and operation not in _READS:
-                await core.storage.read_barrier()  # refused only if that is the latest state
+            if request.mount is None and route.commits and request.operation not in _READS:
+                await self.core.storage.read_barrier()  # Refuse a write only on the latest state.
                 request.mount, request.mount_route, request.params = state.mounts.locate(request.path)
-            if route.open is not None:  # asked anew: a standby could not tell, and mounts change
-                request.auth_requirement = (
-                    AuthRequirement.NONE
-                    if request.mount_route is not None and request.mount_route.login
-                    else route.token
-                )
+            if route.open is not None:  # Decide again, because a standby could not tell and mounts may have changed.
+                login = request.mount_route is not None and request.mount_route.login
+                request.auth_requirement = AuthRequirement.NONE if login else route.token
         if decoded and request.body and len(request.body) > MAX_STRING_CHARS:
-            await field_limits.check(request.mount_route or route, request.data, core.storage.value_limit)
-        client: Client | None = None
+            await field_limits.check(request.mount_route or route, request.data, self.core.storage.value_limit)
+
+    async def _authorize(
+        self, request: Request, route: Route, state: UnsealedState | None, *, on_standby: bool
+    ) -> Client | None:
+        """Check the token and its policies. Return the caller if a spent token must be revoked after the request."""
+        core, client = self.core, None
         if state is not None:
-            # A write that ends in a commit needs no round of its own: the commit fails if this node no longer leads. Where
-            # none follows, because the request is refused here, the round comes before the refusal; engines do the same.
-            current = operation in _READS or not route.commits
-            if current and not follows:
+            # A write that commits needs no read barrier, because the commit fails if this server is no longer the leader.
+            # If such a write is denied, no commit follows, so the barrier comes before the denial. Engines do the same.
+            current = request.operation in _READS or not route.commits
+            if current and not on_standby:
                 await core.storage.read_barrier()
             if request.wrap_ttl:
                 needs_format(core.cluster, SAFEGUARDS, "response wrapping")
-            if route.resolve_auth is not None and operation in route.handlers:
+            if route.resolve_auth is not None and request.operation in route.handlers:
                 request.auth_requirement = await route.resolve_auth(core, request)
-            if request.auth_requirement is not AuthRequirement.NONE and (
-                request.token or request.auth_requirement is not AuthRequirement.OPTIONAL
-            ):
+            required = request.auth_requirement
+            if required is not AuthRequirement.NONE and (request.token or required is not AuthRequirement.OPTIONAL):
                 client = await self._admit(state, request, route, current=current)
         elif request.auth_requirement is AuthRequirement.REQUIRED:
             await self._admit_here(request, route)
@@ -215,34 +241,34 @@ class Pipeline:
                 400,
                 "only the answer to a token or to a login can be wrapped; send this request without X-Vault-Wrap-TTL",
             )
-        try:
-            if self.audit.devices:
-                await self._record(request, follows=follows)
-            return await self._act(request, route, operation)
-        finally:
-            if client is not None and client.spent and state is not None:
-                await state.tokens.revoke(client.salted)
+        return client
 
-    async def _record(self, request: Request, *, follows: bool) -> None:
-        """The audit point before the handler. A standby whose devices fail leaves the request to the leader."""
+    async def _audit_request(self, request: Request, *, on_standby: bool) -> None:
+        """Audit the request before its handler runs.
+
+        A standby whose audit devices fail leaves the request to the leader.
+        """
         if request.operation is Operation.UPDATE and request.client is not None:
-            with contextlib.suppress(ApiError):  # the handler will say it
+            with contextlib.suppress(ApiError):  # The handler will report the error.
                 request.creates = await existence_check(request, request.client) is False
         try:
             await self.audit.request(request)
         except ApiError:
-            if follows:
+            if on_standby:
                 raise StandbyError from None
             raise
 
-    async def _passed_on(self, request: Request) -> None:
-        """Leadership was lost after the audit point had seen the request: it ends here, and begins anew at the leader."""
+    async def _audit_forwarding(self, request: Request) -> None:
+        """Close the audit entry of a request that is forwarded because this server lost leadership.
+
+        The new leader audits it again.
+        """
         with contextlib.suppress(ApiError):
             await self.audit.response(request, Outcome(503, ("leadership has moved: the request is passed on",)))
         request.audited = ()
 
-    def _follows(self, request: Request, route: Route) -> bool:
-        """Whether this server may answer although it does not lead. Uses of a token are counted by the leader."""
+    def _standby_may_answer(self, request: Request, route: Route) -> bool:
+        """Return whether this standby may answer the request. Only the leader can count the uses of a token."""
         client = request.client
         return (
             route.standby_readable is not None
@@ -253,7 +279,10 @@ class Pipeline:
             and route.standby_readable(self.core, request)
         )
 
-    async def _act(self, request: Request, route: Route, operation: Operation) -> Response | None:
+    async def _handle(self, request: Request, route: Route) -> Response | None:
+        """Run the route's handler, then filter, annotate and wrap its response."""
+        operation = request.operation
+        assert operation is not None
         if operation is Operation.HELP:
             mount, mount_route = request.mount, request.mount_route
             text = route.help() if mount is None or mount_route is None else mount_route.help(mount.entry.prefix)
@@ -262,12 +291,12 @@ class Pipeline:
             raise unsupported_path()
         handler = route.handlers.get(operation)
         if handler is None:
-            if operation in _LISTS:  # its path is another one, which ends in "/"
+            if operation in _LISTS:  # A list has a different path, which ends in "/".
                 raise unsupported_path()
             raise unsupported_operation()
         response = await handler(self.core, request)
         if operation in _LISTS and request.acl is not None and (template := request.acl.shown(request.path)):
-            response = await filtered(response, template, request.path, partial(self._sees, request.acl))
+            response = await filtered(response, template, request.path, partial(self._may_see, request.acl))
         if route.form is BodyFormat.BARE:
             if response is not None:
                 response.bare = True
@@ -283,21 +312,22 @@ class Pipeline:
         except StorageError as error:
             if request.operation in _READS:
                 raise
-            # Not as "nothing was changed": neither a client nor this server may take it to the next leader.
+            # Do not report this as "nothing was changed". Neither the client nor this server may retry it on the next
+            # leader.
             raise ApiError(500, f"the request was carried out, but its answer could not be wrapped: {error}") from None
         wrapped.irreplaceable = response.irreplaceable
         return wrapped
 
-    def _sees(self, acl: Acl, path: str) -> bool:
-        """Whether the policies allow to read `path`, or to list it where it ends in "/"."""
+    def _may_see(self, acl: Acl, path: str) -> bool:
+        """Return whether the policies allow reading `path`, or listing it if it ends in "/"."""
         operation = Operation.LIST if path.endswith("/") else Operation.READ
         path = self.router.paths.canonical(path, final_slash=operation is Operation.LIST)
         mount, mount_route, _ = self.core.unsealed().mounts.locate(path)
         acl, path = normalize_for_acl(acl, path, mount, mount_route)
         return acl.allows(operation, path, {}, sudo=operation in (mount_route or self.router.find(path)[0]).sudo)
 
-    def _normal(self, request: Request) -> str:
-        """The canonical path, checked; listings always end in "/". Raises ApiError 400 for what can never be served."""
+    def _canonical_path(self, request: Request) -> str:
+        """Return the canonical path, which ends in "/" for a list. Raise ApiError 400 for an invalid path."""
         listing = request.operation in _LISTS
         path = self.router.paths.canonical(request.path, final_slash=listing)
         if not path.isprintable():
@@ -310,13 +340,13 @@ class Pipeline:
             raise ApiError(400, "cannot write to a path ending in '/'")
         return path
 
-    async def _known(self, state: UnsealedState, request: Request) -> Client | None:
-        """The caller, as far as the token goes. A token that this server does not know yet is looked for once more."""
+    async def _look_up_token(self, state: UnsealedState, request: Request) -> Client | None:
+        """Look up the request's token. If it is unknown, catch up with the leader and look again."""
         if not request.token and request.auth_requirement is AuthRequirement.OPTIONAL:
             return None
         try:
             client = await state.tokens.use(request.token, request.remote_addr, count=False)
-        except Unavailable:  # the state that it would be in is being replaced
+        except Unavailable:  # The state is being replaced.
             client = None
         if client is None and request.token:
             await self._catch_up()
@@ -327,8 +357,11 @@ class Pipeline:
         return client
 
     async def _catch_up(self) -> None:
-        """Return when everything that was acknowledged before is visible here, on a standby too. Waits a bounded time
-        for a leader and, on a standby, for a state that is being replaced. Raises StorageError."""
+        """Wait until every acknowledged write is visible on this server, also on a standby.
+
+        The wait for a leader is bounded, as is a standby's wait for a state that is being replaced. Raise StorageError
+        on failure.
+        """
         ha, began = self.core.ha, time.monotonic()
         while True:
             try:
@@ -346,16 +379,16 @@ class Pipeline:
             await asyncio.sleep(_POLL)
 
     async def _admit(self, state: UnsealedState, request: Request, route: Route, *, current: bool) -> Client:
-        """Count the use of the token where rights are needed, and ask the policies.
+        """Check the token's policies, and count a use of the token if the route requires permissions.
 
-        `current`: what this node has applied is known to be current.
+        `current` is true if this server's applied state is known to be up to date.
         """
         client = request.client
         if client is None or client.entry.num_uses or not await state.tokens.stands(client):
             client = await state.tokens.use(
                 request.token, request.remote_addr, count=request.auth_requirement is AuthRequirement.REQUIRED
             )
-        if client is None:  # its time is over since the head half
+        if client is None:  # The token has expired since the head phase.
             raise denied()
         acl = await self._permits(state, request, route, client)
         if acl is None and not current:
@@ -369,7 +402,10 @@ class Pipeline:
         return client
 
     async def _admit_here(self, request: Request, route: Route) -> None:
-        """As `_admit`, on whatever server was asked: a standby judges by what it has applied, and a sealed one does nothing."""
+        """Authorize a request that every server answers itself.
+
+        A standby uses its applied state, and a sealed server checks nothing.
+        """
         core = self.core
         state = core.unsealed_state
         if state is None:
@@ -379,25 +415,26 @@ class Pipeline:
             if client.spent:
                 await state.tokens.revoke(client.salted)
             return
-        reads = request.operation in _READS  # a scrape comes every few seconds, and needs tokens and policies only
+        # A metrics scrape comes every few seconds, and needs only tokens and policies.
+        reads = request.operation in _READS
         state = await (core.ready() if reads else core.loaded(again=True))
         known = await state.tokens.use(request.token, request.remote_addr, count=False)
         if known is None and request.token and reads:
-            with contextlib.suppress(StorageError):  # without a leader, what is applied here has to do
+            with contextlib.suppress(StorageError):  # Without a leader, the applied state has to suffice.
                 await self._catch_up()
             known = await state.tokens.use(request.token, request.remote_addr, count=False)
         if known is None:
             raise denied()
         if await self._permits(state, request, route, known) is None:
             raise denied(by_policy=True)
-        if known.entry.num_uses:  # each standby would allow as many uses again
+        if known.entry.num_uses:  # Each standby would allow the full number of uses again.
             raise ApiError(
                 400, "a standby cannot count the uses of this token (num_uses): use one without such a limit"
             )
         request.client = known
 
     async def _permits(self, state: UnsealedState, request: Request, route: Route, client: Client) -> Acl | None:
-        """The caller's rights; None when they do not cover the request."""
+        """Return the caller's ACL if it permits the request, and None otherwise."""
         acl = await state.policies.acl(client.entry.policies)
         operation = request.operation
         if acl.root or request.auth_requirement is not AuthRequirement.REQUIRED or operation is Operation.HELP:
@@ -428,7 +465,7 @@ class Pipeline:
 
 
 def status_of(response: Response | None, request: Request) -> int:
-    """The HTTP status of a success, and of a read that found nothing."""
+    """Return the HTTP status of a successful request, or 404 for a read that found nothing."""
     if response is None:
         return 404 if request.operation in _READS else 204
     return response.status or 200
