@@ -1,2 +1,2 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The API: one file per family of paths, each with its handlers and, beside them, the rows of the route table."""
+"""The server's API. Each module covers one group of endpoints, with their handlers and their routes."""

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""`sys/audit`, `sys/audit-hash` and `sys/config/auditing`: the audit devices of the cluster (docs/audit.md)."""
+"""Handlers for the cluster's audit devices: `sys/audit`, `sys/audit-hash` and `sys/config/auditing` (docs/audit.md)."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from holdfast.logical.response import ApiError, Operation, Response
 
 _READ, _UPDATE, _DELETE = Operation.READ, Operation.UPDATE, Operation.DELETE
 _HEADER = re.compile(r"[\w!#$%&'*+.^`|~-]{1,200}", re.ASCII)
-_LONGEST = 1_048_576  # characters that are hashed in one step
+_LONGEST = 1_048_576  # Maximum characters of input to hash. Hashing it blocks the event loop.
 
 
 def _path(request: Request) -> str:

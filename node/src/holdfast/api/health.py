@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""`sys/health`: the node's state as an HTTP status, for load balancers (reference/api.md: Status)."""
+"""The handler for `sys/health`, which reports the server's state to load balancers as an HTTP status (reference/api.md:
+Status).
+"""
 
 from __future__ import annotations
 
@@ -21,7 +23,10 @@ _DEFAULTS = {
 
 
 async def _health(core: HoldfastCore, request: Request) -> Response:
-    """Query codes replace the statuses, `standbyok` makes a standby count as active."""
+    """Report the server's health.
+
+    Query parameters can override each status code, and `standbyok` treats a standby as active.
+    """
     query = request.query_values()
     codes = {name: _code(query[name][0]) if name in query else default for name, default in _DEFAULTS.items()}
     try:
@@ -45,7 +50,10 @@ def _state(body: dict[str, object], removed: bool) -> str:
 
 
 def _code(text: str) -> int:
-    """An HTTP status of the query; informational ones would break the connection and are refused like text."""
+    """Parse a status code from the query.
+
+    Raises ApiError 400 unless it is 200 to 599, since a 1xx code would break the connection.
+    """
     if not text.isascii() or not text.isdigit() or not 200 <= int(text) <= 599:
         raise ApiError(400)
     return int(text)

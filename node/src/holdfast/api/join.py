@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The two sides of a join, and `bootstrap` (reference/api.md: Joins, Bootstrap)."""
+"""Handlers for both sides of a Raft join, and for `sys/storage/raft/bootstrap` (reference/api.md: Joins, Bootstrap)."""
 
 from __future__ import annotations
 

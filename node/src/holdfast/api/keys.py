@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""`sys/key-status` and `sys/rotate`: the data keys (OpenBao's API documentation, and answers of a live one)."""
+"""Handlers for the data keys, `sys/key-status` and `sys/rotate`.
+
+They follow OpenBao's API documentation and actual responses.
+"""
 
 from __future__ import annotations
 

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""`sys/locked-users`: who is locked out after failed logins, and the end of that (docs/auth-methods.md)."""
+"""Handlers for `sys/locked-users`, which list and unlock the users locked out by failed logins (docs/auth-methods.md).
+"""
 
 from __future__ import annotations
 

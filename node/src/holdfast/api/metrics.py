@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""`sys/metrics`: the figures of the server that is asked (docs/monitoring.md)."""
+"""The handler for `sys/metrics`, which returns the metrics of the server that receives the request
+(docs/monitoring.md).
+"""
 
 from __future__ import annotations
 
@@ -32,7 +34,8 @@ def _refused(text: str) -> Response:
 
 
 async def _metrics(core: HoldfastCore, request: Request) -> Response:
-    # A sealed server lets everybody through to here, for it cannot judge a token; and it may have been unsealed since.
+    # A sealed server cannot check tokens, so the request got here unauthenticated. The server may have been unsealed
+    # since.
     if request.auth_requirement is not AuthRequirement.NONE and request.client is None:
         raise sealed()
     wanted, metrics = _wanted(request), core.metrics

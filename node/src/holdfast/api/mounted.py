@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Every path that belongs to a mount, of a secret engine or of an auth method: what runs there answers."""
+"""Catch-all routes that pass a request to the secrets engine or auth method mounted at its path."""
 
 from __future__ import annotations
 
@@ -24,7 +24,8 @@ async def _read(_: HoldfastCore, request: Request) -> Response | None:
 
 async def _write(core: HoldfastCore, request: Request) -> Response | None:
     state, client = core.unsealed(), request.client
-    mount = request.mount and state.mounts.now(request.mount.entry)  # it may be gone since the policies were asked
+    # The mount may have been disabled since the policy check.
+    mount = request.mount and state.mounts.now(request.mount.entry)
     if mount is None or mount.engine is None:
         if mount is None and state.mounts.locate(request.path)[0] is not None:
             raise ApiError(409, "the mount of this path was changed by another request; try again")
@@ -33,7 +34,7 @@ async def _write(core: HoldfastCore, request: Request) -> Response | None:
     writer = asked.owner if own else mount.entry.uuid
     state.mounts.running.begin(writer)
     try:
-        # Who removes the token has seen this write by now, or has removed it before.
+        # A concurrent revocation either sees this write as in progress or has already deleted the token.
         if own and client is not None and not await state.tokens.stored(client):
             raise ApiError(403, "permission denied")
         if client is None and isinstance(mount.engine, AuthMethod) and isinstance(asked, AuthRequest):
@@ -51,7 +52,8 @@ def _nothing_there(request: Request, mount: Mount | None) -> ApiError:
 
 
 def _follows(core: HoldfastCore, request: Request) -> bool:
-    """What is local to one token or server is the leader's business."""
+    """Return whether a standby may serve this read. Local mounts, such as the cubbyhole, are served only by the leader.
+    """
     mount = core.unsealed().mounts.match(request.path)
     return mount is None or not mount.entry.local
 
@@ -76,7 +78,7 @@ def _row(path: str, summary: str) -> Route:
 
 
 ROUTES = (
-    # This mount is always there and has no login, so a standby need not leave the token to the leader.
+    # This mount always exists and has no login path, so a standby can check the token itself.
     _row("auth/token/*path", "A path of the mount of tokens."),
     replace(_row("auth/*path", "A path of a mounted auth method."), open=_is_login, open_limit=SMALL),
 )

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""sys/mounts, sys/auth and sys/internal/ui/mounts (reference/api.md: Mounts)."""
+"""Handlers for `sys/mounts`, `sys/auth` and `sys/internal/ui/mounts` (reference/api.md: Mounts)."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ from holdfast.logical.path_spec import Parameter
 from holdfast.logical.response import ApiError, Operation, Response
 
 _READ, _UPDATE, _DELETE = Operation.READ, Operation.UPDATE, Operation.DELETE
-_TO_ANYBODY = ("type", "description", "options")  # of a mount that is visible without a token
+_TO_ANYBODY = ("type", "description", "options")  # The fields of a mount that are shown without a token.
 _UNSUPPORTED = ("plugin_name", "plugin_version", "external_entropy_access")
 
 
@@ -103,7 +103,7 @@ async def _shown(table: Mapping[str, Mount], prefix: str, acl: Acl | None) -> di
     found = {}
     with TimeSlicer() as rest:
         for path, mount in list(table.items()):
-            await rest()  # a policy may have thousands of rules
+            await rest()  # Yield to the event loop: a policy may have thousands of rules.
             if mount.entry.config.get("listing_visibility") == "unauth" or (
                 acl is not None and acl.touches(prefix + path)
             ):

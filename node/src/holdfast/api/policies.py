@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""`sys/policies/acl`, `sys/policy` and `sys/capabilities` (reference/api.md: Tokens and policies)."""
+"""Handlers for `sys/policies/acl`, `sys/policy` and `sys/capabilities` (reference/api.md: Tokens and policies)."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ _READ, _UPDATE, _DELETE, _LIST = Operation.READ, Operation.UPDATE, Operation.DEL
 
 
 async def _list_policies(core: HoldfastCore, request: Request) -> Response:
-    """Below a name: those that begin with it and a slash."""
+    """List the policy names. If the path includes a name, list only those that start with that name and a slash."""
     below = request.params["name"] + "/" if "name" in request.params else ""
     names = [name for name in await core.unsealed().policies.names() if name.startswith(below)]
     if not names:

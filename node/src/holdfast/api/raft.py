@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""`sys/storage/raft`: membership and autopilot (reference/api.md: Membership)."""
+"""Handlers for cluster membership and autopilot at `sys/storage/raft` (reference/api.md: Membership)."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ _NO_DR = "dr_operation_token was ignored: this cluster is not a DR secondary, an
 
 
 def _cluster(core: HoldfastCore) -> RaftMembership:
-    """Raises ApiError 404 where the storage is not Raft."""
+    """Return the Raft membership interface. Raises ApiError 404 if this server does not use Raft."""
     if core.cluster is None:
         raise unsupported_path()
     return core.cluster
@@ -192,7 +192,7 @@ async def _write_autopilot(core: HoldfastCore, request: Request) -> None:
                 "dead_server_last_contact_threshold should not be set to less than 1m; received: "
                 f"{config.dead_server_last_contact_threshold:g}",
             )
-    stored = json.loads(item.value) if item else {}  # a later version may have stored more
+    stored = json.loads(item.value) if item else {}  # Preserve fields that a later version has stored.
     value = json.dumps({**stored, **autopilot_dict(config)}).encode()
     await barrier.transaction({AUTOPILOT_KEY: item.version if item else ABSENT}, {AUTOPILOT_KEY: value})
     _cluster(core).set_autopilot(config)

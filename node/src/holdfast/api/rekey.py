@@ -1,6 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Other shares and a new root key: `sys/rotate/root`, `sys/rotate/recovery`, and `sys/rekey`, which needs no token and
-is off unless a listener has `disable_unauthed_rekey_endpoints = false` (OpenBao 2.6: its API documentation)."""
+"""Handlers for rekeying and root key rotation: `sys/rotate/root`, `sys/rotate/recovery` and `sys/rekey`.
+
+`sys/rekey` needs no token. It is disabled unless a listener sets `disable_unauthed_rekey_endpoints = false`. The
+behaviour follows the API documentation of OpenBao 2.6.
+"""
 
 from __future__ import annotations
 
@@ -27,7 +30,7 @@ _REPEAT = (
     "the new ones (at sys/rotate/last-response if every server is sealed)"
 )
 
-# The older form is bare, and every field is always there.
+# The legacy endpoints respond without an envelope and always include every field.
 _STATE: dict[str, Any] = {
     "nonce": "",
     "started": False,
@@ -42,7 +45,8 @@ _STATE: dict[str, Any] = {
 
 
 class _RekeyHandlers:
-    """The handlers of one kind of shares. `bare`: in the older form, where no token has been shown."""
+    """The rekey handlers for either unseal keys or recovery keys. `bare` selects the legacy, unauthenticated endpoints.
+    """
 
     def __init__(self, *, recovery: bool, bare: bool = False) -> None:
         self._recovery = recovery
@@ -122,7 +126,7 @@ class _RekeyHandlers:
         return self._made(made) if made is not None else await self._state(core)
 
     async def give_again(self, core: HoldfastCore, request: Request) -> Response:
-        # An unsealed server can check a token and audit the request, so it has to.
+        # If any server is unsealed, the request must go there, where it can be authenticated and audited.
         if not core.sealed() or (core.ha is not None and core.ha.leader() is not None):
             raise ApiError(400, "a server of this cluster is unsealed: repeat the request with the last share there")
         nonce, share = self._share(request), parse_share(request.data)

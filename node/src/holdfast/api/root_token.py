@@ -1,6 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
-"""`sys/generate-root-token`, `sys/decode-token`, and `sys/generate-root`, which needs no token and is off unless a listener has
-`disable_unauthed_generate_root_endpoints = false` (OpenBao 2.6: its API documentation, and the answers of a live one)."""
+"""Handlers for root token generation: `sys/generate-root-token`, `sys/decode-token` and `sys/generate-root`.
+
+`sys/generate-root` needs no token. It is disabled unless a listener sets `disable_unauthed_generate_root_endpoints =
+false`. The behaviour follows the API documentation and the actual responses of OpenBao 2.6.
+"""
 
 from __future__ import annotations
 
@@ -71,7 +74,7 @@ async def _decode(_: HoldfastCore, request: Request) -> Response:
     return Response({"token": decode(encoded, otp)})
 
 
-# The older form: bare, and every field is always there.
+# The legacy endpoints respond without an envelope and always include every field.
 _ALL: dict[str, Any] = {
     "nonce": "",
     "started": False,

@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""`sys/init`, `sys/seal-status`, `sys/unseal`, `sys/seal`: bare JSON, of the server that is asked (reference/api.md: Status)."""
+"""Handlers for `sys/init`, `sys/seal-status`, `sys/unseal` and `sys/seal` (reference/api.md: Status).
+
+They act on the server that receives the request, and respond with JSON that has no envelope.
+"""
 
 from __future__ import annotations
 
@@ -27,7 +30,7 @@ async def _init(core: HoldfastCore, request: Request) -> Response:
         if isinstance(cause, NoSpace):
             raise ApiError(507, *error.errors) from None
         if cause is not None and isinstance(cause.__context__, OSError) and lacks_room(cause.__context__):
-            # The first files of Raft did not fit, and are gone again: nothing is left to wipe.
+            # Raft's first files did not fit and have been removed, so there is nothing to wipe.
             raise ApiError(507, "the disk is nearly full: writes are refused until there is room") from None
         raise
 

@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""`sys/storage/raft/snapshot` (GET, POST), `/snapshot-force` (POST) and our own `/snapshot-status` (GET).
+"""Handlers that save and restore snapshots: `sys/storage/raft/snapshot`, `snapshot-force` and `snapshot-status`.
 
-Bodies are streamed both ways, without a limit of size (reference/api.md: Snapshots and restores).
+`snapshot-status` is specific to holdfast. Bodies are streamed in both directions, with no size limit (reference/api.md:
+Snapshots and restores).
 """
 
 from __future__ import annotations
@@ -25,9 +26,10 @@ from holdfast.storage.types import SnapshotSource
 
 _READ, _UPDATE = Operation.READ, Operation.UPDATE
 _HEADERS = ((b"content-type", b"application/gzip"), (b"content-disposition", b"attachment"))
-# Saving a snapshot must not change what the next one holds, and no snapshot may lead from an old key to a new one.
+# Keys that are excluded from snapshots. Saving a snapshot must not change the contents of the next one, and a snapshot
+# must not let an old key reveal a newer one.
 _LEFT_OUT = (SAVED_KEY, UPGRADES, RESPONSE_KEY)
-_UNQUOTABLE = re.compile(rb'[^ -~]|["\\]')  # what a quoted text in a header cannot hold
+_UNQUOTABLE = re.compile(rb'[^ -~]|["\\]')  # Bytes that a quoted string in an HTTP header cannot contain.
 
 
 def _restorer(core: HoldfastCore) -> Restorer:
@@ -41,7 +43,8 @@ def _restorer(core: HoldfastCore) -> Restorer:
 async def _save(core: HoldfastCore, request: Request) -> Response:
     restorer = _restorer(core)
     source = _Data(await restorer.snapshots.open())
-    taken, is_backup = time.time(), b"range" not in request.headers  # A range is ignored, but says that a part will do.
+    # A Range header is ignored, but shows that the client does not want a full backup.
+    taken, is_backup = time.time(), b"range" not in request.headers
 
     async def saved() -> None:
         if is_backup:
@@ -49,7 +52,8 @@ async def _save(core: HoldfastCore, request: Request) -> Response:
 
     stream = archive_stream(source, restorer.sealer)
     try:
-        first = await anext(stream)  # what fails now is an error yet, not a broken download
+        # A failure this early can still be reported as an error instead of a truncated download.
+        first = await anext(stream)
     except BaseException:
         source.close()
         raise
@@ -57,7 +61,7 @@ async def _save(core: HoldfastCore, request: Request) -> Response:
 
 
 class _Data:
-    """A state without the keys in `_LEFT_OUT`."""
+    """A snapshot source that omits the keys in `_LEFT_OUT`."""
 
     def __init__(self, source: SnapshotSource) -> None:
         self._source = source
@@ -72,7 +76,10 @@ class _Data:
 
 
 class _Download:
-    """The archive; closes its source too. `saved` is called when all of it has been taken."""
+    """The stream of a snapshot archive.
+
+    It calls `saved` once it has been read to the end. Closing it also closes its source.
+    """
 
     def __init__(
         self,
@@ -121,14 +128,15 @@ async def _replace(core: HoldfastCore, request: Request, *, force: bool) -> Resp
     except SnapshotError as error:
         raise ApiError(400, str(error)) from None
     warnings = [*restorer.status.warnings, *await core.state_warnings()]
-    if warnings and core.sealed():  # Programs expect 204 for the snapshot of another cluster, and that has no body.
+    # Clients expect 204 after restoring another cluster's snapshot. That has no body, so send the warnings as headers.
+    if warnings and core.sealed():
         headers = tuple((b"warning", b'299 - "%b"' % _UNQUOTABLE.sub(b"?", text.encode())) for text in warnings)
         return Response(status=204, bare=True, headers=headers)
     return Response(warnings=warnings) if warnings else None
 
 
 async def _status(core: HoldfastCore, _: Request) -> Response:
-    """How the last restore on the leader is doing, and what an administrator has to know of the restored state."""
+    """Return the status of the leader's last restore, with any warnings about the restored state."""
     status = _restorer(core).status
     return Response(status.body(), warnings=[*status.warnings, *await core.state_warnings()] or None)
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The bodies of the status endpoints (reference/api.md: Status), from facts that the core hands in."""
+"""The response bodies of the status endpoints (reference/api.md: Status)."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from holdfast.seals.registry import SHAMIR
 
 
 def rfc3339(seconds: float) -> str:
-    """UTC with "Z"."""
+    """Format a Unix time as an RFC 3339 string in UTC, ending in "Z"."""
     return datetime.fromtimestamp(seconds, UTC).isoformat().replace("+00:00", "Z")
 
 
@@ -25,7 +25,7 @@ def _names(core: HoldfastCore) -> dict[str, Any]:
 
 
 def seal_status(core: HoldfastCore) -> dict[str, Any]:
-    """The body of sys/seal-status and of sys/unseal."""
+    """Return the response body of sys/seal-status and sys/unseal."""
     config, opener = core.seal_config(), core.opener
     holders = core.known.holders if core.known.stored else config
     kind = config.type if config is not None and not opener.changing else core.seals.kind
@@ -45,14 +45,15 @@ def seal_status(core: HoldfastCore) -> dict[str, Any]:
         "migration": opener.changing,
         "storage_type": core.storage.storage_type,
         "removed_from_cluster": core.removed(),
-        **({"leader_api_addr": core.joining()} if core.joining() else {}),  # whom the shares are for
+        **({"leader_api_addr": core.joining()} if core.joining() else {}),  # The cluster whose unseal keys are needed.
         **_warnings(core),
         **_names(core),
     }
 
 
 def _warnings(core: HoldfastCore) -> dict[str, Any]:
-    """Return why a sealed server does not unseal itself, or that an unsealed one could not. Anybody may read it."""
+    """Return a `warnings` field if auto-unseal is failing, or would fail after a restart. It is shown without a token.
+    """
     if core.sealed():
         trouble = core.opener.trouble
         return {"warnings": [f"the server stays sealed and tries again: {trouble}"]} if trouble else {}
@@ -62,7 +63,7 @@ def _warnings(core: HoldfastCore) -> dict[str, Any]:
 
 
 def health_status(core: HoldfastCore) -> dict[str, Any]:
-    """The body of sys/health."""
+    """Return the response body of sys/health."""
     unsealed = not core.sealed()
     return {
         "initialized": core.initialized(),
@@ -78,7 +79,7 @@ def health_status(core: HoldfastCore) -> dict[str, Any]:
 
 
 def leader_status(core: HoldfastCore) -> dict[str, Any]:
-    """The body of sys/leader. Raises ApiError 503 on a sealed server."""
+    """Return the response body of sys/leader. Raises ApiError 503 on a sealed server."""
     if core.sealed():
         raise sealed()
     ha, raft = core.storage.high_availability, core.storage.membership
@@ -99,7 +100,10 @@ def leader_status(core: HoldfastCore) -> dict[str, Any]:
 
 
 def ha_status(core: HoldfastCore) -> dict[str, Any]:
-    """The data of sys/ha-status, on the leader. A standby says its API address when it connects; "" for one that never did."""
+    """Return the data of sys/ha-status, as the leader sees it.
+
+    The API address of a standby that has never connected is "".
+    """
     cluster, api_addr, version = core.cluster, core.api_addr, core.version
     own = {
         "hostname": socket.gethostname(),

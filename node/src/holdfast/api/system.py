@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The state of the cluster, and `sys/leader`, `sys/step-down` (reference/api.md: Status)."""
+"""Handlers for `sys/ha-status`, `sys/leader` and `sys/step-down` (reference/api.md: Status)."""
 
 from __future__ import annotations
 

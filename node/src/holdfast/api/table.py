@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The one table of routes."""
+"""The complete route table, assembled from all modules of the API."""
 
 from __future__ import annotations
 
@@ -46,6 +46,6 @@ _FAMILIES = (
 
 
 def router() -> Router:
-    """The table of this server."""
+    """Build the router for all of the server's routes."""
     rows = [row for family in _FAMILIES for row in family.ROUTES]
     return Router([*rows, Route("sys/*path", {}, "Unknown: there is nothing at this path.")], mounted.MOUNTS)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The settings of a mount, of a secret engine or of an auth method (reference/api.md: Mounts)."""
+"""Handlers that read and tune the settings of a secrets engine or auth method (reference/api.md: Mounts)."""
 
 from __future__ import annotations
 
@@ -29,7 +29,10 @@ _LISTS = {
 
 
 def _mount(core: HoldfastCore, request: Request, missing: str) -> Mount:
-    """`sys/mounts/auth/x/tune` is `sys/auth/x/tune`."""
+    """Return the mount that a tune request names. `sys/mounts/auth/x/tune` is equivalent to `sys/auth/x/tune`.
+
+    Raises ApiError 400 with the message template `missing` if there is no such mount.
+    """
     path = (AUTH_PATH if request.path.startswith("sys/auth/") else "") + request.params["path"].rstrip("/") + "/"
     mount = core.unsealed().mounts.locate(path)[0]
     if mount is None or mount.entry.prefix != path:
@@ -78,14 +81,16 @@ async def _tune(core: HoldfastCore, request: Request) -> None:
 
 
 def _merged(options: Mapping[str, str] | None, changes: Mapping[str, str]) -> dict[str, str]:
-    """`changes` laid over; an empty value removes an option."""
+    """Return `options` updated with `changes`. An empty value removes an option."""
     return {name: value for name, value in {**(options or {}), **changes}.items() if value}
 
 
 def config_of(entry: MountEntry, data: dict[str, Any], limits: TtlLimits | None = None) -> dict[str, Any]:
-    """The mount's settings with those in `data` laid over. Raises ApiError 400 before anything changes.
+    """Return the mount's settings updated from `data`, leaving `entry` unchanged.
 
-    `limits`: of the server, which OpenBao asks for a new mount only.
+    Raises ApiError 400 for invalid values.
+
+    `limits` are the server's TTL limits. Pass them only for a new mount, because OpenBao checks them only then.
     """
     config = dict(entry.config)
     for name in ("default_lease_ttl", "max_lease_ttl"):
@@ -95,7 +100,8 @@ def config_of(entry: MountEntry, data: dict[str, Any], limits: TtlLimits | None 
             seconds = fields.plain_duration(data, name)
             if seconds < 0:
                 raise ApiError(400, f"{name} must not be negative")
-            config[name] = int(seconds) or math.ceil(seconds)  # 0 would be the server's
+            # Round a fraction of a second up, because 0 means the server's default.
+            config[name] = int(seconds) or math.ceil(seconds)
     default, longest = config.get("default_lease_ttl", 0), config.get("max_lease_ttl", 0)
     if longest and default > longest:
         if limits:

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""`sys/wrapping/*` (docs/auth-methods.md)."""
+"""Handlers for response wrapping at `sys/wrapping/*` (docs/auth-methods.md)."""
 
 from __future__ import annotations
 
@@ -15,7 +15,10 @@ _UPDATE = Operation.UPDATE
 
 
 def _token(request: Request) -> str:
-    """The wrapping token: that in the body, else that of the request. Raises ApiError 403."""
+    """Return the wrapping token from the body, or else the request's own token.
+
+    Raises ApiError 403 if it is missing or invalid.
+    """
     token = request.data.get("token")
     if token is None and request.token:
         return request.token
@@ -32,7 +35,11 @@ def _token(request: Request) -> str:
 
 
 async def _its_own_right(core: HoldfastCore, request: Request) -> AuthRequirement:
-    """A wrapping token is its own right to be unwrapped. Who sends another one with it needs the right of that."""
+    """Choose the authentication for an unwrap.
+
+    A wrapping token may unwrap itself. If the request uses a different token, that token's policies must allow the
+    unwrap.
+    """
     holder = await core.unsealed().wrapping.holder(token := _token(request))
     if token != request.token:
         return AuthRequirement.REQUIRED

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Kinds of audit device, one file per kind: where the lines go that the core makes (audit/types.py has what they are).
+"""The types of audit device, one per module. A device outputs the entries that the core formats (see audit/types.py).
 
-A new kind is one file with a `DeviceType`, and one line in `registry`. The core imports only `types`.
+To add a type, define a `DeviceType` and list it in `registry`. The core imports only `types`.
 """

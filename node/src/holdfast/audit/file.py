@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The device `file`: lines are appended to a file, a pipe or standard output."""
+"""The `file` audit device, which appends entries to a file, a pipe or standard output."""
 
 from __future__ import annotations
 
@@ -19,16 +19,16 @@ _STDOUT, _DISCARD = "stdout", "discard"
 
 
 class FileTarget:
-    """A `Target`. `mode` 0 leaves the rights of a file that is there as they are."""
+    """A `Target` that appends to a file. With a `mode` of 0, the permissions of an existing file are left unchanged."""
 
     def __init__(self, path: str, mode: int) -> None:
         self._path = path
         self._mode = mode
         self._descriptor: int | None = None
-        self._torn = False  # its last line has no end
+        self._torn = False  # Whether the file ends in an incomplete line.
 
     def open(self) -> None:
-        """See `Target`."""
+        """Open the file. A pipe that has no reader yet is not an error."""
         try:
             self._opened()
         except OSError as error:
@@ -36,7 +36,10 @@ class FileTarget:
                 raise self._unopened(error) from None
 
     def write(self, lines: bytes) -> None:
-        """See `Target`. After a failure it is opened anew, for a disk may have come back, or a reader."""
+        """Append lines to the file.
+
+        After a failure, the next write reopens it, in case the disk or the pipe's reader is back.
+        """
         try:
             descriptor = self._opened()
         except OSError as error:
@@ -50,7 +53,7 @@ class FileTarget:
             raise OSError(f'unable to write to "{self._path}": {error.strerror}') from None
 
     def close(self) -> None:
-        """See `Target`."""
+        """Close the file if it is open, ignoring errors."""
         descriptor, self._descriptor = self._descriptor, None
         if descriptor is not None:
             with contextlib.suppress(OSError):
@@ -77,7 +80,8 @@ class FileTarget:
     def _open_file(self) -> int:
         if not os.path.lexists(folder := os.path.dirname(self._path) or "."):
             os.makedirs(folder, 0o700, exist_ok=True)
-        flags = os.O_WRONLY | os.O_APPEND | os.O_CREAT | os.O_NOCTTY | os.O_NONBLOCK  # no waiting for a reader
+        # Do not block on a pipe that has no reader.
+        flags = os.O_WRONLY | os.O_APPEND | os.O_CREAT | os.O_NOCTTY | os.O_NONBLOCK
         descriptor = os.open(self._path, flags, self._mode or 0o600)
         try:
             found = os.fstat(descriptor)
@@ -91,11 +95,14 @@ class FileTarget:
         return descriptor
 
     def _look_at_end(self, size: int) -> None:
-        """An earlier process may have torn its last line, and a file that was torn may have been rotated."""
+        """Check whether the file ends in an incomplete line.
+
+        An earlier process may have left one, or the file may have been rotated.
+        """
         if not size:
             self._torn = False
             return
-        with contextlib.suppress(OSError), open(self._path, "rb", buffering=0) as file:  # it may be for writing only
+        with contextlib.suppress(OSError), open(self._path, "rb", buffering=0) as file:  # The file may be write-only.
             self._torn = os.pread(file.fileno(), 1, size - 1) not in (b"\n", b"")
 
     def _lacks_reader(self, error: OSError) -> bool:
@@ -109,7 +116,12 @@ class FileTarget:
 
 
 def _standard_output() -> int:
-    """A server whose output has failed at its start has put the null device there."""
+    """Return a duplicate of the standard output descriptor.
+
+    Raises OSError if it is closed or points to the null device.
+
+    The server redirects its output to the null device if writing to it fails at startup.
+    """
     if sys.__stdout__ is None or os.path.samestat(os.fstat(1), os.stat(os.devnull)):
         raise OSError(errno.EBADF, "the standard output of this server leads nowhere")
     return os.dup(1)
@@ -127,7 +139,7 @@ def _sink(options: Mapping[str, str]) -> Writer:
     place = {_STDOUT: _STDOUT, _DISCARD: os.devnull}.get(path.lower(), path)
     return Writer(
         FileTarget(place, int(mode, 8) & ~0o111)
-    )  # whoever chooses what is logged must not get a program of it
+    )  # Never make the file executable, because clients influence its contents.
 
 
 KIND = DeviceType(_sink, ("file_path", "mode", "path"))

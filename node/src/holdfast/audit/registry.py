@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The kinds of audit device that this server has, by their type."""
+"""The available types of audit device, keyed by name."""
 
 from __future__ import annotations
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What is said of audit devices, in a configuration or to the API, and what a kind of device has to be."""
+"""The settings of audit devices, and the interface that each type of device implements."""
 
 from __future__ import annotations
 
@@ -13,25 +13,30 @@ PendingWrite = asyncio.Future[str]
 
 _TRUE = ("1", "t", "T", "TRUE", "true", "True")
 _FALSE = ("0", "f", "F", "FALSE", "false", "False")
-OPTIONS = ("elide_list_responses", "format", "hmac_accessor", "log_raw", "prefix", "skip_test")  # of every kind
+# The options that all device types share.
+OPTIONS = ("elide_list_responses", "format", "hmac_accessor", "log_raw", "prefix", "skip_test")
 
 
 class Sink(Protocol):
-    """Where the lines of a device go. Nothing here waits for it, and what is asked is done in its order."""
+    """The output of an audit device. Its methods return immediately, and the operations are carried out in order."""
 
     def open(self) -> PendingWrite:
-        """Get ready to write. What is only away for now, such as the reader of a pipe, is no failure yet."""
+        """Prepare for writing. A temporary condition, such as a pipe without a reader, is not a failure yet."""
 
     def write(self, line: Sequence[bytes]) -> PendingWrite:
-        """Add one line, given in pieces; it is opened where it is not."""
+        """Append one line, given in chunks, opening the output first if necessary."""
 
     def close(self) -> None:
-        """Give up what is held. A later write takes it anew."""
+        """Release the output's resources. A later write reopens it."""
 
 
 @dataclass(frozen=True, slots=True)
 class DeviceType:
-    """A type of device. `sink` reads the `options` that are its own, and touches nothing; it raises ValueError with a sentence."""
+    """A type of audit device.
+
+    `options` names the options specific to this type. `sink` builds the output from them without doing I/O, and raises
+    ValueError with a message if they are invalid.
+    """
 
     sink: Callable[[Mapping[str, str]], Sink]
     options: tuple[str, ...]
@@ -39,7 +44,7 @@ class DeviceType:
 
 @dataclass(frozen=True, slots=True)
 class DeviceConfig:
-    """One device, as a block or a request describes it. `path` is its name, and ends in "/"."""
+    """The settings of one audit device, from an `audit` block or an API request. `path` is its name and ends in "/"."""
 
     path: str
     type: str
@@ -50,7 +55,7 @@ class DeviceConfig:
 
 @dataclass(frozen=True, slots=True)
 class EntryFormat:
-    """How the entries of a device are written."""
+    """The options that control how a device's entries are formatted."""
 
     raw: bool = False
     hmac_accessor: bool = True
@@ -60,7 +65,7 @@ class EntryFormat:
 
     @classmethod
     def of(cls, options: Mapping[str, str]) -> EntryFormat:
-        """Raises ValueError with a sentence."""
+        """Parse the format options of a device. Raises ValueError with a message if they are invalid."""
         if (form := options.get("format", "json")) != "json":
             raise ValueError(f'unknown format type "{form}"')
         return cls(
@@ -82,7 +87,13 @@ def _flag(options: Mapping[str, str], name: str, default: bool) -> bool:
 
 @dataclass(frozen=True, slots=True)
 class AuditSettings:
-    """Of one server: the devices that its configuration declares, what it allows, and the kinds that there are."""
+    """The audit settings of one server.
+
+    - `declared`: the devices from its `audit` blocks.
+    - `by_api`: whether devices may be enabled through the API.
+    - `prefixing`: whether such devices may use the `prefix` option.
+    - `kinds`: the available device types.
+    """
 
     declared: tuple[DeviceConfig, ...] = ()
     by_api: bool = False
@@ -90,7 +101,10 @@ class AuditSettings:
     kinds: Mapping[str, DeviceType] = field(default_factory=dict)
 
     def parts(self, device: DeviceConfig) -> tuple[Sink, EntryFormat]:
-        """What the device is made of; nothing is opened. Raises ValueError with a sentence."""
+        """Return a device's sink and entry format, without opening anything.
+
+        Raises ValueError with a message for invalid settings.
+        """
         kind = self.kinds.get(device.type)
         if kind is None:
             raise ValueError(f'unknown backend type: "{device.type}"')

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Makes a `Sink` of something that may block: a thread takes the lines that have gathered, all at once."""
+"""An adapter that turns a blocking `Target` into a `Sink`, using a thread that writes the queued lines in batches."""
 
 from __future__ import annotations
 
@@ -14,22 +14,26 @@ from typing import Protocol
 
 from holdfast.audit.types import PendingWrite
 
-PATIENCE = 5.0  # seconds that one write may take
-BACKLOG = 67_108_864  # bytes that may wait for it
-_ONE_LINE = BACKLOG // 8  # the most that a line counts: a single huge one is no reason to refuse all others
+PATIENCE = 5.0  # Seconds that one write may take.
+BACKLOG = 67_108_864  # Maximum bytes queued behind the current write.
+# Cap on what one line adds to the backlog, so that one huge line does not make all others fail.
+_ONE_LINE = BACKLOG // 8
 
 
 class Target(Protocol):
-    """What is written to. Its calls may block; they come from one thread at a time, and raise OSError with a sentence."""
+    """A destination for audit lines.
+
+    Its methods may block, are called by one thread at a time, and raise OSError with a message.
+    """
 
     def open(self) -> None:
-        """As `Sink.open`."""
+        """Prepare for writing. See `Sink.open`."""
 
     def write(self, lines: bytes) -> None:
-        """Add whole lines; it is opened where it is not."""
+        """Append complete lines, opening the target first if necessary."""
 
     def close(self) -> None:
-        """As `Sink.close`."""
+        """Release the target's resources. A later write reopens it."""
 
 
 class _Step(Enum):
@@ -42,27 +46,28 @@ _Job = tuple[_Step, Sequence[bytes], PendingWrite]
 
 
 class Writer:
-    """A `Sink`. Its thread runs from the first use to a `close`, and never keeps the process from ending."""
+    """A `Sink` that writes in a daemon thread. The thread runs from the first use until `close`."""
 
     def __init__(self, target: Target) -> None:
         self._target = target
         self._waiting: list[_Job] = []
-        self._bytes = 0  # of `_waiting`
-        self._batches: SimpleQueue[list[_Job]] | None = None  # to the thread, while there is one
-        self._busy = False  # a batch is about to leave, or has
+        self._bytes = 0  # The size of the lines in `_waiting`.
+        # The queue to the thread, or None if no thread is running.
+        self._batches: SimpleQueue[list[_Job]] | None = None
+        self._busy = False  # Whether a batch is scheduled or being written.
         self._timer: asyncio.TimerHandle | None = None
-        self._stuck = ""  # while a batch is overdue
+        self._stuck = ""  # The error message while a batch is overdue.
 
     def open(self) -> PendingWrite:
-        """See `Sink`."""
+        """Queue a request to open the target. See `Sink`."""
         return self._ask(_Step.OPEN, ())
 
     def write(self, line: Sequence[bytes]) -> PendingWrite:
-        """See `Sink`."""
+        """Queue one line for writing. See `Sink`."""
         return self._ask(_Step.WRITE, line)
 
     def close(self) -> None:
-        """See `Sink`."""
+        """Queue a request to close the target, unless it is already closed or closing. See `Sink`."""
         if self._waiting[-1][0] is not _Step.CLOSE if self._waiting else self._batches is not None:
             self._ask(_Step.CLOSE, ())
 
@@ -94,7 +99,7 @@ class Writer:
         batches.put(batch)
 
     def _overdue(self, batch: list[_Job]) -> None:
-        """Nobody waits any longer, and nothing more is kept until the thread is back."""
+        """Fail all pending writes after a timeout, and reject new ones until the thread finishes its batch."""
         self._stuck = f"a write has not ended within {PATIENCE:g} s"
         for _, _, written in (*batch, *self._waiting):
             if not written.done():
@@ -117,12 +122,12 @@ class Writer:
             pass
 
     def _carry_out(self, loop: asyncio.AbstractEventLoop, batch: list[_Job]) -> bool:
-        """In the thread; False when that is to end."""
+        """Process one batch in the writer thread. Return False if the thread should exit."""
         failures: list[str] = []
         for step, group in groupby(batch, key=lambda job: job[0]):
             lines = [line for _, line, _ in group]
             failures += [self._step(step, lines)] * len(lines)
-        with contextlib.suppress(RuntimeError):  # the loop has ended
+        with contextlib.suppress(RuntimeError):  # The event loop may already be closed.
             loop.call_soon_threadsafe(self._done, loop, batch, failures)
         return batch[-1][0] is not _Step.CLOSE
 

@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Auth methods, one file or folder per kind: they say who somebody is, and the core issues the token.
+"""Auth methods, with one module or package for each type.
 
-A new kind is an `AuthMethod` and one line in `registry`. Tokens have a mount too: token.py is their store, token_paths.py the mount.
+A method identifies the client, and the core issues the token.
+
+To add a type, subclass `AuthMethod` and list it in `registry`. The `token` package holds the token store and the
+`auth/token/` mount.
 """

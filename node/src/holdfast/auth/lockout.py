@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""When failed logins lock somebody out, as OpenBao counts them. Pure; times in seconds."""
+"""The rules for locking users out after failed logins, as in OpenBao. Times are in seconds. This module does no I/O."""
 
 from __future__ import annotations
 
@@ -11,15 +11,15 @@ from holdfast.auth.records import SECOND, Record, nanoseconds, seconds
 from holdfast.logical import fields
 from holdfast.logical.response import ApiError
 
-TUNED = "user_lockout_config"  # in the settings of a mount
-# The stored durations of a mount, by their names in a request.
+TUNED = "user_lockout_config"  # The key in a mount's settings.
+# Maps the name of each duration in a request to its stored name.
 _DURATIONS = {"lockout_duration": "lockout_duration", "lockout_counter_reset_duration": "lockout_counter_reset"}
 _FIELDS = ("lockout_threshold", *_DURATIONS, "lockout_disable")
 
 
 @dataclass(frozen=True, slots=True)
 class FailedLogins:
-    """How many logins of somebody have failed in a row, and when the last one did."""
+    """The number of consecutive failed logins of a user, and the time of the last one."""
 
     count: int = 0
     last: float = 0.0
@@ -27,7 +27,11 @@ class FailedLogins:
 
 @dataclass(frozen=True, slots=True)
 class LockoutRule:
-    """So many failures, none later than `lockout_counter_reset` after the one before, lock out for `lockout_duration`."""
+    """The settings for user lockout.
+
+    A user is locked out for `lockout_duration` after `lockout_threshold` failures. The count restarts if more than
+    `lockout_counter_reset` passes between two failures.
+    """
 
     lockout_threshold: int = 5
     lockout_duration: float = 900.0
@@ -35,11 +39,11 @@ class LockoutRule:
     disable_lockout: bool = False
 
     def one_more(self, before: FailedLogins, now: float) -> FailedLogins:
-        """The failures with one that happens now."""
+        """Return `before` updated with a failure at the time `now`."""
         return FailedLogins(1 if now > before.last + self.lockout_counter_reset else before.count + 1, now)
 
     def locks(self, failures: FailedLogins, now: float) -> bool:
-        """Whether these failures keep somebody out now."""
+        """Return whether `failures` lock the user out at the time `now`."""
         return (
             not self.disable_lockout
             and failures.count >= self.lockout_threshold
@@ -49,14 +53,19 @@ class LockoutRule:
 
 @dataclass(frozen=True, slots=True)
 class LockoutConfig:
-    """What the configuration says: a rule for each kind of auth method, or for "all". `disabled`: of the environment, which
-    has the last word."""
+    """The server's lockout configuration, with a rule for each auth method type or for "all".
+
+    `disabled` comes from the environment. If it is not None, it overrides all other settings.
+    """
 
     rules: Mapping[str, LockoutRule] = field(default_factory=dict)
     disabled: bool | None = None
 
     def rule(self, kind: str, config: Mapping[str, Any]) -> LockoutRule:
-        """That of a mount with the settings `config`, which come before the configuration."""
+        """Return the lockout rule for a mount of type `kind`.
+
+        The mount's own settings in `config` override the server's.
+        """
         rule, own = self.rules.get(kind) or self.rules.get("all") or LockoutRule(), config.get(TUNED) or {}
         rule = LockoutRule(
             own.get("lockout_threshold") or rule.lockout_threshold,
@@ -68,7 +77,10 @@ class LockoutConfig:
 
 
 def tuned(before: Record, data: Mapping[str, Any]) -> Record:
-    """What a mount stores, with the `user_lockout_config` of a request laid over. Raises ApiError 400."""
+    """Return a mount's stored lockout settings updated with a request's `user_lockout_config`.
+
+    Raises ApiError 400 if it is invalid.
+    """
     if unknown := sorted(set(data) - set(_FIELDS)):
         raise ApiError(400, f"{TUNED} has no key {unknown[0][:100]}; it has {', '.join(_FIELDS)}")
     given = {name: 0 if value == "system" else value for name, value in data.items() if value not in (None, "")}
@@ -81,7 +93,7 @@ def tuned(before: Record, data: Mapping[str, Any]) -> Record:
 
 
 def shown(own: Record) -> dict[str, Any]:
-    """What a mount stores, as the API shows it."""
+    """Return a mount's stored lockout settings as the API shows them."""
     return {
         "user_lockout_counter_reset_duration": own.get("lockout_counter_reset", 0) // SECOND,
         "user_lockout_disable": own.get("disable_lockout", False),

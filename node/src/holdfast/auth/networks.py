@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Bound addresses: from where a login or a token may be used. Pure."""
+"""CIDR restrictions on the addresses from which a login or a token may be used. This module does no I/O."""
 
 from __future__ import annotations
 
@@ -11,18 +11,20 @@ from typing import Any
 from holdfast.logical import fields
 from holdfast.logical.response import ApiError
 
-MOST = 256  # networks in one list: each request of a token is compared with all of them
+MOST = 256  # Maximum networks in one list. Every request with a bound token is checked against all of them.
 
 
 def _unmapped(text: str) -> str:
-    """One IPv4 address in the form of IPv6 as clients are known by it."""
+    """Convert a single IPv4-mapped IPv6 address to IPv4, as client addresses are. Return other values unchanged."""
     single = text.removesuffix("/128")
     return plain(single) if "." in single and "/" not in single and ":" in single else text
 
 
 @lru_cache(maxsize=4096)
 def _network(text: str) -> IPv4Network | IPv6Network | None:
-    """None for what is none, such as the path of a socket in OpenBao's data: no address lies in it."""
+    """Parse a network. Return None for anything else, such as a socket path in OpenBao's data, which matches no
+    address.
+    """
     try:
         return ip_network(_unmapped(text.strip()), strict=False)
     except ValueError:
@@ -30,21 +32,26 @@ def _network(text: str) -> IPv4Network | IPv6Network | None:
 
 
 def canonical(text: str) -> str:
-    """Return the one spelling of a network, for comparison with a policy. Any other text is returned as it is."""
+    """Return the canonical spelling of a network, for comparison with a policy. Return any other string unchanged."""
     network = _network(text) if len(text) <= 100 else None
     return text if network is None else str(network)
 
 
 def given(data: Mapping[str, Any], name: str, *, masked: bool) -> list[str]:
-    """The networks in a field of a request, `checked`. An empty one means none; a blank one is a mistake, which would open all."""
+    """Return the networks in a request field, validated by `checked`.
+
+    An empty field means no restriction. A field of only blanks is rejected, because that mistake would allow every
+    address.
+    """
     texts = fields.strings(data, name) or []
     return checked([data[name]] if data.get(name) and not texts else texts, name, masked=masked)
 
 
 def checked(texts: list[str], name: str, *, masked: bool) -> list[str]:
-    """`texts` as they are stored. `masked`: each needs its "/", and stays as it is; else one address loses its mask.
+    """Validate networks and return them in their stored form. Raises ApiError 400, naming the field `name`.
 
-    Raises ApiError 400 that names the field `name`.
+    With `masked`, each must have a prefix length and is kept as written. Otherwise a single address is stored without
+    one.
     """
     if len(texts) > MOST:
         raise ApiError(400, f"{name} has more than {MOST} networks; name fewer and wider ones")
@@ -64,7 +71,7 @@ def checked(texts: list[str], name: str, *, masked: bool) -> list[str]:
 
 
 def holds(networks: Iterable[str], address: str) -> bool:
-    """Whether `address` lies in one of the networks."""
+    """Return whether `address` is in one of the networks."""
     try:
         found = ip_address(plain(address))
     except ValueError:
@@ -73,13 +80,18 @@ def holds(networks: Iterable[str], address: str) -> bool:
 
 
 def plain(address: str) -> str:
-    """An address as people know it: without a zone, and that of an IPv4 client on a socket for both as IPv4."""
+    """Return `address` without its IPv6 zone, and with an IPv4-mapped address from a dual-stack socket converted to
+    IPv4.
+    """
     address = address.partition("%")[0]
     return address.removeprefix("::ffff:") if "." in address else address
 
 
 def within(inner: Iterable[str], outer: Sequence[str]) -> bool:
-    """Whether each of the `inner` networks is a part of one of the `outer` ones; where there are none, everything is."""
+    """Return whether each `inner` network is contained in one of the `outer` networks.
+
+    An empty `outer` contains everything.
+    """
     wide = [_ends(network) for network in map(_network, outer) if network is not None]
     for network in map(_network, inner if outer else ()):
         if network is None:

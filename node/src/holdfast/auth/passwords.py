@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Passwords with bcrypt, which takes tens of milliseconds on purpose: in threads of its own, for which nothing else waits."""
+"""Password hashing with bcrypt.
+
+Each hash deliberately takes tens of milliseconds, so it runs in a dedicated thread pool.
+"""
 
 from __future__ import annotations
 
@@ -13,22 +16,25 @@ import bcrypt
 
 from holdfast.logical.response import ApiError, client_gone
 
-_COST = 10  # OpenBao's
-_LEAST, _MOST = 5, 12  # of hashes that were made elsewhere
-_LONGEST = 72  # bytes that bcrypt looks at
+_COST = 10  # The same bcrypt cost as OpenBao uses.
+_LEAST, _MOST = 5, 12  # The range of costs accepted for imported hashes.
+_LONGEST = 72  # bcrypt ignores the bytes beyond this length.
 _HASH = re.compile(r"\$2[aby]\$(\d\d)\$[./A-Za-z0-9]{21}[.Oeu][./A-Za-z0-9]{31}", re.ASCII)
-_THREADS = ThreadPoolExecutor(max(1, (os.cpu_count() or 1) // 2), "passwords")  # the other cores stay free
+_THREADS = ThreadPoolExecutor(max(1, (os.cpu_count() or 1) // 2), "passwords")  # Leave half of the cores free.
 
 
 async def hashed(password: str) -> bytes:
-    """What is stored of a password. Raises ApiError 400 for one that is too long."""
+    """Return the bcrypt hash of a password. Raises ApiError 400 if the password is too long."""
     if len(password.encode()) > _LONGEST:
         raise ApiError(400, f"bcrypt: password length exceeds {_LONGEST} bytes")
     return await asyncio.wrap_future(_THREADS.submit(_hash, password.encode()))
 
 
 def imported(text: str) -> bytes:
-    """A hash that was made elsewhere, as it is stored. Raises ApiError 400."""
+    """Validate a bcrypt hash that the client supplied, and return it in its stored form.
+
+    Raises ApiError 400 if it is invalid.
+    """
     found = _HASH.fullmatch(text.strip())
     if found is None:
         raise ApiError(400, "password_hash is not a valid bcrypt hash")
@@ -41,9 +47,10 @@ def imported(text: str) -> bytes:
 
 
 async def matches(password: str, stored: bytes, gone: Callable[[], bool]) -> bool:
-    """Return whether it is the password of the hash `stored`. Without a hash it takes as long, so nobody learns who is a user.
+    """Return whether `password` matches the hash `stored`.
 
-    Raises ApiError, without hashing, if the client is `gone` when a thread becomes free.
+    The check takes just as long if `stored` is empty, so that timing does not reveal which users exist. If the client
+    has disconnected (`gone`) by the time a thread is free, raise ApiError without hashing.
     """
 
     def check() -> bool:
@@ -61,6 +68,6 @@ def _hash(password: bytes) -> bytes:
 def _check(password: bytes, stored: bytes) -> bool:
     try:
         return bcrypt.checkpw(password, stored)
-    except ValueError:  # it is no hash
+    except ValueError:  # `stored` is not a valid hash.
         _hash(password)
         return False

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The auth methods that this server has, by the type that `sys/auth` names."""
+"""The available auth methods, keyed by the type name used at `sys/auth`."""
 
 from __future__ import annotations
 

@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The `token_…` settings of a role or a user: what its tokens are to be. Pure.
+"""The `token_…` settings of a role or user, which determine the tokens that it gets. This module does no I/O.
 
-Some have an older name, such as `policies`. What is written by it is stored under both, and shown under both.
+Some settings also have a legacy name, such as `policies`. A value written under the legacy name is stored and shown
+under both names.
 """
 
 from __future__ import annotations
@@ -36,12 +37,15 @@ PARAMETERS = (
 )
 TTL_ABOVE_MAX = "'token_ttl' cannot be greater than 'token_max_ttl'"
 _KINDS = {item.name: item.kind for item in PARAMETERS}
-_TYPES = ("default", "service", "batch")  # by the numbers that are stored
+_TYPES = ("default", "service", "batch")  # Indexed by the stored number.
 _EMPTY = {"[]string": None, "bool": False, "duration": 0, "int": 0, "string": 0}
 
 
 class TokenSettings:
-    """Of one auth method. `older`: for each older name, which is the newer one without "token_", the key that it is stored at."""
+    """The token settings of one auth method.
+
+    `older` maps each supported legacy name (the current name without "token_") to its key in the stored record.
+    """
 
     def __init__(self, **older: str) -> None:
         self._older = older
@@ -56,12 +60,12 @@ class TokenSettings:
         )
 
     def new(self) -> Record:
-        """A record in which nothing is set."""
+        """Return a record in which all token settings are empty."""
         older = {key: _EMPTY[_KINDS["token_" + name]] for name, key in self._older.items()}
         return {name: _EMPTY[kind] for name, kind in _KINDS.items()} | older
 
     def apply(self, record: Record, data: Mapping[str, Any]) -> None:
-        """Lay the settings of a request over `record`. Raises ApiError 400."""
+        """Update `record` in place with the token settings of a request. Raises ApiError 400 for invalid values."""
         for name, kind in _KINDS.items():
             short = name.removeprefix("token_")
             by_older = short in self._older and given(data, short, kind)
@@ -80,7 +84,7 @@ class TokenSettings:
             raise ApiError(400, "'token_strictly_bind_ip' conflicts with 'token_bound_cidrs'; set only one")
 
     def _value(self, record: Record, name: str) -> Any:
-        """As the API shows it. In data of older versions of OpenBao only the older name has it."""
+        """Return a setting as the API shows it, falling back to the legacy key that older versions of OpenBao used."""
         kind = _KINDS[name]
         key = name if record.get(name) else self._older.get(name.removeprefix("token_"), name)
         if kind == "duration":
@@ -90,16 +94,19 @@ class TokenSettings:
         return record.get(key) or ([] if kind == "[]string" else _EMPTY[kind])
 
     def shown(self, record: Record) -> dict[str, Any]:
-        """The settings in the answer to a read."""
+        """Return the token settings as they appear in the response to a read."""
         found = {name: self._value(record, name) for name in _KINDS}
         return found | {name: found["token_" + name] for name, key in self._older.items() if record.get(key)}
 
     def lifetime(self, record: Record) -> TokenLifetime:
-        """How long its tokens live."""
+        """Return the TTL, maximum TTL and period of the tokens that `record` describes."""
         return TokenLifetime(*(self._value(record, name) for name in ("token_ttl", "token_max_ttl", "token_period")))
 
     def authentication(self, record: Record, address: str, name: str, metadata: Mapping[str, str]) -> Authentication:
-        """What a login from `address` gets. Raises ApiError 400 where it is to be bound to what is no address."""
+        """Return the properties of the token for a login from `address`.
+
+        Raises ApiError 400 if the token must be bound to the client's address and that is not an IP address.
+        """
         shown = self.shown(record)
         bound = shown["token_bound_cidrs"]
         if shown["token_strictly_bind_ip"]:
@@ -117,7 +124,10 @@ class TokenSettings:
 
 
 def policy_names(names: Iterable[str]) -> list[str]:
-    """In lower case, each once, sorted; "root" leaves no room for others."""
+    """Return the policy names in lower case, sorted and without duplicates.
+
+    If "root" is among them, return only "root".
+    """
     found = {name.strip().lower() for name in names if name.strip()}
     return ["root"] if "root" in found else sorted(found)
 

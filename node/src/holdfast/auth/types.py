@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What an auth method is beside a mount."""
+"""The base class of auth methods, and the types of their requests and login results."""
 
 from __future__ import annotations
 
@@ -12,17 +12,20 @@ from holdfast.framework.routes import MountRequest
 from holdfast.logical.response import ApiError, Response
 from holdfast.storage.types import Version
 
-_INVALID_CREDENTIALS = "invalid credentials"  # in the audit log
+_INVALID_CREDENTIALS = "invalid credentials"  # The error as the audit log shows it.
 Commit = Callable[
     [Mapping[str, Version], Mapping[str, bytes], Collection[str]], Awaitable[None]
-]  # as `View.transaction`
+]  # Takes the same arguments as `View.transaction`.
 
 
 @dataclass(slots=True)
 class AuthRequest(MountRequest):
-    """A request below `auth/`. `address` is the client's. A login has no `client`; `sudo`: its policies give that on this path.
+    """A request to an auth method, with details of the caller.
 
-    `gone` tells whether the client has closed its connection. Any thread may ask.
+    - `address`: the client's address.
+    - `client`: the authenticated caller, or None for a login.
+    - `sudo`: whether the caller has the sudo capability on this path.
+    - `gone`: returns whether the client has disconnected. It may be called from any thread.
     """
 
     address: str
@@ -34,7 +37,10 @@ class AuthRequest(MountRequest):
 
 @dataclass(frozen=True, slots=True)
 class TokenLifetime:
-    """How long the tokens of a role or a user live, in seconds; 0: as the mount says, or no period."""
+    """The token lifetime of a role or user, in seconds.
+
+    A TTL of 0 means the mount's value, and a period of 0 means none.
+    """
 
     ttl: float = 0.0
     max_ttl: float = 0.0
@@ -43,7 +49,10 @@ class TokenLifetime:
 
 @dataclass(frozen=True, slots=True)
 class Authentication:
-    """Who has logged in, and what the token is to be. `name` follows the mount's in its display name."""
+    """The identity behind a successful login, and the properties of its token.
+
+    The token's display name is the mount's path followed by `name`.
+    """
 
     policies: tuple[str, ...]
     name: str = ""
@@ -57,9 +66,10 @@ class Authentication:
 
 @dataclass(slots=True, kw_only=True)
 class LoginResponse(Response):
-    """What the handler of a login answers; the core makes the token. The handler itself stores nothing, for it may be cut off.
+    """The result of a successful login, from which the core creates the token.
 
-    `spend`: uses the credentials up, with the function that it is given; that stores the token in the same transaction.
+    The login handler must not write to storage, because it may be cancelled. To consume the credentials, set `spend`.
+    It is called with a commit function that stores its changes and the token in one transaction.
     """
 
     who: Authentication
@@ -67,26 +77,35 @@ class LoginResponse(Response):
 
 
 class WrongCredentials(ApiError):
-    """400 for somebody whom the method knows: it counts towards a lockout. The text is the same as for a stranger."""
+    """A 400 error for wrong credentials of an existing user or role, which counts towards a lockout.
+
+    Its message must be the same as for an unknown user.
+    """
 
     def __init__(self, text: str) -> None:
         super().__init__(400, text, cause=_INVALID_CREDENTIALS)
 
 
 def invalid_credentials(text: str) -> ApiError:
-    """Return the 400 for a failed login that counts towards no lockout."""
+    """Return the 400 error for a failed login that does not count towards a lockout."""
     return ApiError(400, text, cause=_INVALID_CREDENTIALS)
 
 
 class AuthMethod(BackendType):
-    """A kind of mount below `auth/` where clients log in. Its handlers get an `AuthRequest`."""
+    """The base class of backends that are mounted below `auth/` and log clients in.
+
+    Its handlers receive an `AuthRequest`.
+    """
 
     since = 3
 
     def alias(self, request: AuthRequest) -> str:
-        """Whom a login claims to be, for the lockout; "" where nobody is locked out."""
+        """Return the identity that a login claims, for user lockout. "" means that lockout does not apply."""
         return ""
 
     async def renewal(self, token: TokenEntry) -> TokenLifetime:
-        """How long a token of this mount may live as things are now. Raises ApiError 400 when it is not to be renewed."""
+        """Return the lifetime that the current settings allow for a token of this mount.
+
+        Raises ApiError 400 to refuse renewal.
+        """
         return TokenLifetime(token.ttl, period=token.period)

@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""userpass: people log in with a name and a password (docs/auth-methods.md). A user is one record at `user/<name>`."""
+"""The userpass auth method, in which people log in with a username and a password (docs/auth-methods.md).
+
+Each user is one record at `user/<name>`.
+"""
 
 from __future__ import annotations
 
@@ -42,22 +45,23 @@ _PASSWORD = (
 
 
 class Userpass(AuthMethod):
-    """Users, and their login."""
+    """The userpass auth method, which manages users and logs them in."""
 
     kind = "userpass"
 
     def __init__(self, view: View, limits: TtlLimits | None = None) -> None:
         super().__init__(view, limits)
-        self._writers = KeyedLock()  # by name
+        self._writers = KeyedLock()  # Serialises the writes to each user.
         self._clients = (
             KeyedLock()
-        )  # by address: one who sends many passwords at once has others wait for one of them only
+        # Serialises logins by address, so that a client sending many at once delays others by only one password check.
+        )
 
     async def _user(self, name: str) -> Record | None:
         return (await load(self._view, _USERS + name))[0]
 
     def alias(self, request: AuthRequest) -> str:
-        """The user."""
+        """Return the username of a login, which is the name used for lockout."""
         return request.params["username"]
 
     async def _login(self, request: AuthRequest) -> Response:
@@ -67,7 +71,7 @@ class Userpass(AuthMethod):
         async with self._clients.turn(request.address):
             stored = (await self._user(name) or {}).get(_HASH) or ""
             right = await passwords.matches(password, base64.b64decode(stored), request.gone)
-        user = await self._user(name)  # as it is now
+        user = await self._user(name)  # Read it again: the user may have changed during the password check.
         if user is None or user.get(_HASH) != stored:
             raise invalid_credentials(_INVALID)
         if not right:
@@ -78,7 +82,10 @@ class Userpass(AuthMethod):
         return LoginResponse(who=who)
 
     async def renewal(self, token: TokenEntry) -> TokenLifetime:
-        """The times of the user as they are now, unless the token has other policies than a new one would."""
+        """Return the user's current token lifetime.
+
+        Raises ApiError 400 if the user was deleted or its policies have changed.
+        """
         name = (token.meta or {}).get("username", "")
         user = await self._user(name)
         if user is None:
@@ -164,7 +171,7 @@ class Userpass(AuthMethod):
 
 
 async def _new_hash(data: Mapping[str, Any]) -> bytes:
-    """Empty where the request sets no password. Raises ApiError 400."""
+    """Return the password hash that a request sets, or b"" if it sets none. Raises ApiError 400 for invalid input."""
     password, given = fields.string(data, "password"), fields.string(data, "password_hash")
     if password and given:
         raise ApiError(400, "only one of password or password_hash may be provided")

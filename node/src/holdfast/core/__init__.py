@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""From request to answer, without HTTP: pipeline, route table, policies, mounts, and the server's life (init, unseal, seal).
+"""The server's core, independent of HTTP: the request pipeline, routing, policies, mounts, and init, unseal and seal.
 
-Handlers and their rows are in `holdfast.api`, tokens in `holdfast.auth`.
+The handlers and their routes are in `holdfast.api`. Tokens are in `holdfast.auth`.
 """

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""`audit` blocks are tried before they count, at the start and at a reload: a wrong one would have every request refused."""
+"""Validation of `audit` blocks at startup and on reload. A broken block that took effect could make every request fail.
+"""
 
 from __future__ import annotations
 
@@ -13,11 +14,11 @@ from holdfast.core.core import HoldfastCore
 from holdfast.logical.response import ApiError
 
 _LOGGER = logging.getLogger("holdfast.audit")
-_OPENING = 2.0  # seconds that a device may take to open; one that is slower may come yet, and is not refused
+_OPENING = 2.0  # Seconds to wait for a device to open. A slower device may still succeed, so it is not rejected.
 
 
 async def check_start(settings: AuditSettings) -> str:
-    """Why a server cannot start, "" when it can: it has no blocks, or can open one."""
+    """Return the reason why the server cannot start, or "" if it has no `audit` blocks or at least one device opens."""
     faults = await _unusable(settings, settings.declared)
     if faults and len(faults) == len(settings.declared):
         return f"{faults[0]}; correct its block, or let the server write there"
@@ -27,13 +28,19 @@ async def check_start(settings: AuditSettings) -> str:
 
 
 class AuditReloader:
-    """Of one server. Of two reloads the later one counts."""
+    """A helper that applies reloaded audit settings in the background.
+
+    A new reload cancels one that is still in progress.
+    """
 
     def __init__(self) -> None:
         self._task: asyncio.Task[None] | None = None
 
     def take_up(self, core: HoldfastCore, settings: AuditSettings) -> None:
-        """Have `settings` count soon. What is wrong with them is logged, and the old ones stay."""
+        """Validate and apply `settings` in the background.
+
+        If they are invalid, log the error and keep the old settings.
+        """
         if self._task is not None:
             self._task.cancel()
         if settings != core.audit.settings:
@@ -56,7 +63,7 @@ async def _take_up(core: HoldfastCore, settings: AuditSettings) -> None:
 
 
 async def _unusable(settings: AuditSettings, devices: Sequence[DeviceConfig]) -> list[str]:
-    """A sentence for each device that cannot be opened."""
+    """Return an error message for each device that cannot be opened."""
     sinks = [settings.parts(device)[0] for device in devices]
     openings = [sink.open() for sink in sinks]
     for sink in sinks:

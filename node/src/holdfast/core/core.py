@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The node's state machine: uninitialised, joining, sealed, standby, active (reference/api.md: Status;
-architecture.md: sealed servers)."""
+"""The server's state machine: uninitialised, joining, sealed, standby or active (reference/api.md: Status;
+architecture.md: sealed servers).
+"""
 
 from __future__ import annotations
 
@@ -40,11 +41,11 @@ from holdfast.seals.types import Seal, SealConfig, SealError
 from holdfast.snapshot.restore import Restorer
 from holdfast.storage.types import Backend, Event, StorageError, TakenOver
 
-_TRANSFER = 3.0  # seconds that sealing a leader, and with it an unseal, waits for the handover
+_TRANSFER = 3.0  # Seconds that sealing a leader waits for the leadership transfer. A concurrent unseal waits too.
 
 
 class HoldfastCore(ServingState):
-    """The state of one server on a storage backend."""
+    """The state of one server, with the operations that change it: init, join, unseal and seal."""
 
     def __init__(
         self,
@@ -69,7 +70,7 @@ class HoldfastCore(ServingState):
         self._unsealing: asyncio.Task[None] | None = None
         cluster = self.cluster
         self.ha_only = storage.shared and cluster is not None
-        self.restorer: Restorer | None = None  # where there are snapshots
+        self.restorer: Restorer | None = None  # Set if the storage supports snapshots.
         self.version = version
         self.seal_health = SealHealth(storage, self.seals, logger)
         self.metrics = Metrics(self, self.seal_health, self.initialized, version, logger)
@@ -79,9 +80,9 @@ class HoldfastCore(ServingState):
         self.known = SealConfigCache(storage, logger)
         self.opener = Unsealer(storage, self.seals, self.known, logger)
         self._kept_ca: ClusterCa | None = None
-        self._one_at_a_time = asyncio.Lock()  # init, unseal, seal and join exclude each other
+        self._one_at_a_time = asyncio.Lock()  # Init, unseal, seal and join are mutually exclusive.
         self._changed = asyncio.Event()
-        self._trouble = ""  # why the state could not be loaded
+        self._trouble = ""  # Why the stored state could not be loaded.
         self._joiner: Joiner | None = None
         if cluster is not None:
             entered = lambda: self.opener.shares.progress > 0  # noqa: E731
@@ -94,10 +95,13 @@ class HoldfastCore(ServingState):
             self.ha.subscribe(self._on_event)
 
     async def start(self) -> None:
-        """Learn what is stored; call it once, before the first request. Raises StorageError."""
+        """Read the seal configuration and start auto-unseal, if configured. Call this once, before the first request.
+
+        Raises StorageError.
+        """
         await self.known.load()
         expected = self.storage.shared or (self.cluster is not None and self.cluster.has_state())
-        if expected and not self.known.stored:  # another server may initialise what they share
+        if expected and not self.known.stored:  # Another server may initialise the shared storage.
             self.known.expect()
         if self.cluster is not None and not self.cluster.has_state():
             remote_client.prepare()
@@ -106,13 +110,16 @@ class HoldfastCore(ServingState):
     # -- requests
 
     def change_limits(self, default: float, longest: float) -> None:
-        """Other lease times (seconds) count from now on."""
+        """Set the server's default and maximum lease TTLs, in seconds."""
         self._limits.default, self._limits.longest = default, longest
         if self._unsealed_state is not None:
             self._unsealed_state.mounts.renew_leases()
 
     def translate(self, error: Exception) -> Exception:
-        """The client's view of an error: ApiError or StandbyError; what nobody expected comes back unchanged."""
+        """Convert an internal error to an ApiError or StandbyError for the client.
+
+        Return an unexpected error unchanged.
+        """
         if isinstance(error, BarrierError):
             return self._broken(error)
         if isinstance(error, TakenOver) and self._unsealed_state is not None:
@@ -121,7 +128,7 @@ class HoldfastCore(ServingState):
         return translate(error)
 
     def _broken(self, error: BarrierError) -> ApiError:
-        if self._unsealed_state is None:  # sealed while the request was under way
+        if self._unsealed_state is None:  # The server was sealed during the request.
             return sealed()
         if self._loader is not None and not self._loader.current():
             return ApiError(503, "the data was replaced by a restore while the request was under way; try again")
@@ -134,13 +141,14 @@ class HoldfastCore(ServingState):
     # -- state
 
     def initialized(self) -> bool:
-        """Whether there is a cluster's data here, or a join is under way."""
+        """Return whether this server holds a cluster's data or is joining a cluster."""
         if self.joining() or self.known.stored:
             return True
         return self.cluster is not None and self.cluster.has_state() and not self._unfinished()
 
     def _unfinished(self) -> bool:
-        """A first server whose init was cut off between forming the cluster and storing its first state."""
+        """Return whether init was interrupted after it formed the Raft cluster but before it stored the initial state.
+        """
         cluster = self.cluster
         if cluster is None or not cluster.has_state() or self._removed:
             return False
@@ -148,12 +156,12 @@ class HoldfastCore(ServingState):
         return alone and not self.known.stored and not (self._joiner is not None and self._joiner.begun)
 
     def joining(self) -> str:
-        """Between a join and its last share the address whose challenge is held; "" else."""
+        """Return the address of the server being joined while its challenge awaits unseal keys, and otherwise ""."""
         challenge = self._joiner.challenge if self._joiner is not None else None
         return challenge.client.address if challenge is not None else ""
 
     def seal_config(self) -> SealConfig | None:
-        """The stored seal configuration, or that of the cluster that is being joined."""
+        """Return the stored seal configuration, or that of the cluster being joined."""
         if self.known.stored or self._joiner is None:
             return self.known.config
         return self._joiner.config
@@ -161,7 +169,10 @@ class HoldfastCore(ServingState):
     # -- init
 
     async def initialize(self, params: dict[str, Any], *, root_token: str = "", dev: bool = False) -> dict[str, Any]:
-        """`sys/init`. The keys are returned only when everything is durable; the node is sealed again then."""
+        """Initialise the cluster (`sys/init`), and return its keys once everything is stored durably.
+
+        With a Shamir seal the server is still sealed afterwards. With auto-unseal it tries to unseal itself.
+        """
         config, recovery = initialize.parse_params(params, self.seals.kind)
         if self._joiner is not None:
             self._joiner.interrupt("this server is being initialised")
@@ -185,11 +196,12 @@ class HoldfastCore(ServingState):
                     root_token=root_token,
                     dev=dev,
                 )
-            finally:  # whatever became of it
+            finally:  # Refresh the cached seal configuration even if init failed.
                 with contextlib.suppress(StorageError):
                     await self.known.load()
             if recovery is not None:
-                with contextlib.suppress(ApiError, SealError):  # it is tried again, and its caller must have the keys
+                # Auto-unseal retries in the background, and the caller must get the keys in any case.
+                with contextlib.suppress(ApiError, SealError):
                     await self._open(await self.seals.usable(config.type))
         if self.ha is not None:
             await leader_known(self.ha, self._changed, lambda: self._unsealed_state is not None)
@@ -198,7 +210,10 @@ class HoldfastCore(ServingState):
     # -- unseal and seal
 
     def _keep_unsealing(self) -> None:
-        """With auto-unseal: as soon as there is something to unseal, and the seal can be used."""
+        """Start the auto-unseal task, if a seal is configured.
+
+        It retries until there is data to unseal and the seal is available.
+        """
 
         async def attempt() -> bool:
             if self._unsealed_state is None and self.known.stored and not self._removed:
@@ -211,7 +226,10 @@ class HoldfastCore(ServingState):
             self._unsealing = asyncio.get_running_loop().create_task(self.opener.keep_trying(attempt))
 
     async def unseal(self, params: dict[str, Any]) -> None:
-        """`sys/unseal`: one share, or `reset`. Raises ApiError 400 for unusable input and wrong shares."""
+        """Submit one unseal key, or reset the attempt (`sys/unseal`).
+
+        Raises ApiError 400 for invalid input or wrong keys.
+        """
         reset, migrate = params.get("reset"), bool(params.get("migrate"))
         share = None if reset else parse_share(params)
         if self._joiner is not None:
@@ -238,7 +256,7 @@ class HoldfastCore(ServingState):
         if self._removed:
             raise removed()
         if self._joiner is not None and self._joiner.arriving:
-            return  # the shares were right; the cluster's data is on its way
+            return  # The unseal keys were correct, and the cluster's data is still arriving.
         config = self.seal_config()
         if config is None:
             raise ApiError(503, "the cluster's seal configuration has not arrived here yet; try again")
@@ -255,7 +273,8 @@ class HoldfastCore(ServingState):
             await self._open(used, migrate=migrate)
 
     async def _open(self, used: Seal, *, migrate: bool = False) -> None:
-        """From a usable seal to an unsealed node. Raises ApiError and SealAway; the node stays sealed then."""
+        """Unseal the server with the seal `used`. Raises ApiError or SealUnavailable, and the server then stays sealed.
+        """
         self._trouble = ""
         check_format(self.cluster, self.audit.settings)
         keyring = await open_keyring(self.storage, used)
@@ -292,16 +311,20 @@ class HoldfastCore(ServingState):
             self.ha.set_eligible(True)
 
     def may_join(self) -> bool:
-        """Whether this server has neither data nor an init under way."""
+        """Return whether this server is free to join a cluster.
+
+        It must have no Raft state and must not have been removed. If Raft is only the `ha_storage`, it must be
+        unsealed. Otherwise it must have no data and no init in progress.
+        """
         joined = self.cluster is None or self.cluster.has_state()
         if self.ha_only:
             return self._unsealed_state is not None and not (self._removed or joined)
         return not (self._one_at_a_time.locked() or self._removed or self.known.stored or joined)
 
     async def join(self, params: dict[str, Any]) -> dict[str, Any]:
-        """`sys/storage/raft/join`: phase one. A server that has data already asks nobody.
+        """Start to join a cluster (`sys/storage/raft/join`). A server that is already a member returns success at once.
 
-        Raises ApiError 400 or 500 with the address and the reason.
+        Raises ApiError 400 or 500 with the leader's address and the reason.
         """
         parsed, cluster, joiner = parse(params), self.cluster, self._joiner
         if cluster is None or joiner is None:
@@ -311,7 +334,8 @@ class HoldfastCore(ServingState):
             raise ApiError(400, f"this server has been removed from its cluster: {wipe}")
         if cluster.has_state() and not self._unfinished():
             return {"joined": True}
-        await self.known.load()  # storage may be slow: not under the lock, for which a seal would wait
+        # Storage may be slow, so read it outside the lock, which a seal request would wait for.
+        await self.known.load()
         async with self._one_at_a_time:
             if self._unfinished():
                 raise ApiError(400, f"an initialisation of this server was cut off: {wipe}")
@@ -319,27 +343,37 @@ class HoldfastCore(ServingState):
                 return {"joined": True}
             if self.ha_only:
                 parsed = await ha_storage.with_leader(self._unsealed_state, parsed, stored=self.known.stored)
-        # From here on without the lock: whatever is at the address, init, unseal and seal do not wait for it.
+        # Contact the leader outside the lock, so that a slow peer cannot block init, unseal or seal.
         return {"joined": await joiner.join(parsed)}
 
     async def bootstrap(self) -> None:
-        """`sys/storage/raft/bootstrap`: form the Raft cluster of servers whose values are in another storage. Raises ApiError."""
+        """Form a Raft cluster for servers that use Raft only as `ha_storage` (`sys/storage/raft/bootstrap`).
+
+        Raises ApiError.
+        """
         if self.cluster is None:
             raise ApiError(500, "raft backend not in use")
         async with self._one_at_a_time:
             await ha_storage.bootstrap(self.storage, self._unsealed_state)
 
     def join_status(self) -> dict[str, Any]:
-        """`sys/storage/raft/join-status`: what may be told to anybody of a join that is under way."""
+        """Return the progress of a pending join, for `sys/storage/raft/join-status`.
+
+        The result is safe to show without a token.
+        """
         return self._joiner.status() if self._joiner is not None else NOT_PENDING
 
     def keep_joining(self, candidates: Sequence[JoinParams]) -> None:
-        """From the start of the process on: join one of `candidates` as soon as one can be joined (`retry_join`)."""
+        """Keep trying in the background to join one of `candidates` (`retry_join`). Call this when the process starts.
+        """
         if self._joiner is not None and candidates:
             self._joiner.keep_trying(candidates)
 
     async def _challenged(self) -> Seal | None:
-        """A challenge is here: what answers it at once, None when that waits for shares. Raises SealError."""
+        """Return the seal that can decrypt a join challenge now, or None if unseal keys are needed first.
+
+        Raises SealError.
+        """
         if self.ha_only and self._unsealed_state is not None:
             try:
                 return await self._unsealed_state.seal()
@@ -348,9 +382,9 @@ class HoldfastCore(ServingState):
         return None if self.seals.wanted is None else await self.seals.usable(self.seals.kind)
 
     async def _arrive(self, used: Seal) -> None:
-        """A join was answered: unseal as soon as the cluster's data is here."""
+        """Wait for the cluster's data after a successful join, and then unseal."""
         self.known.expect()
-        while not self.known.stored:  # applied entries are no event, so look now and then
+        while not self.known.stored:  # Applying log entries fires no event, so poll.
             await asyncio.sleep(POLL)
         await open_arriving(self.storage, self.cluster, lambda: self._unsealed_state is None, lambda: self._open(used))
 
@@ -366,14 +400,14 @@ class HoldfastCore(ServingState):
                 else "what it was sealed with opens it",
             )
             if state is not None:
-                self._kept_ca = state.ca  # the restored state holds another cluster's; ours must survive
+                self._kept_ca = state.ca  # The restored state holds another cluster's CA, so keep ours.
             self._keep_unsealing()
         else:
             self._logger.error("cannot load the cluster's state, sealing: %s", reason)
         self._close()
 
     async def seal(self) -> None:
-        """`sys/seal`: a leader hands leadership over first. Nothing happens when it is sealed already."""
+        """Seal the server (`sys/seal`), unless it is already sealed. A leader first transfers its leadership."""
         async with self._one_at_a_time:
             if self._unsealed_state is None:
                 return
@@ -387,12 +421,12 @@ class HoldfastCore(ServingState):
             self._close()
 
     def stop_joining(self) -> None:
-        """Give up a join that is under way; its caller is told."""
+        """Abort a join in progress, and notify the request that started it."""
         if self._joiner is not None:
             self._joiner.stop()
 
     async def shutdown(self) -> None:
-        """Drop the keys and end background work."""
+        """Drop the keys from memory and stop all background tasks."""
         self.stop_joining()
         if self._unsealing is not None:
             self._unsealing.cancel()
@@ -419,11 +453,11 @@ class HoldfastCore(ServingState):
     def _on_event(self, event: Event) -> None:
         loader = self._loader
         if event is Event.LEADER_GAINED and loader is not None:
-            loader.demand()  # nothing cached from an earlier term may be used
+            loader.demand()  # Nothing cached in an earlier term may be used.
         elif event is Event.LEADER_LOST and loader is not None:
             loader.lost()
         elif event is Event.STATE_REPLACED:
-            # Go on with the new keyring, or seal under the new seal configuration.
+            # Continue with the new keyring if possible. Otherwise seal, and report the new seal configuration.
             self.opener.shares.reset()
             self.known.replaced()
             if loader is not None:

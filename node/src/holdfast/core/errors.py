@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The refusals of a server that cannot serve, and what errors from below mean to a client (reference/api.md: HTTP contract)."""
+"""Errors of a server that cannot serve requests, and the mapping of internal errors to API errors (reference/api.md:
+HTTP contract).
+"""
 
 from __future__ import annotations
 
@@ -20,19 +22,19 @@ from holdfast.storage.types import (
 
 
 def sealed() -> ApiError:
-    """503: the node holds no keys (or is not initialised)."""
+    """Return the 503 error of a server that is sealed or not initialised."""
     return ApiError(503, "Vault is sealed")
 
 
 def removed() -> ApiError:
-    """503: this server is no member any more."""
+    """Return the 503 error of a server that has been removed from its cluster."""
     return ApiError(
         503, "this server has been removed from its cluster; stop it, wipe its data directory, start it and join again"
     )
 
 
-# What an error of storage means to a client: its status, and the text where it is not the error's own. This is the only
-# place; after OutcomeUnknown a write may have taken effect, the others have changed nothing.
+# The only mapping of storage errors to an HTTP status and a message. After OutcomeUnknown the write may have taken
+# effect. After the other errors nothing has changed.
 _UNKNOWN = "the outcome of this request is unknown; check the result before retrying: "
 _TABLE: tuple[tuple[type[StorageError], int, Callable[[StorageError], str]], ...] = (
     (OutcomeUnknown, 500, lambda error: f"{_UNKNOWN}{error}"),
@@ -40,7 +42,7 @@ _TABLE: tuple[tuple[type[StorageError], int, Callable[[StorageError], str]], ...
         PreconditionFailed,
         409,
         lambda error: "the data was changed by another request; retry",
-    ),  # keys are internal names
+    ),  # The error's own message would reveal internal storage keys.
     (EntryTooLarge, 413, str),
     (NoSpace, 507, str),
     (Unavailable, 503, str),
@@ -50,9 +52,9 @@ _TABLE: tuple[tuple[type[StorageError], int, Callable[[StorageError], str]], ...
 
 
 def translate(error: Exception) -> Exception:
-    """The client's view of an error of the layers below; anything unknown comes back unchanged.
+    """Convert a storage or seal error to the error that the client gets. Return any other error unchanged.
 
-    StandbyError means that another node has to answer.
+    A StandbyError means that another server has to handle the request.
     """
     if isinstance(error, NotLeader):
         return StandbyError()

@@ -1,6 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
-"""How long the fields of a request may be. It is judged before anything else looks at them, so that nothing behind has to fear a
-text of megabytes: on one step of the event loop all clients wait, and servers elect another leader."""
+"""Length limits for the fields of a request.
+
+They are checked before any other code reads the fields. Processing a string of several megabytes would block the event
+loop, which stalls all clients and can trigger a leader election.
+"""
 
 from __future__ import annotations
 
@@ -12,20 +15,23 @@ from holdfast.logical.path_spec import MAX_COLLECTION_CHARS, MAX_STRING_CHARS, S
 from holdfast.logical.response import ApiError
 from holdfast.storage.types import EntryTooLarge
 
-_VALUE = 1_048_576  # bytes that a policy may have where the storage has no limit: the default of max_entry_size
-_LOOKS = 10_000  # values between two rests
-_LONG = frozenset({str, Number, dict, list})  # what may be longer than a few characters
+_VALUE = 1_048_576  # Maximum bytes in a policy if the storage has no limit. This is the default of max_entry_size.
+_LOOKS = 10_000  # Number of values examined between two chances to yield to the event loop.
+_LONG = frozenset({str, Number, dict, list})  # Types whose values can be longer than a few characters.
 
 
 async def check(route: PathSpec[Any], data: dict[str, Any], value_limit: int) -> None:
-    """`data` of a request for `route`; there is no need to ask where its body has no more than TEXT bytes.
+    """Check the field lengths in `data` against the limits of `route`.
 
-    `value_limit`: of the storage. Raises ApiError 400 that names the field, and EntryTooLarge for what an engine cannot store.
+    Bodies of at most MAX_STRING_CHARS bytes need no check.
+
+    `value_limit` is the storage's maximum value size. Raises ApiError 400 with the field's name, or EntryTooLarge if a
+    secrets engine could not store the data.
     """
     if any(len(name) > MAX_STRING_CHARS for name in data):
         raise ApiError(400, f"the name of a field is too long: it may have {MAX_STRING_CHARS} characters")
     if route.stores:
-        # Encoded it is as long at least, and beside the value there are a few options.
+        # The encoded value is at least this long. Allow some extra for the options that are sent with it.
         if value_limit and await exceeds(data, value_limit + MAX_STRING_CHARS):
             raise EntryTooLarge(f"put failed due to value being too large; max: {value_limit} bytes")
         return
@@ -44,19 +50,20 @@ async def check(route: PathSpec[Any], data: dict[str, Any], value_limit: int) ->
 
 def _longest(item: Parameter, value_limit: int) -> int:
     if item.longest == STORAGE_LIMIT:
-        return 2 * (value_limit or _VALUE)  # in base64 with line breaks it has up to half as much again
+        return 2 * (value_limit or _VALUE)  # Base64 with line breaks makes a value up to 50% longer.
     return item.longest or (
         MAX_COLLECTION_CHARS if item.kind == "map" or item.kind.startswith("[]") else MAX_STRING_CHARS
     )
 
 
 async def exceeds(value: Any, most: int) -> bool:
-    """Whether `value` has more than `most` characters in all its texts, numbers and separators: its JSON has no fewer.
+    """Return whether the strings, numbers and separators in `value` add up to more than `most` characters.
 
-    The time that it takes is bounded by `most`, not by the length of the value.
+    The count is a lower bound on the length of its JSON. The running time is bounded by `most`, not by the size of
+    `value`.
     """
     waiting: list[Any] = [[value]]
-    most += 1  # for the list around it
+    most += 1  # Allow for the list that wraps `value`.
     with TimeSlicer() as rest:
         while waiting:
             inside = waiting.pop()

@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The figures of a server's state: seal, leadership, Raft, tokens, snapshots. They are looked up at a scrape, and no other server
-is asked for them."""
+"""Metrics about the server's state: seal, leadership, Raft, tokens and snapshots.
+
+They are collected at scrape time, without contacting other servers.
+"""
 
 from __future__ import annotations
 
@@ -27,20 +29,24 @@ from holdfast.storage.types import AutopilotState, Event, RaftMembership, Storag
 from holdfast.telemetry.metrics import Family, Kind, Tally, Telemetry, add, gauge
 from holdfast.telemetry.metrics_formats import Scrape
 
-SAVED_KEY = "sys/metrics/snapshot"  # {"time": Unix seconds} of the last snapshot that a client has taken to its end
-_WRITE = 2.0  # seconds that the end of a download waits for that record
-_COUNT = 0.5  # seconds that a scrape waits for the tokens to be counted; a later one has the number
+# Holds {"time": Unix time} for the last snapshot that a client downloaded completely.
+SAVED_KEY = "sys/metrics/snapshot"
+_WRITE = 2.0  # Seconds that a finished download waits for that record to be written.
+_COUNT = 0.5  # Seconds that a scrape waits for the token count. If counting takes longer, a later scrape reports it.
 
 
 @runtime_checkable
 class _InMemory(Protocol):
-    """A storage that knows its size."""
+    """A storage backend that can report its size."""
 
     def figures(self) -> dict[str, Any]: ...
 
 
 class Metrics:
-    """Of one server. `sources`: the figures of what is above the core; each is told the name of the cluster."""
+    """The metrics of one server.
+
+    `sources` holds callbacks, called with the cluster name, that add metrics from higher layers.
+    """
 
     def __init__(
         self,
@@ -55,11 +61,11 @@ class Metrics:
         self._version = version
         self.settings = Telemetry()
         self.sources: list[Callable[[str], Iterable[Family]]] = []
-        self.one_at_a_time = asyncio.Lock()  # of scrapes, each of which may hold megabytes
+        self.one_at_a_time = asyncio.Lock()  # Serialises scrapes, because each may use megabytes of memory.
         self._core = core
         self._logger = logger
         self._gained, self._lost = Tally(), Tally()
-        self._since: float | None = None  # when this server began to lead
+        self._since: float | None = None  # When this server became the leader.
         self._tokens: int | None = None
         self._counted = -math.inf
         self._counting: asyncio.Task[None] | None = None
@@ -78,9 +84,10 @@ class Metrics:
             self._tokens, self._counted = None, -math.inf
 
     async def snapshot_saved(self, taken: float) -> None:
-        """A client has all of the snapshot of the time `taken`. That is stored, so that every server knows, also after a restart.
+        """Record that a client has completely downloaded the snapshot that was taken at the time `taken`.
 
-        Never raises: the snapshot is good without it, and most needed when nothing can be written.
+        The record is stored, so every server can report it, even after a restart. Failures are only logged: the
+        snapshot is valid without the record, and is needed most when the storage cannot be written.
         """
         try:
             async with asyncio.timeout(_WRITE):
@@ -91,7 +98,7 @@ class Metrics:
             self._logger.warning("a snapshot was saved, and metrics may not show it: %s", reason)
 
     async def scrape(self) -> Scrape:
-        """All figures. A sealed server has only those that `sys/health` tells anybody."""
+        """Collect all metrics. A sealed server reports only the facts that `sys/health` shows without a token."""
         core, settings = self._core, self.settings
         stored = [] if core.unsealed_state is None else [family async for family in self._stored(core.unsealed_state)]
         opened = core.unsealed_state
@@ -141,7 +148,7 @@ class Metrics:
                 yield gauge("holdfast.storage.free_bytes", text, max(storage.snapshots.spare(), 0))
 
     async def _stored(self, opened: UnsealedState) -> AsyncIterator[Family]:
-        """What has to be read. What cannot be read now is left out."""
+        """Yield the metrics that require a storage read, skipping any that cannot be read now."""
         if self._core.storage.snapshots is not None:
             with contextlib.suppress(BarrierError, StorageError, ValueError, LookupError, TypeError):
                 item = await opened.barrier.get(SAVED_KEY)
@@ -180,7 +187,11 @@ def _raft(raft: RaftMembership, term: int, cluster: str) -> Iterator[Family]:
 
 
 def _autopilot(state: AutopilotState, applied: int, led: float) -> Iterator[Family]:
-    """What only the leader knows. A server that it has never heard has been silent for the `led` seconds that it leads."""
+    """Yield the autopilot metrics, which only the leader has.
+
+    `led` is the number of seconds since this server became leader. It is reported as the heartbeat age of a follower
+    that has never made contact.
+    """
     yield gauge("vault.autopilot.healthy", "1 when all members are healthy.", state.healthy)
     yield gauge("vault.autopilot.failure_tolerance", "How many more voters may fail.", state.failure_tolerance)
     healthy = [({"node_id": server.node_id}, server.healthy) for server in state.servers]
@@ -202,7 +213,7 @@ def _autopilot(state: AutopilotState, applied: int, led: float) -> Iterator[Fami
 
 
 def end_of(pem: bytes) -> float | None:
-    """When the first of these certificates ends, in Unix seconds; None when they cannot be read."""
+    """Return the earliest expiry of the certificates in `pem` as a Unix time, or None if they cannot be parsed."""
     try:
         return min(one.not_valid_after_utc.timestamp() for one in x509.load_pem_x509_certificates(pem))
     except (ValueError, x509.InvalidVersion):

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The one form of a path: policies are judged by it, requests are routed by it, rules of policies are kept in it."""
+"""The canonical form of a path, which is used for routing, for policy checks and in the rules of policies."""
 
 from __future__ import annotations
 
@@ -8,17 +8,21 @@ from dataclasses import dataclass
 
 @dataclass(frozen=True, slots=True)
 class Paths:
-    """What the route table says of paths (`Router.paths`).
+    """The path prefixes that canonicalisation needs, taken from the route table (`Router.paths`).
 
-    `built_in`: the beginnings of paths that rows are about ("sys/"); everything else belongs to mounts and is never changed,
-    for keys have case and slashes. `caseless`: the beginnings after which nothing has case ("sys/policy/").
+    - `built_in`: prefixes of the built-in routes, such as "sys/". Other paths belong to mounts and keep their case and
+      slashes, because both are significant in the names of secrets.
+    - `caseless`: prefixes after which the path is case-insensitive, such as "sys/policy/".
     """
 
     built_in: tuple[str, ...] = ()
     caseless: tuple[str, ...] = ()
 
     def canonical(self, path: str, *, final_slash: bool = False) -> str:
-        """`path` as everything here compares it. `final_slash`: it means something (a listing, or a rule that ends in "*")."""
+        """Return the canonical form of `path`.
+
+        Set `final_slash` to keep a trailing slash. It is significant in a list request and in a rule that ends in "*".
+        """
         path = path.lstrip("/")
         if not path.startswith(self.built_in):
             return path
@@ -32,7 +36,7 @@ class Paths:
         return path
 
     def caseless_from(self, path: str) -> int | None:
-        """The number of the first segment of a canonical path that has no case; None: all have one."""
+        """Return the index of the first case-insensitive segment of a canonical path, or None if there is none."""
         for prefix in self.caseless:
             if path.startswith(prefix):
                 return prefix.count("/")

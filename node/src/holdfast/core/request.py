@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A request, the route that it takes, and the outcome that an audit device is told."""
+"""The types that describe a request, its route, and the outcome that is reported to audit devices."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from holdfast.logical.path_spec import PathSpec
 from holdfast.logical.response import ApiError, Operation, Response
 
 PREFIX = "/v1/"
-MAX_FIELDS = 1000  # of a query or a form
+MAX_FIELDS = 1000  # Maximum number of fields in a query string or a form.
 _NO_HEADERS: Mapping[bytes, bytes] = {}
 
 
@@ -26,45 +26,51 @@ C = TypeVar("C")
 
 
 class ServedBy(Enum):
-    """Which server answers."""
+    """The server that handles the requests for a route."""
 
-    LEADER = "leader"  # standbys carry the request to it
-    HERE = "here"  # the server that is asked, whatever its state
+    LEADER = "leader"  # Standbys forward the request to the leader.
+    HERE = "here"  # The server that receives the request handles it, in any state.
 
 
 class AuthRequirement(Enum):
-    """What a route asks of the token."""
+    """The authentication that a route requires."""
 
-    REQUIRED = "required"  # a valid one whose policies permit the request
-    OPTIONAL = "optional"  # one that is sent has to be valid
-    VALID = "valid"  # a valid one; its policies are the handler's business
+    REQUIRED = "required"  # A valid token whose policies allow the request.
+    OPTIONAL = "optional"  # No token is needed, but one that is sent must be valid.
+    VALID = "valid"  # A valid token. The handler checks its policies.
     NONE = "none"
 
 
 class Namespaces(Enum):
-    """What a namespace in the request means; there is only the root namespace here."""
+    """The way a route treats a request that names a namespace. Only the root namespace exists."""
 
-    UNSUPPORTED = "unsupported"  # 404
-    ROOT_ONLY = "root only"  # 400, as OpenBao answers on such paths
+    UNSUPPORTED = "unsupported"  # Respond with 404.
+    ROOT_ONLY = "root only"  # Respond with 400, as OpenBao does on these paths.
     IGNORED = "ignored"
 
 
 class BodyFormat(Enum):
-    """How bodies travel."""
+    """The encoding of a route's request and response bodies."""
 
-    ENVELOPE = "envelope"  # JSON; the answer in the envelope of logical responses
-    BARE = "bare"  # JSON; the answer as it is
-    STREAM = "stream"  # both bodies piece by piece
+    ENVELOPE = "envelope"  # JSON, with the response inside the standard envelope (`data`, `auth` and so on).
+    BARE = "bare"  # JSON, with no envelope around the response.
+    STREAM = "stream"  # Both bodies are streamed in chunks.
 
 
 @dataclass(slots=True)
 class Request:
-    """One request. `path` has neither "/v1/" nor a leading slash; from the head half on it is canonical.
+    """One API request. `path` has no "/v1/" prefix or leading slash, and is canonical once the request has been routed.
 
-    The listener fills in the first block: `operation` is None for a method without one; header names are lower case;
-    `body` is whole, `stream` is its pieces where the route takes them as they come. `forwarded`: another server of the
-    cluster has carried the request here. `data` is the decoded body, or the query of a read. The pipeline fills in the rest:
-    `client` and `acl` are None where the route needs no token. `encoded`: the path as it came, "" where that is not known.
+    The listener sets the first group of fields:
+
+    - `operation`: None if the HTTP method maps to no operation.
+    - `data`: the decoded body, or the query parameters of a read.
+    - `headers`: keyed by lower-case name.
+    - `body`, `stream`: the whole body, or its chunks on a streaming route.
+    - `forwarded`: whether another server of the cluster forwarded the request.
+    - `encoded`: the path as it was received, or "" if that is unknown.
+
+    The pipeline sets the rest. `client` and `acl` are None if the route needs no token.
     """
 
     operation: Operation | None
@@ -81,25 +87,25 @@ class Request:
     request_id: str = ""
     forwarded: bool = False
     encoded: str = ""
-    wrap_ttl: float = 0.0  # seconds, 0 where the answer is not to be wrapped
+    wrap_ttl: float = 0.0  # In seconds. 0 means that the response is not wrapped.
 
     route: BaseRoute[Any] | None = None
-    auth_requirement: AuthRequirement | None = None  # what the route asks of the token
+    auth_requirement: AuthRequirement | None = None  # The authentication that this request needs.
     params: Mapping[str, str] = field(default_factory=lambda: _NO_PARAMS)
-    mount: Mount | None = None  # where the path lies in one, on the server that answers
-    mount_route: MountRoute | None = None  # its row there, which `params` are of then
+    mount: Mount | None = None  # The mount that contains the path. Set only on the server that handles the request.
+    mount_route: MountRoute | None = None  # The route within that mount. If it is set, `params` belongs to it.
     client: Client | None = None
     acl: Acl | None = None
-    audited: Sequence[AuditDevice] = ()  # the devices that were told of it before its handler
-    creates: bool = False  # an update meets nothing; known only where it is audited
-    exists: bool | None = None  # whether the target existed, if the policies allowed the write because of that
-    login: Response | None = None  # the response to a successful login, before it is wrapped
-    abandoned: bool = False  # the client has closed its connection
+    audited: Sequence[AuditDevice] = ()  # The audit devices that got the request before its handler ran.
+    creates: bool = False  # Whether the target of an update does not exist yet. Set only for audited requests.
+    exists: bool | None = None  # Whether the target existed, if the policy check depended on that.
+    login: Response | None = None  # The response to a successful login, before it is wrapped.
+    abandoned: bool = False  # Whether the client has closed its connection.
     on_abandon: Callable[[], None] | None = None
     _query: dict[str, list[str]] | None = field(default=None, repr=False)
 
     def abandon(self) -> None:
-        """Note that the client has closed its connection. Only logins and rekeys stop for that."""
+        """Record that the client has closed its connection. Only logins and rekeys are aborted because of that."""
         self.abandoned = True
         if self.on_abandon is not None:
             self.on_abandon()
@@ -109,19 +115,19 @@ class Request:
         return self.abandoned
 
     def caller(self) -> Client:
-        """The authenticated caller. Raises ApiError 403 where there is none."""
+        """Return the authenticated caller. Raises ApiError 403 if there is none."""
         if self.client is None:
             raise ApiError(403, "permission denied")
         return self.client
 
     def permissions(self) -> Acl:
-        """The caller's permissions. Raises ApiError 403 where there is no caller."""
+        """Return the caller's ACL. Raises ApiError 403 if the request is not authenticated."""
         if self.acl is None:
             raise ApiError(403, "permission denied")
         return self.acl
 
     def query_values(self) -> dict[str, list[str]]:
-        """The decoded query string: every value of every name."""
+        """Return the decoded query string, as a list of values for each name."""
         if self._query is None:
             self._query = {}
             if self.query:
@@ -134,25 +140,29 @@ class Request:
         return self._query
 
     def target(self) -> str:
-        """Path and query as they go into a redirect or to the leader (percent-encoded)."""
+        """Return the percent-encoded path and query, for a redirect or for forwarding to the leader."""
         query = self.query.decode("latin-1")
-        path = quote(self.path, safe="/:@!$&'()*+,;=~-._").replace("//", "/%2F")  # clients join slashes
+        # Clients would collapse a double slash.
+        path = quote(self.path, safe="/:@!$&'()*+,;=~-._").replace("//", "/%2F")
         return PREFIX + path + (f"?{query}" if query else "")
 
 
 @dataclass(frozen=True, kw_only=True)  # With slots, Python 3.11 cannot instantiate a subscripted generic dataclass.
 class BaseRoute(PathSpec[Callable[[C, Request], Awaitable[Response | None]]], Generic[C]):
-    """One path below /v1/. `C` is the type of the core that its handlers get.
+    """The declaration of one path below /v1/. `C` is the type of the core that its handlers receive.
 
-    `limit`: the largest body in bytes, 0 for that of the listener. `struct`: the Go type that refusals of a bare body name; its
-    parameters' types are checked then. `open`: whether a request needs no token, where the path decides; its body may have
-    `open_limit` bytes. `resolve_auth`: what is asked of the token, where only the body tells; until then none is.
-    `commits`: a write ends in a commit, or in a read barrier of its handler's own.
-    `standby_readable`: whether a server that does not lead may answer a read, after asking the leader how far it is.
-    `disabled_by`: the setting that takes the path off a listener, which answers `closed` then; `unauthenticated_by`:
-    the one with which
-    it asks for no token (Where.HERE only). `mounted`: the path lies in a mount, whose own routes say the rest.
-    `after_failure`: the next step, which is added to the errors of every 5xx response.
+    - `limit`: the maximum body size in bytes, or 0 for the listener's limit.
+    - `struct`: the Go type name used in errors about a bare body. If it is set, parameter types are checked.
+    - `open`: returns whether a request needs no token, judging by its path.
+    - `open_limit`: the maximum body size in bytes for such a request.
+    - `resolve_auth`: chooses the authentication requirement after the body is parsed. No token is checked before that.
+    - `commits`: whether the handler of a write always commits or runs its own read barrier.
+    - `standby_readable`: returns whether a standby may serve a read, after catching up with the leader.
+    - `disabled_by`: the listener setting that disables this route.
+    - `closed`: the status and message that are returned while the route is disabled.
+    - `unauthenticated_by`: the listener setting that removes the need for a token (only with `ServedBy.HERE`).
+    - `mounted`: whether the path belongs to a mount, whose own routes supply the details.
+    - `after_failure`: advice that is appended to the errors of every 5xx response.
     """
 
     served_by: ServedBy = ServedBy.LEADER
@@ -175,7 +185,10 @@ class BaseRoute(PathSpec[Callable[[C, Request], Awaitable[Response | None]]], Ge
 
 @dataclass(frozen=True, slots=True)
 class Outcome:
-    """How a request ends: the HTTP status, and the texts of `errors` or the answer as it leaves. `cause`: see ApiError."""
+    """The result of a request: its HTTP status, and either error messages or the final response.
+
+    For `cause`, see ApiError.
+    """
 
     status: int
     errors: tuple[str, ...] = ()
@@ -184,16 +197,21 @@ class Outcome:
 
 
 class AuditDevice(Protocol):
-    """Writes down what passes. A call returns when it needs request and answer no longer, with None where that is all.
+    """The interface of an audit device.
 
-    An entry must not keep the request: its body and token are secrets, and memory.
+    Each method returns once it no longer needs the request and the response. It returns the pending write, or None if
+    the entry is already written. A device must not keep the request, because its body and token are secret and may be
+    large.
     """
 
     async def request(self, request: Request) -> PendingWrite | None:
-        """A request that its token and the policies permit, before its handler runs."""
+        """Record a request that has been authorised, before its handler runs."""
 
     async def response(self, request: Request, outcome: Outcome) -> PendingWrite | None:
-        """A request and how it ends, before the answer leaves. `request.client` is None when nobody was authenticated."""
+        """Record the outcome of a request before the response is sent.
+
+        `request.client` is None if it was not authenticated.
+        """
 
 
 _NO_PARAMS: Mapping[str, str] = {}

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What is declared of a path, beside its handlers, and the table that finds it. Nothing else knows a path.
+"""The route table, which maps a request path to its handlers and settings.
 
-From the table come dispatch, forwarding, the sudo checks, the limits of bodies and `?help=1`.
+The table drives dispatch, forwarding, sudo checks, body size limits and `?help=1`. No other code hard-codes routes.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ from holdfast.logical.response import Response
 Route = BaseRoute[HoldfastCore]
 Handler = Callable[[HoldfastCore, Request], Awaitable[Response | None]]
 
-SMALL = 65_536  # bytes: the largest body where nobody has shown a token, and where little is to be said
+SMALL = 65_536  # Maximum body size in bytes for unauthenticated requests and for routes with few parameters.
 
 
 @dataclass(slots=True)
@@ -32,9 +32,9 @@ class _Pattern:
 
 
 class Router:
-    """Finds the route of a canonical path. Patterns are tried in the order of their rows.
+    """A table that finds the route for a canonical path. Patterns are tried in the order in which they are declared.
 
-    Paths outside the first segments that the rows name belong to the mounts: `mounts` is their one row.
+    Any path that matches no built-in route belongs to the mounts, which share the single route `mounts`.
     """
 
     def __init__(self, routes: Iterable[Route], mounts: Route) -> None:
@@ -55,13 +55,13 @@ class Router:
             if route.path.endswith("/*" + name)
         ]
         self.paths = Paths(tuple(sorted(built_in)), tuple(caseless))
-        # Beginnings of the paths whose bodies travel piece by piece.
+        # Prefixes of the paths whose bodies are streamed.
         self.streams = tuple(
             re.split(r"[:*]", route.path)[0] for route in self.routes if route.form is BodyFormat.STREAM
         )
 
     def find(self, path: str) -> tuple[Route, Mapping[str, str]]:
-        """The row of `path` and what its parameters stand for."""
+        """Return the route for `path` and the values of its path parameters."""
         if not path.startswith(self.paths.built_in):
             return self.mounts, _NOTHING
         route = self._exact.get(path.rstrip("/"))

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Gives snapshots the cluster's current seal, and finds out whether a restore has changed which keys are valid."""
+"""Sealing of snapshots with the cluster's current seal, and detection of restores that change which keys are valid."""
 
 from __future__ import annotations
 
@@ -41,24 +41,33 @@ _FAILURES = (ApiError, BarrierError, SealError, StorageError)
 
 
 class CurrentSeal:
-    """Seals snapshots (snapshot.sealer.Sealer) with the seal that the cluster has now."""
+    """A `snapshot.sealer.Sealer` that always uses the cluster's current seal."""
 
     def __init__(self, core: HoldfastCore) -> None:
         self._core = core
 
     async def seal_wrap(self, data: bytes) -> bytes:
-        """`data` sealed: a BlobInfo, as in SHA256SUMS.sealed. Raises ApiError 503 when the server is sealed, and SealAway."""
+        """Encrypt `data` with the seal, and return a BlobInfo as stored in SHA256SUMS.sealed.
+
+        Raises ApiError 503 if the server is sealed, and SealUnavailable.
+        """
         return await (await self._current()).wrap(data)
 
     async def seal_open(self, blob: bytes) -> bytes:
-        """The plaintext of a blob of `seal_wrap`. Raises ValueError when another seal made it, ApiError 503 when nobody can tell."""
+        """Decrypt a blob from `seal_wrap`.
+
+        Raises ValueError if another seal made it, and ApiError 503 if the seal is unavailable.
+        """
         try:
             return bytes(await (await self._current()).unwrap(blob))
         except SealUnavailable as error:
             raise translate(error) from None
 
     async def watch_keys(self) -> Check:
-        """See `Sealer.watch_keys`."""
+        """Record the valid keys before a restore, and return a function that warns if they changed.
+
+        See `Sealer.watch_keys`.
+        """
         return await watch(self._core)
 
     async def _current(self) -> Seal:
@@ -72,7 +81,10 @@ class CurrentSeal:
 
 
 async def watch(core: HoldfastCore) -> Check:
-    """Note the valid keys. Return a function to call after the restore, which returns its warnings and never raises."""
+    """Record the valid keys before a restore.
+
+    Return a function to call after the restore. It returns warnings about changed keys and never raises.
+    """
     before: tuple[str, Key | None] | None = None
     with contextlib.suppress(*_FAILURES):
         before = await _present(core)
@@ -97,7 +109,10 @@ def _holders(core: HoldfastCore, kind: str) -> KeyHolders:
 
 
 async def _present(core: HoldfastCore) -> tuple[str, Key | None]:
-    """Return the kind of seal, and the key that its holders share. Auto-unseal may have no such key."""
+    """Return the seal type and the current unseal or recovery key.
+
+    The key is None for auto-unseal without recovery keys.
+    """
     kind = await _kind(core)
     if kind == SHAMIR:
         return kind, await core.unsealed().barrier.secret(SEAL_KEY_KEY)

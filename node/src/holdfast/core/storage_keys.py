@@ -1,11 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What storage and restores have to know of the keys that the core stores; it is handed to them at their construction."""
+"""The core's storage keys that need special treatment. The storage backend and the restore code get them as arguments.
+"""
 
 from __future__ import annotations
 
 from holdfast.barrier.keyring import KEYRING_KEY
 from holdfast.seals.types import SEAL_CONFIG_KEY
 
-KEPT = ("core/",)  # how a server is unsealed: it answers for that while everything else is being replaced
-FIRST = KEYRING_KEY  # there from init on
-REQUIRED = frozenset((KEYRING_KEY, SEAL_CONFIG_KEY))  # without these no server could ever be unsealed
+# Prefixes that must stay readable while the rest of the state is replaced, because they describe how to unseal.
+KEPT = ("core/",)
+FIRST = KEYRING_KEY  # A key that exists from initialisation on.
+REQUIRED = frozenset((KEYRING_KEY, SEAL_CONFIG_KEY))  # No server could be unsealed without these keys.

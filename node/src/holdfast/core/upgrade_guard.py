@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What waits for the end of an upgrade, since servers of an earlier version could not go on with it (docs/decisions/0014)."""
+"""Checks that block new features until an upgrade is finished.
+
+Servers of an earlier version could not handle the data that these features write (docs/decisions/0014).
+"""
 
 from __future__ import annotations
 
@@ -8,16 +11,20 @@ from typing import Final
 from holdfast.logical.response import ApiError
 from holdfast.storage.types import RaftMembership
 
-OTHER_KEYS: Final = 3  # the format with which servers take up another data key, root key or seal while they run
+OTHER_KEYS: Final = 3  # The first format in which running servers pick up a new data key, root key or seal.
 SAFEGUARDS: Final = (
-    3  # the format with logins, wrapped answers and audit devices: an earlier version would enforce none of it
+    3  # The first format with logins, response wrapping and audit devices. Earlier versions enforce none of these.
 )
-MARK = "core/format"  # stored with the settings of an auth method: a snapshot shows its keys, and no values
-SAFEGUARDED = (MARK, "audit/")  # how keys begin that only a state with such safeguards has
+# A marker that is stored when an auth method is configured. It is a key because a snapshot reveals keys but not values.
+MARK = "core/format"
+SAFEGUARDED = (MARK, "audit/")  # Prefixes of the storage keys that exist only if those features are in use.
 
 
 def needs_format(cluster: RaftMembership | None, wanted: int, what: str) -> None:
-    """Raises ApiError 400 while the cluster may still write an earlier format than `wanted`. `what` begins the sentence."""
+    """Raise ApiError 400 if the cluster's data format is still older than `wanted`.
+
+    `what` names the blocked feature and is the subject of the error message.
+    """
     if cluster is not None and cluster.format < wanted:
         raise ApiError(
             400,

@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Response wrapping: an answer is put into the cubbyhole of a new token with one use, and the client gets that token.
+"""Response wrapping: the response is stored in the cubbyhole of a new single-use token, and the client gets that token.
 
-Token and answer are stored in one transaction and removed in one, on condition that the token is as it was. So of two who unwrap
-exactly one gets the answer, whichever servers lead, and an unwrap that finds no leader has used nothing up.
+The token and the response are stored in one transaction. They are also deleted in one transaction, which requires that
+the token is unchanged. If two clients unwrap at once, exactly one gets the response, even across a leader change. An
+unwrap that finds no leader does not consume the token.
 """
 
 from __future__ import annotations
@@ -22,13 +23,13 @@ from holdfast.logical.response import ApiError, Response
 from holdfast.storage.space_freeing import makes_room
 from holdfast.storage.types import EntryTooLarge
 
-_RESPONSE, _INFO = "response", "wrapinfo"  # in the cubbyhole
-_STATUS = "http_status_code"  # beside the answer, where it is not 200
-_MOST = 1_048_576  # characters of an answer where the storage has no limit: it is encoded in one step
+_RESPONSE, _INFO = "response", "wrapinfo"  # Key names in the cubbyhole.
+_STATUS = "http_status_code"  # Stored next to the response if the status is not 200.
+_MOST = 1_048_576  # Maximum characters in a response if the storage has no limit. Encoding it blocks the event loop.
 
 
 class Wrapping:
-    """Of one unsealed server. Its methods raise StorageError."""
+    """Response wrapping for an unsealed server. All methods may raise StorageError."""
 
     def __init__(self, barrier: Barrier, tokens: TokenStore, mounts: MountTable) -> None:
         self._barrier = barrier
@@ -36,7 +37,7 @@ class Wrapping:
         self._mounts = mounts
 
     async def wrap(self, answer: Response, request: Request) -> Response:
-        """The answer that stands for `answer`."""
+        """Store `answer` under a new wrapping token, and return a response that carries only `wrap_info`."""
         most = self._barrier.value_limit or _MOST
         too_large = EntryTooLarge(f"the answer is too large to be wrapped: as a text in JSON it may have {most} bytes")
         if await exceeds(answer.data, most):
@@ -44,7 +45,8 @@ class Wrapping:
         text = numbers.encode(answer.envelope(request.request_id)).decode()
         response = numbers.encode({_RESPONSE: text, **({_STATUS: answer.status} if answer.status else {})})
         origin = answer.origin or (request.path, request.mount.entry.accessor if request.mount is not None else "")
-        if request.client is not None and request.client.entry.policies == [WRAPPING]:  # at cubbyhole/response
+        # The caller is itself a wrapping token that reads cubbyhole/response.
+        if request.client is not None and request.client.entry.policies == [WRAPPING]:
             origin = _origin(request.client.entry)
         token, entry, values, info = self._new(response, request.wrap_ttl, origin, request.path)
         try:
@@ -56,20 +58,20 @@ class Wrapping:
         return Response(wrap_info=info)
 
     async def holder(self, token: str) -> Client:
-        """The wrapping token as a caller; no use is counted. Raises ApiError 400 for any other."""
+        """Authenticate a wrapping token without counting a use. Raises ApiError 400 for any other token."""
         client = await self._tokens.use(token, count=False)
         if client is None or client.entry.policies != [WRAPPING]:
             raise _invalid()
         return client
 
     async def lookup(self, token: str) -> dict[str, Any]:
-        """When, where and for how long it was made. Raises ApiError 400."""
+        """Return the creation time, creation path and TTL of a wrapping token. Raises ApiError 400 if it is invalid."""
         info = numbers.decode_stored(await self._read(await self.holder(token), _INFO))
         return {**info, "creation_ttl": info["creation_ttl"] // SECOND}
 
     @makes_room
     async def unwrap(self, token: str) -> Response:
-        """The answer that the token stands for, once. Raises ApiError 400."""
+        """Return the wrapped response and revoke the wrapping token. Raises ApiError 400 if the token is invalid."""
         client = await self.holder(token)
         stored = numbers.decode_stored(await self._read(client, _RESPONSE))
         if not await self._tokens.take(
@@ -83,7 +85,9 @@ class Wrapping:
         )
 
     async def rewrap(self, token: str) -> Response:
-        """A new token for the same answer, for as long again, in the place of this one. Raises ApiError 400."""
+        """Replace a wrapping token with a new one that has the same response and the full original TTL. Raises ApiError
+        400 if the token is invalid.
+        """
         client = await self.holder(token)
         response, old = await self._read(client, _RESPONSE), numbers.decode_stored(await self._read(client, _INFO))
         new, entry, values, info = self._new(
@@ -97,16 +101,16 @@ class Wrapping:
 
     async def _read(self, client: Client, name: str) -> bytes:
         item = await self._barrier.get(self._mounts.cubbyhole(client.entry.cubbyhole_id) + name)
-        if item is None:  # somebody else has been quicker
+        if item is None:  # Another request has already unwrapped it.
             raise _invalid()
         return item.value
 
     def _new(
         self, response: bytes, ttl: float, origin: tuple[str, str], creation_path: str
     ) -> tuple[str, TokenEntry, dict[str, bytes], dict[str, Any]]:
-        """A token, its entry, what its cubbyhole holds, and its `wrap_info`.
+        """Build a wrapping token, and return it with its entry, its cubbyhole contents and its `wrap_info`.
 
-        `origin`: the path and the mount accessor that the response came from. The token ends with that mount.
+        `origin` is the path and the mount accessor that the response came from. Disabling that mount revokes the token.
         """
         path, accessor = origin
         token, now = "s." + random_text(), time.time()

@@ -1,2 +1,3 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Secret engines. They see plaintext below their mount through a `View` and know neither tokens nor HTTP."""
+"""Secrets engines. Each accesses its mount's decrypted storage through a `View`, and is independent of tokens and HTTP.
+"""

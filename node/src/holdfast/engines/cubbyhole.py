@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Cubbyhole: a private KV space per token, which dies with it."""
+"""The cubbyhole secrets engine: a private key/value store for each token, which is deleted with the token."""
 
 from __future__ import annotations
 
@@ -14,7 +14,10 @@ from holdfast.logical.response import Response
 
 
 class Cubbyhole(BackendType):
-    """The one mount `cubbyhole/`, which is there from the start: KV version 1 below the caller's own prefix, without leases."""
+    """The backend of the built-in `cubbyhole/` mount.
+
+    It acts as KV version 1 under a prefix for each token, without leases.
+    """
 
     kind = "cubbyhole"
     mountable = False

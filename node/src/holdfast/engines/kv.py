@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The kv engine: which of its two versions a mount has."""
+"""The `kv` mount type, which selects version 1 or 2 of the key/value secrets engine."""
 
 from __future__ import annotations
 
@@ -16,13 +16,19 @@ _BY_NAME = {"kv-v1": "1", "kv-v2": "2"}
 
 
 class Kv(BackendType):
-    """`kv` with `options.version` "1" or "2"; `kv-v1` and `kv-v2` name both at once."""
+    """A factory for KV backends, chosen by `options.version` ("1" or "2").
+
+    The types `kv-v1` and `kv-v2` imply the version.
+    """
 
     kind = "kv"
 
     @classmethod
     def parse(cls, name: str, options: Mapping[str, str]) -> dict[str, str]:
-        """As `BackendType.parse`."""
+        """Return the options for a new KV mount, with the version that `name` implies.
+
+        Raises ApiError 400 for an unknown version.
+        """
         found = {**options, **({"version": _BY_NAME[name]} if name in _BY_NAME else {})}
         if found.get("version", "1") not in ("1", "2"):
             raise ApiError(400, f'invalid version "{found["version"]}" of the kv engine; it must be 1 or 2')
@@ -30,5 +36,5 @@ class Kv(BackendType):
 
     @classmethod
     def open(cls, options: Mapping[str, str], view: View, limits: TtlLimits) -> BackendType:
-        """As `BackendType.open`."""
+        """Return the KV backend of the version that `options` selects."""
         return (Kv2 if options.get("version") == "2" else Kv1)(view, limits)

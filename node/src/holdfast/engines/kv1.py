@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""KV version 1: one JSON object per path (reference/api.md: KV)."""
+"""Version 1 of the key/value secrets engine, which stores one JSON object per path (reference/api.md: KV)."""
 
 from __future__ import annotations
 
@@ -18,11 +18,12 @@ from holdfast.storage.types import ABSENT
 
 
 class Kv1(BackendType):
-    """A `kv` mount without versions. Keys are stored under their own path. The last write counts."""
+    """An unversioned `kv` backend. Each secret is stored under its own path, and the last write wins."""
 
     def __init__(self, view: View, limits: TtlLimits | None = None) -> None:
         super().__init__(view, limits)
-        self._writers = KeyedLock()  # by path; a token with both create and update only joins a queue that exists
+        # One lock per path. A write that needs no existence check takes it only if it is already in use.
+        self._writers = KeyedLock()
 
     async def _exists(self, request: MountRequest) -> bool:
         return await self._view.get(request.path) is not None
@@ -76,7 +77,9 @@ class Kv1(BackendType):
 
 
 def _lease(data: dict[str, Any]) -> int | None:
-    """A `ttl` or `lease` in the data, in whole seconds, is repeated as the lease duration."""
+    """Return the lease duration in whole seconds from a secret's `ttl` or `lease` field, or None if it has no valid
+    one.
+    """
     for name in ("ttl", "lease"):
         value = data.get(name)
         if isinstance(value, str | int) and not isinstance(value, bool) and value != "":

@@ -1,10 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
-"""KV version 2: versioned secrets (reference/api.md: KV).
+"""Version 2 of the key/value secrets engine, which keeps versions of each secret (reference/api.md: KV).
 
-Storage below the mount: `config`, `metadata/<path>` (one small record a path) and `versions/<path>/<number>`. A write
-is one transaction; its preconditions are the versions of the metadata record and, where it counts, of the configuration that it was
-decided on, so two writers can never make the same version. A version is written and removed only together with the metadata:
-while that stays the same, so does the version.
+The mount stores `config`, one small record per secret at `metadata/<path>`, and the data at `versions/<path>/<number>`.
+Each write is one transaction. It requires that the metadata, and the configuration if it was used, are unchanged, so
+two writers can never create the same version. A version's data is written or deleted only together with the metadata,
+so unchanged metadata implies unchanged data.
 """
 
 from __future__ import annotations
@@ -59,7 +59,9 @@ _CONFIG = (
 
 @dataclass(slots=True)
 class Outcome:
-    """What a change comes to: what to store and remove, what it depends on beside the metadata, and the answer."""
+    """A planned change to a secret: the keys to write and delete, any preconditions besides the metadata, and the
+    response.
+    """
 
     puts: dict[str, bytes]
     deletes: list[str] = field(default_factory=list)
@@ -71,14 +73,14 @@ Change = Callable[[Metadata | None], Awaitable[Outcome | None]]
 
 
 class Kv2(BackendType):
-    """A `kv` mount with `options.version` "2"."""
+    """A versioned `kv` backend, used when `options.version` is "2"."""
 
     def __init__(self, view: View, limits: TtlLimits | None = None) -> None:
         super().__init__(view, limits)
-        self._queues = KeyedLock()  # by path
+        self._queues = KeyedLock()  # Serialises the writes to each path.
 
     def unknown(self, request: MountRequest) -> Response | None:
-        """Most who ask for such a path take the mount for one of version 1, or have left the name of the secret out."""
+        """Respond to a path without a route. Usually the client assumed KV version 1 or omitted the secret's name."""
         route = self.routes.find(request.path.partition("/")[0] + "/secret")[0]
         if route is None:
             return Response(status=404, warnings=[_INVALID_PATH.format(_COMMANDS[request.operation])])
@@ -104,9 +106,10 @@ class Kv2(BackendType):
         return None if item is None else stored.decode(item.value)
 
     async def _lookup(self, path: str, data: dict[str, Any]) -> tuple[Found, Any] | None:
-        """A version and its secret (None for one that is gone), as they were at one moment.
+        """Return a consistent pair of a version's metadata and data, or None if the version does not exist.
 
-        Raises ApiError 503 when the metadata changed at every attempt.
+        The data is None if the version is deleted or destroyed. Raises ApiError 503 if the metadata changes during
+        every attempt.
         """
         key = "metadata/" + path
         for _ in range(_ATTEMPTS):
@@ -158,7 +161,7 @@ class Kv2(BackendType):
         return await self._detailed(request.params["path"], await self._scan(request))
 
     async def _detailed(self, path: str, listed: Response) -> Response:
-        """A listing with the metadata of each key; a folder has none."""
+        """Add each key's metadata to a list response. A folder gets an empty object."""
         keys = (listed.data or {}).get("keys", [])
         about = {}
         for index, key in enumerate(keys):
@@ -182,15 +185,16 @@ class Kv2(BackendType):
     # -- writing
 
     async def _change(self, path: str, change: Change) -> Response | None:
-        """Read the metadata, let `change` decide what to store, store it on condition that nothing moved meanwhile.
+        """Read a secret's metadata, let `change` plan the write, and commit it if nothing has changed in between.
 
-        `change` returns None for "nothing to do"; it is asked again, and so checks a cas again, when we were overtaken. It is
-        also asked again before nothing is done, or it refuses: only a commit shows that this node still leads, and a deposed
-        leader would judge by what was there before. Raises ApiError 409 when others kept overtaking us.
+        `change` returns None if there is nothing to do. After a conflict it is called again, so it repeats any
+        check-and-set. If it returns None or raises, it is called again after a read barrier. Without a commit, nothing
+        else proves that this server is still the leader, and a deposed leader would decide on stale data. Raises
+        ApiError 409 after repeated conflicts.
         """
         key = "metadata/" + path
         async with self._queues.turn(path):
-            current = False  # whether what is read is surely so
+            current = False  # Whether a read barrier has confirmed that reads are current.
             for _ in range(_ATTEMPTS):
                 metadata, version = await self._metadata(path)
                 try:
@@ -214,7 +218,7 @@ class Kv2(BackendType):
         raise ApiError(409, "the secret kept changing while it was being written; try again")
 
     async def _store(self, path: str, secret: Any, metadata: Metadata, cas: int | None) -> Outcome:
-        """Add a version, by the mount's configuration as it is."""
+        """Plan the write of a new version of a secret, using the mount's current configuration."""
         config, version = await self._config()
         metadata.check_cas(config, cas)
         number, old = metadata.add_version(config, datetime.now(UTC))
@@ -289,7 +293,8 @@ class Kv2(BackendType):
                 if version is None or version.destroyed or (deleted and version.deleted):
                     continue
                 if deleted or version.deletion_time:
-                    if not (deleted and version.gone()):  # else it keeps the time when it deleted itself
+                    # A version that was already deleted automatically keeps its deletion time.
+                    if not (deleted and version.gone()):
                         version.deletion_time = now if deleted else later
                     version.deleted = deleted
                     touched = True
@@ -321,13 +326,17 @@ class Kv2(BackendType):
         return await self._set_metadata(request, patch=True)
 
     async def _set_metadata(self, request: MountRequest, *, patch: bool) -> Response | None:
-        """`patch`: there has to be metadata, and `custom_metadata` is laid over what is there (RFC 7396)."""
+        """Create or update a secret's metadata.
+
+        With `patch`, it must already exist, and `custom_metadata` is merged (RFC 7396).
+        """
         path, data = request.params["path"], request.data
         if not any(name in data for name in SETTINGS):
             return None
         custom = fields.mapping(data, "custom_metadata")
         without_nulls = {name: value for name, value in (custom or {}).items() if not patch or value is not None}
-        Metadata.new(datetime.now(UTC)).apply({**data, "custom_metadata": without_nulls})  # refuses bad fields at once
+        # Validate the fields before reading the storage.
+        Metadata.new(datetime.now(UTC)).apply({**data, "custom_metadata": without_nulls})
         missing: list[Response] = []
 
         async def change(metadata: Metadata | None) -> Outcome | None:

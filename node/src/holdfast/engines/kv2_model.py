@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""KV version 2's records and rules: pure, no storage (reference/api.md: KV)."""
+"""The records and rules of KV version 2, without any storage access (reference/api.md: KV)."""
 
 from __future__ import annotations
 
@@ -14,7 +14,8 @@ from holdfast.logical.response import ApiError
 
 _T = TypeVar("_T")
 SETTINGS = ("max_versions", "cas_required", "metadata_cas_required", "delete_version_after", "custom_metadata")
-_CONFIG = frozenset(("max_versions", "cas_required", "metadata_cas_required", "delete_version_after"))  # what is stored
+# The known stored fields.
+_CONFIG = frozenset(("max_versions", "cas_required", "metadata_cas_required", "delete_version_after"))
 _METADATA = _CONFIG | {
     "created_time",
     "updated_time",
@@ -26,33 +27,39 @@ _METADATA = _CONFIG | {
 }
 
 DEFAULT_MAX_VERSIONS = 10
-_DESTROYED, _DELETED = 1, 2  # marks in a version's record
+_DESTROYED, _DELETED = 1, 2  # Bit flags in a version's record.
 _MAX_CUSTOM_KEYS, _MAX_CUSTOM_KEY, _MAX_CUSTOM_VALUE = 64, 128, 512
 
 
 def timestamp(moment: datetime) -> str:
-    """RFC 3339 in UTC with "Z"."""
+    """Format a time as an RFC 3339 string in UTC, ending in "Z"."""
     return moment.astimezone(UTC).isoformat().replace("+00:00", "Z")
 
 
 def _made(cls: Callable[..., _T], known: frozenset[str], found: dict[str, Any]) -> _T:
-    """An object of its stored fields, those of a later version in `more`."""
+    """Build an instance of `cls` from its stored fields, putting the unknown ones into `more`."""
     more = {name: found.pop(name) for name in found.keys() - known}
     return cls(**found, more=more)
 
 
 @dataclass(slots=True)
 class Config:
-    """A mount's settings; `delete_version_after` in seconds, 0 for never, negative for never despite the key's own."""
+    """The settings of a KV version 2 mount.
+
+    `delete_version_after` is in seconds. 0 sets no limit. A negative value disables automatic deletion, even for
+    secrets that have their own setting.
+    """
 
     max_versions: int = 0
     cas_required: bool = False
     delete_version_after: float = 0
     metadata_cas_required: bool = False
-    more: dict[str, Any] = field(default_factory=dict)  # what a later version has stored beside; it is kept
+    more: dict[str, Any] = field(default_factory=dict)  # Unknown fields written by a later version. They are preserved.
 
     def overrides(self, data: dict[str, Any]) -> list[str]:
-        """A warning for each setting in `data` of a key that the mount's own makes useless."""
+        """Return a warning for each check-and-set requirement that `data` turns off for a secret but the mount still
+        enforces.
+        """
         return [
             f'"{name}" set to false, but is mandated by backend config. This value will be ignored.'
             for name in ("cas_required", "metadata_cas_required")
@@ -60,7 +67,7 @@ class Config:
         ]
 
     def to_bytes(self) -> bytes:
-        """The stored form."""
+        """Serialise the settings for storage."""
         return stored.encode(
             {
                 **self.more,
@@ -73,47 +80,49 @@ class Config:
 
     @classmethod
     def from_bytes(cls, value: bytes) -> Config:
-        """The inverse of `to_bytes`."""
+        """Parse settings that `to_bytes` has serialised."""
         return _made(cls, _CONFIG, stored.decode(value))
 
 
 @dataclass(slots=True)
 class Version:
-    """One version's record; times are RFC 3339, `deletion_time` "" for not deleted (it may lie in the future).
+    """The record of one version of a secret. Times are RFC 3339 strings.
 
-    `deleted`: by a request. It holds whatever the time is: a later leader's clock may be behind that of the one who took it.
+    - `deletion_time`: when the version was or will be deleted, or "".
+    - `deleted`: whether a request deleted it. This applies regardless of the time, because a later leader's clock may
+      be behind that of the leader that handled the request.
     """
 
     created_time: str
     deletion_time: str = ""
     destroyed: bool = False
     deleted: bool = False
-    more: tuple[Any, ...] = ()  # what a later version has stored beside; it is kept
+    more: tuple[Any, ...] = ()  # Unknown fields written by a later version. They are preserved.
 
     def gone(self) -> bool:
-        """Deleted or destroyed as of now."""
+        """Return whether the version is currently deleted or destroyed."""
         if self.destroyed or self.deleted:
             return True
         return bool(self.deletion_time) and datetime.fromisoformat(self.deletion_time) <= datetime.now(UTC)
 
     def record(self) -> tuple[Any, ...]:
-        """The stored form."""
+        """Return the version as the tuple that is stored."""
         marks = self.destroyed * _DESTROYED | self.deleted * _DELETED
         return self.created_time, self.deletion_time, marks, *self.more
 
     @classmethod
     def from_record(cls, created_time: str, deletion_time: str, marks: int, *more: Any) -> Version:
-        """The inverse of `record`."""
+        """Build a version from the tuple that `record` returned."""
         return cls(created_time, deletion_time, bool(marks & _DESTROYED), bool(marks & _DELETED), more)
 
     def as_dict(self) -> dict[str, Any]:
-        """The three fields of the API."""
+        """Return the version's fields as the API shows them."""
         return {"created_time": self.created_time, "deletion_time": self.deletion_time, "destroyed": self.destroyed}
 
 
 @dataclass(slots=True)
 class Metadata:
-    """Everything about one path but the secrets themselves."""
+    """The metadata of one secret: its settings and the records of its versions, but not their data."""
 
     created_time: str
     updated_time: str
@@ -124,17 +133,17 @@ class Metadata:
     delete_version_after: float = 0
     custom_metadata: dict[str, str] | None = None
     versions: dict[int, Version] = field(default_factory=dict)
-    current_metadata_version: int = 0  # counts what `apply` has changed
+    current_metadata_version: int = 0  # Incremented by each call to `apply`.
     metadata_cas_required: bool = False
-    more: dict[str, Any] = field(default_factory=dict)  # what a later version has stored beside; it is kept
+    more: dict[str, Any] = field(default_factory=dict)  # Unknown fields written by a later version. They are preserved.
 
     @classmethod
     def new(cls, now: datetime) -> Metadata:
-        """Of a path that has no version yet."""
+        """Return the metadata of a new secret that has no versions yet."""
         return cls(timestamp(now), timestamp(now))
 
     def to_bytes(self) -> bytes:
-        """The stored form: compact JSON."""
+        """Serialise the metadata as compact JSON for storage."""
         more = self.more
         if self.current_metadata_version:
             more = {
@@ -159,17 +168,17 @@ class Metadata:
 
     @classmethod
     def from_bytes(cls, value: bytes) -> Metadata:
-        """The inverse of `to_bytes`."""
+        """Parse metadata that `to_bytes` has serialised."""
         found = stored.decode(value)
         found["versions"] = {int(number): Version.from_record(*record) for number, record in found["versions"].items()}
         return _made(cls, _METADATA, found)
 
     def version_dict(self, number: int) -> dict[str, Any]:
-        """The `metadata` object of a version."""
+        """Return the API's `metadata` object for version `number`."""
         return _about(number, self.versions[number], self.custom_metadata)
 
     def as_dict(self) -> dict[str, Any]:
-        """The `data` of `GET metadata/:path`."""
+        """Return the response data for `GET metadata/:path`."""
         return {
             "cas_required": self.cas_required,
             "created_time": self.created_time,
@@ -185,9 +194,9 @@ class Metadata:
         }
 
     def apply(self, data: dict[str, Any]) -> None:
-        """Take the settings in `data`; null is 0, false and nothing, but no duration, as in OpenBao.
+        """Update the settings from a request's `data`. Raises ApiError 400 for invalid values.
 
-        Raises ApiError 400 for what cannot be one.
+        As in OpenBao, null resets a field to 0, false or empty, but leaves a duration unchanged.
         """
         self.max_versions = fields.natural(data, "max_versions", self.max_versions)
         self.cas_required = fields.boolean(data, "cas_required", self.cas_required)
@@ -214,7 +223,8 @@ class Metadata:
             raise ApiError(400, "check-and-set parameter did not match the current version")
 
     def add_version(self, config: Config, now: datetime) -> tuple[int, list[int]]:
-        """Record a new version; returns its number and the numbers that are now too old and must go."""
+        """Record a new version. Return its number, and the numbers of the old versions whose data must now be deleted.
+        """
         number = self.current_version + 1
         deletion = deletion_time(config, self, now)
         self.updated_time = timestamp(now)
@@ -231,19 +241,22 @@ class Metadata:
 
 @dataclass(frozen=True, slots=True)
 class Found:
-    """One version out of a stored record: its number, its own record, and the custom metadata of the path."""
+    """One version from a secret's metadata: its number, its record, and the secret's custom metadata."""
 
     number: int
     version: Version
     custom_metadata: dict[str, str] | None
 
     def about(self) -> dict[str, Any]:
-        """The `metadata` object of the version."""
+        """Return the API's `metadata` object for this version."""
         return _about(self.number, self.version, self.custom_metadata)
 
 
 def find_version(value: bytes, number: int) -> Found | None:
-    """Version `number` (0: the current one) of a record that `Metadata.to_bytes` made, without building the others."""
+    """Return version `number` (0 for the current one) from serialised metadata, or None.
+
+    The other versions are not built.
+    """
     found = stored.decode(value)
     number = number or found["current_version"]
     record = found["versions"].get(str(number))
@@ -257,7 +270,7 @@ def _about(number: int, version: Version, custom: dict[str, str] | None) -> dict
 
 
 def check_metadata_cas(config: Config, metadata: Metadata | None, data: dict[str, Any]) -> None:
-    """Raise ApiError 400 when `metadata_cas` is missing or wrong; `metadata` None: there is none yet."""
+    """Raise ApiError 400 if `metadata_cas` is wrong, or required but missing. `metadata` is None for a new secret."""
     cas = fields.check_and_set(data, "metadata_cas")
     if cas is None:
         if config.metadata_cas_required or (metadata is not None and metadata.metadata_cas_required):
@@ -270,13 +283,16 @@ def check_metadata_cas(config: Config, metadata: Metadata | None, data: dict[str
 
 
 def deletion_time(config: Config, metadata: Metadata, now: datetime) -> str:
-    """When a version that begins to count `now` deletes itself, "" for never."""
+    """Return when a version that is created or undeleted at `now` is deleted automatically, or "" for never."""
     seconds = deletion_delay(config, metadata)
     return timestamp(now + timedelta(seconds=seconds)) if seconds else ""
 
 
 def deletion_delay(config: Config, metadata: Metadata) -> float:
-    """Seconds after which a new version deletes itself, 0 for never: the smaller of mount's and key's settings."""
+    """Return the seconds until a new version is deleted automatically, or 0 for never.
+
+    If both the mount and the secret set a delay, the shorter one applies.
+    """
     mount, own = config.delete_version_after, metadata.delete_version_after
     if mount < 0 or own < 0:
         return 0.0
@@ -284,7 +300,10 @@ def deletion_delay(config: Config, metadata: Metadata) -> float:
 
 
 def check_custom_metadata(custom: dict[str, str]) -> dict[str, str]:
-    """The same, if it is within OpenBao's limits (64 keys, 128 and 512 bytes). Raises ApiError 400."""
+    """Validate custom metadata and return it. Raises ApiError 400 if it is unprintable or exceeds OpenBao's limits.
+
+    The limits are 64 keys, 128 bytes per key and 512 bytes per value.
+    """
     if len(custom) > _MAX_CUSTOM_KEYS:
         raise ApiError(400, f"custom_metadata may hold at most {_MAX_CUSTOM_KEYS} keys, got {len(custom)}")
     for key, value in custom.items():
@@ -298,12 +317,14 @@ def check_custom_metadata(custom: dict[str, str]) -> dict[str, str]:
 
 
 def _has_bytes(text: str, most: int) -> bool:
-    """Between one and `most`. A long text is not encoded to be told so."""
+    """Return whether `text` has between 1 and `most` bytes in UTF-8. An overlong string is rejected without encoding
+    it.
+    """
     return 1 <= len(text) <= most and len(text.encode()) <= most
 
 
 def merge_patch(target: Any, patch: Any) -> Any:
-    """RFC 7396: `patch` laid over `target`; neither is changed."""
+    """Return `target` with the JSON merge patch `patch` applied (RFC 7396). Neither argument is changed."""
     if not isinstance(patch, dict):
         return patch
     merged = dict(target) if isinstance(target, dict) else {}
@@ -316,7 +337,10 @@ def merge_patch(target: Any, patch: Any) -> Any:
 
 
 def strip_values(data: dict[str, Any], depth: int) -> dict[str, Any]:
-    """The same keys with every leaf None; `depth` 0 is unlimited, else deeper objects become None too."""
+    """Return the key structure of `data`, with every leaf value replaced by None.
+
+    Objects nested deeper than `depth` also become None. A `depth` of 0 means no limit.
+    """
     return {
         key: strip_values(value, depth - 1 if depth else 0)
         if isinstance(value, dict) and value and depth != 1

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The secret engines that this server has, by the types that `sys/mounts` names."""
+"""The available secrets engines, keyed by the type name used at `sys/mounts`."""
 
 from __future__ import annotations
 

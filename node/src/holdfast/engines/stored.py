@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""How engines store values: compact JSON in UTF-8."""
+"""The encoding in which secrets engines store values: compact JSON in UTF-8."""
 
 from __future__ import annotations
 

@@ -1,2 +1,4 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What secret engines and auth methods are made of: a `BackendType` with its routes, on a `View` of the storage."""
+"""The building blocks of secrets engines and auth methods: a `BackendType` with its routes, and a `View` of the
+storage.
+"""

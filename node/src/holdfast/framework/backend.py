@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What a secret engine or an auth method defines."""
+"""The base class of secrets engines and auth methods."""
 
 from __future__ import annotations
 
@@ -14,10 +14,12 @@ from holdfast.logical.ttl import TtlLimits
 
 
 class BackendType:
-    """A subclass is a kind, and an instance of it runs on one mount.
+    """A type of secrets engine or auth method. Each subclass defines one type, and each instance serves one mount.
 
-    `kind`: the stored type. `mountable`: clients may mount it, once the cluster writes the format `since`.
-    `limits`: the lease times of the mount, which the core keeps up to date.
+    - `kind`: the type name that is stored in the mount table.
+    - `mountable`: whether clients may mount it.
+    - `since`: the data format that the cluster must have reached before it can be mounted.
+    - `limits`: the mount's lease TTLs, which the core keeps up to date.
     """
 
     kind: ClassVar[str]
@@ -31,19 +33,25 @@ class BackendType:
 
     @classmethod
     def parse(cls, name: str, options: Mapping[str, str]) -> dict[str, str]:
-        """The options to store of a new mount whose type was given as `name`. Raises ApiError 400."""
+        """Return the options to store for a new mount whose type was given as `name`.
+
+        Raises ApiError 400 if they are invalid.
+        """
         return dict(options)
 
     @classmethod
     def open(cls, options: Mapping[str, str], view: View, limits: TtlLimits) -> BackendType:
-        """What runs on a mount with these options."""
+        """Create the backend for a mount with these options."""
         return cls(view, limits)
 
     async def periodic(self) -> None:
-        """Background work, which the leader asks for every few minutes. Raises StorageError."""
+        """Do the backend's background work. The leader calls this every few minutes. Raises StorageError."""
 
     async def handle(self, request: MountRequest) -> Response | None:
-        """Answer a request; None is 204 for a write and 404 for a read. Raises ApiError and StorageError."""
+        """Dispatch a request to its handler. A result of None means 204 for a write and 404 for a read.
+
+        Raises ApiError and StorageError.
+        """
         route = request.route
         if route is None:
             return self.unknown(request)
@@ -55,5 +63,5 @@ class BackendType:
         return answer
 
     def unknown(self, request: MountRequest) -> Response | None:
-        """The answer for a path that has no row."""
+        """Handle a request whose path matches no route. By default this raises ApiError 404."""
         raise unsupported_path()

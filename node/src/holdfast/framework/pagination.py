@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The answers of LIST and SCAN, page by page."""
+"""Paginated responses to LIST and SCAN requests."""
 
 from __future__ import annotations
 
@@ -17,19 +17,22 @@ PAGE = (
     Parameter("after", help="List what comes after this key."),
     Parameter("limit", "int", "List no more than so many keys."),
 )
-_AFTER_SLASH = "0"  # the next character: what begins with it comes behind a folder
+_AFTER_SLASH = "0"  # The character after "/". A name followed by it sorts after every key in the folder of that name.
 
 
 async def list_page(view: View, prefix: str, data: Mapping[str, Any]) -> Response:
-    """The answer of a LIST, cut by the parameters `after` and `limit`. Raises ApiError 404 without keys."""
+    """Return the response to a LIST, limited by the parameters `after` and `limit`.
+
+    Raises ApiError 404 if there are no keys.
+    """
     after, limit = page_bounds(data)
     return listing(await view.list(prefix, after, limit))
 
 
 async def scan_page(view: View, prefix: str, data: Mapping[str, Any]) -> Response:
-    """The answer of a SCAN: every key below `prefix`, relative to it, folder by folder as OpenBao has them.
+    """Return the response to a SCAN: all keys below `prefix`, relative to it, grouped by folder as in OpenBao.
 
-    `after` and `limit`, which OpenBao takes for a LIST only, cut it in the order of the keys.
+    With `after` or `limit`, which OpenBao supports only for LIST, return one page in sorted order instead.
     """
     after, limit = page_bounds(data)
     keys: list[str] = []
@@ -43,9 +46,10 @@ async def scan_page(view: View, prefix: str, data: Mapping[str, Any]) -> Respons
 
 
 async def _by_folder(keys: list[str]) -> list[str]:
-    """Sorted keys as a walk meets them that takes the keys of a folder first, and then its last folder."""
+    """Reorder sorted keys depth-first: a folder's own keys come first, followed by its subfolders from last to first.
+    """
     found: list[str] = []
-    waiting = [(0, len(keys), 0)]  # folders: from which key to which they go, and how long their own path is
+    waiting = [(0, len(keys), 0)]  # Folders to visit, as (start index, end index, length of the folder's path).
     with TimeSlicer() as rest:
         while waiting:
             first, end, length = waiting.pop()
@@ -64,8 +68,10 @@ async def _by_folder(keys: list[str]) -> list[str]:
 
 
 def _shared_folder(first: str, last: str, known: int) -> int:
-    """The length of the deepest folder that holds both; they are the same up to `known`. A key may have thousands of folders, so
-    those that hold nothing else are left out."""
+    """Return the path length of the deepest folder that contains both keys, whose first `known` characters are equal.
+
+    A key may be nested thousands of levels deep, so this lets the caller skip folders that contain only one subfolder.
+    """
     end = min(len(first), len(last))
     while known < end:
         middle = (known + end + 1) // 2
@@ -77,13 +83,16 @@ def _shared_folder(first: str, last: str, known: int) -> int:
 
 
 def page_bounds(data: Mapping[str, Any]) -> tuple[str, int]:
-    """Return `after` and `limit`, 0 for none. Raises ApiError 400."""
+    """Return the `after` and `limit` parameters of a request.
+
+    A limit of 0 means none. Raises ApiError 400 for an invalid limit.
+    """
     limit = 0 if data.get("limit") == "max" else fields.integer(data, "limit") if data else 0
     return str(data.get("after") or ""), max(0, limit)
 
 
 def listing(keys: list[str]) -> Response:
-    """Return the response to a LIST. Raises ApiError 404 without keys."""
+    """Return the response to a LIST with these keys. Raises ApiError 404 if there are none."""
     if not keys:
         raise ApiError(404)
     return Response({"keys": keys})

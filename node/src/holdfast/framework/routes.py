@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The paths of a mount: what is declared of each, how one is found, and what its handler sees of a request."""
+"""Routing within a mount: the declaration and lookup of routes, and the request that their handlers receive."""
 
 from __future__ import annotations
 
@@ -13,16 +13,18 @@ from holdfast.logical.response import Operation, Response, denied
 
 READ, UPDATE, PATCH = Operation.READ, Operation.UPDATE, Operation.PATCH
 DELETE, LIST, SCAN = Operation.DELETE, Operation.LIST, Operation.SCAN
-_NAME = r"\w[\w.-]*+(?<=\w)"  # as OpenBao has the names of roles and users
+_NAME = r"\w[\w.-]*+(?<=\w)"  # OpenBao's pattern for role names and usernames.
 NO_PARAMS: Mapping[str, str] = {}
 
 
 @dataclass(slots=True)
 class MountRequest:
-    """A request, narrowed to its mount: `path` is relative to it; `route` is its row, and `params` what the path fills in there.
+    """A request as the backend of a mount sees it.
 
-    `owner` identifies the token for engines that keep data per token; it is never the token itself.
-    `exists`: whether the target existed when the policies allowed the write, if that mattered to them.
+    - `path`: relative to the mount.
+    - `owner`: an ID of the caller's token, for engines that keep data per token. It is never the token itself.
+    - `route`, `params`: the matching route and its path parameters.
+    - `exists`: whether the target existed at the policy check, or None if the check did not depend on that.
     """
 
     operation: Operation
@@ -34,37 +36,42 @@ class MountRequest:
     exists: bool | None = field(default=None, kw_only=True)
 
     def check_exists(self, exists: bool) -> None:
-        """Raise ApiError 403 if another request has turned a permitted create into an update, or the reverse.
+        """Raise ApiError 403 if a concurrent request has turned an authorised create into an update, or the reverse.
 
-        A row with `exists` calls this with what its transaction depends on.
+        Handlers of routes with an existence check must call this with the state that their transaction depends on.
         """
         if self.exists is not None and self.exists != exists:
             raise denied(by_policy=True)
 
 
-# Both are methods of the kind, and the request is of the class that its table makes.
+# Both are methods of a backend. The request is an AuthRequest for auth methods, and a MountRequest otherwise.
 Handler = Callable[[Any, Any], Awaitable[Response | None]]
 Exists = Callable[[Any, Any], Awaitable[bool]]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class MountRoute(PathSpec[Handler]):
-    """One path below a mount. Where it can be listed, it may end in "/" and its rest may be empty.
+    """A route within a mount. If it supports LIST, its path may end in "/" and its "*name" parameter may be empty.
 
-    `exists`: whether an update meets something, which decides between the capabilities "create" and "update"; None: it is always
-    an update. `login`: a path of an auth method that needs no token.
+    - `exists`: the existence check, which decides whether a write needs "create" or "update". If None, it needs
+      "update".
+    - `login`: whether this is an auth method's path that needs no token.
     """
 
     exists: Exists | None = None
     login: bool = False
 
     def caseless_segment(self) -> int | None:
-        """The number of the segment that has no case."""
+        """Return the index of the case-insensitive path segment, or None if there is none."""
         return next((at for at, part in enumerate(self.path.split("/")) if part[1:] in self.caseless), None)
 
 
 class Routes:
-    """Finds the row of a path. Rows are tried in their order, but only those that begin with its first segment, if any does."""
+    """The route table of a backend.
+
+    The routes that start with a path's first segment are tried in order. If there are none, the routes that start with
+    a parameter are tried.
+    """
 
     def __init__(self, *rows: MountRoute) -> None:
         self.rows = rows
@@ -76,7 +83,7 @@ class Routes:
             among.append((_expression(row), row))
 
     def find(self, path: str) -> tuple[MountRoute | None, Mapping[str, str]]:
-        """The row of `path`, and what its parameters stand for."""
+        """Return the route for `path` and the values of its path parameters. The route is None if none matches."""
         for expression, row in self._by_segment.get(path.partition("/")[0], self._others):
             if match := expression.fullmatch(path):
                 params = match.groupdict()

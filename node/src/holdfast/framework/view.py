@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What a mount sees of the storage."""
+"""The storage interface that the backend of a mount uses."""
 
 from __future__ import annotations
 
@@ -14,8 +14,11 @@ T = TypeVar("T")
 
 
 class View(Protocol):
-    """The plaintext storage of one mount; keys are relative to it. As storage.types.Storage, whose rules hold: what is decided on
-    what was read goes into the preconditions, and what belongs together is looked at again after it was read."""
+    """The decrypted storage of one mount, with keys relative to the mount.
+
+    The rules of `storage.types.Storage` apply. A write must list every value that it was based on as a precondition. A
+    read of several related values must check afterwards that they did not change in between.
+    """
 
     @property
     def steady(self) -> bool: ...
@@ -23,7 +26,7 @@ class View(Protocol):
     async def get(self, key: str) -> Item | None: ...
 
     async def version(self, key: str) -> Version:
-        """The version of `key`, ABSENT when there is none."""
+        """Return the version of `key`, or ABSENT if it does not exist."""
 
     def scan(self, prefix: str, after: str = "") -> AsyncIterator[list[str]]: ...
 
@@ -34,14 +37,20 @@ class View(Protocol):
     ) -> Version: ...
 
     async def read_barrier(self) -> None:
-        """What `get` shows afterwards is current. A write that commits nothing has to ask, before it says so or refuses."""
+        """Wait until subsequent reads are guaranteed to be current.
+
+        A write request that commits nothing must call this before it reports either success or an error.
+        """
 
     def view(self, prefix: str) -> View:
-        """The part of this view below `prefix`."""
+        """Return a view of the keys below `prefix`."""
 
 
 async def repeated(what: str, work: Callable[[], Awaitable[T]]) -> T:
-    """The result of `work`, which begins again when a precondition has failed. Raises ApiError 409 when they keep failing."""
+    """Run `work` and return its result, retrying on PreconditionFailed.
+
+    Raises ApiError 409, naming `what`, if it keeps failing.
+    """
     for _ in range(_ATTEMPTS):
         try:
             return await work()

@@ -1,2 +1,2 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What a request asks and what it is answered with; the bottom of the house, which knows none of the floors above."""
+"""Basic types for API requests and responses. This is a low layer that imports none of the layers above it."""

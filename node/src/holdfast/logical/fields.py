@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Typed access to request fields, as lenient as OpenBao's schema decoder, and Go durations (reference/api.md: HTTP contract)."""
+"""Typed access to request fields, with OpenBao's lenient conversions, and Go duration strings (reference/api.md: HTTP
+contract).
+"""
 
 from __future__ import annotations
 
@@ -14,16 +16,19 @@ from holdfast.logical.response import ApiError
 
 _TRUE = {"1", "t", "true"}
 _FALSE = {"0", "f", "false", ""}
-MOST_PARTS = 10_000  # of a list, which has far fewer when it is JSON (max_request_json_strings)
+MOST_PARTS = 10_000  # Maximum items in a list. max_request_json_strings limits a JSON list to far fewer.
 
 
 def parse_duration(value: Any) -> float:
-    """Seconds of any form of a duration (durations.py). Raises ValueError with Go's text."""
+    """Parse a duration in any supported form (durations.py), and return seconds.
+
+    Raises ValueError with Go's error message.
+    """
     return durations.parse(float(value) if isinstance(value, Number) else value)
 
 
 def format_duration(seconds: float) -> str:
-    """Go's text of a duration: "24h0m0s", "1.5s", "250ms", "0s"."""
+    """Format seconds as a Go duration string, such as "24h0m0s", "1.5s", "250ms" or "0s"."""
     nanoseconds = round(seconds * 10**9)
     if not nanoseconds:
         return "0s"
@@ -44,12 +49,12 @@ def format_duration(seconds: float) -> str:
 
 
 def format_time(seconds: float) -> str:
-    """Unix seconds in RFC 3339."""
+    """Format a Unix time as an RFC 3339 string in UTC."""
     return datetime.fromtimestamp(seconds, UTC).isoformat().replace("+00:00", "Z")
 
 
 def brief_duration(seconds: float) -> str:
-    """As `format_duration`, without the zeros that OpenBao leaves out of its warnings: "24h", "1h30m"."""
+    """Format a duration without trailing zero units, as OpenBao does in warnings: "24h" or "1h30m"."""
     text = format_duration(seconds)
     if text.endswith("m0s"):
         text = text[:-2]
@@ -63,12 +68,15 @@ def _decimal(value: int, size: int) -> str:
 
 
 def invalid(name: str, reason: str) -> ApiError:
-    """The 400 for a field of the wrong type."""
+    """Return the 400 error for a field whose value has the wrong type."""
     return ApiError(400, f'Field validation failed: error converting input for field "{name}": {reason}')
 
 
 def string(data: Mapping[str, Any], name: str, default: str = "") -> str:
-    """A text field; numbers and booleans become text, and null "". Raises ApiError 400."""
+    """Return a field as a string.
+
+    Numbers and booleans are converted, and null becomes "". Raises ApiError 400 for other types.
+    """
     value = data.get(name, default)
     if value is None:
         return ""
@@ -82,10 +90,13 @@ def string(data: Mapping[str, Any], name: str, default: str = "") -> str:
 
 
 def boolean(data: Mapping[str, Any], name: str, default: bool = False) -> bool:
-    """A boolean field; 0, 1 and their texts are taken too. Raises ApiError 400."""
+    """Return a field as a boolean. 0, 1 and strings such as "true" are accepted too.
+
+    Raises ApiError 400 for other values.
+    """
     value = data.get(name)
     if value is None:
-        return default and name not in data  # null is false, as in OpenBao
+        return default and name not in data  # Null means false, as in OpenBao.
     if isinstance(value, bool):
         return value
     if isinstance(value, int | str):
@@ -98,10 +109,10 @@ def boolean(data: Mapping[str, Any], name: str, default: bool = False) -> bool:
 
 
 def integer(data: Mapping[str, Any], name: str, default: int = 0) -> int:
-    """A whole number of 64 bits; digit strings are taken too. Raises ApiError 400."""
+    """Return a field as a 64-bit integer. Strings of digits are accepted too. Raises ApiError 400 for other values."""
     value = data.get(name, "")
     if value is None:
-        return 0  # as in OpenBao
+        return 0  # Null means 0, as in OpenBao.
     if value == "":
         return default
     number = None
@@ -115,7 +126,10 @@ def integer(data: Mapping[str, Any], name: str, default: int = 0) -> int:
 
 
 def natural(data: Mapping[str, Any], name: str, default: int = 0) -> int:
-    """A whole number of at least 0. Raises ApiError 400 naming the field (OpenBao would store nonsense)."""
+    """Return a field as a non-negative integer.
+
+    Raises ApiError 400 for a negative value, which OpenBao would store unchecked.
+    """
     value = integer(data, name, default)
     if value < 0:
         raise ApiError(400, f"{name} must not be negative; received: {value}")
@@ -123,7 +137,7 @@ def natural(data: Mapping[str, Any], name: str, default: int = 0) -> int:
 
 
 def duration(data: Mapping[str, Any], name: str, default: float = 0.0, *, signed: bool = False) -> float:
-    """Seconds of a duration field, which may be negative when it is `signed`. Raises ApiError 400."""
+    """Return a duration field in seconds. Raises ApiError 400 if it is invalid, or negative without `signed`."""
     if data.get(name) is None:
         return default
     try:
@@ -136,12 +150,19 @@ def duration(data: Mapping[str, Any], name: str, default: float = 0.0, *, signed
 
 
 def check_and_set(data: Mapping[str, Any], name: str) -> int | None:
-    """The version that is expected, None when none is; null asks for 0, as in OpenBao. Raises ApiError 400."""
+    """Return the version in a check-and-set field, or None if the field is absent.
+
+    Null means 0, as in OpenBao. Raises ApiError 400 if the value is not an integer.
+    """
     return integer(data, name) if name in data else None
 
 
 def plain_duration(data: Mapping[str, Any], name: str) -> float:
-    """As `duration`, for a field that OpenBao takes as a text: its refusal is Go's alone."""
+    """Return a duration field in seconds, for fields that OpenBao declares as strings.
+
+    Unlike `duration`, this allows negative values, and its ApiError 400 has only Go's message, without the field's
+    name.
+    """
     try:
         return parse_duration(data.get(name))
     except (ValueError, TypeError) as error:
@@ -149,20 +170,24 @@ def plain_duration(data: Mapping[str, Any], name: str) -> float:
 
 
 def check_length(parts: Sequence[Any], name: str) -> None:
-    """Raises ApiError 400 for a list of more than `MOST_PARTS`: each part costs time on the event loop."""
+    """Raise ApiError 400 if a list has more than `MOST_PARTS` items, because processing it would block the event loop.
+    """
     if len(parts) > MOST_PARTS:
         raise invalid(name, f"'{name}' has more than {MOST_PARTS} parts")
 
 
 def parts(text: str, name: str) -> list[str]:
-    """The parts of a comma-separated text that are not empty. Raises ApiError 400 for too many."""
+    """Split a comma-separated string into its non-empty, stripped items. Raises ApiError 400 if there are too many."""
     found = text.split(",", MOST_PARTS)
     check_length(found, name)
     return [part.strip() for part in found if part.strip()]
 
 
 def strings(data: Mapping[str, Any], name: str) -> list[str] | None:
-    """A list of texts, or a comma-separated text; None when the field is absent. Raises ApiError 400."""
+    """Return a list or comma-separated field as a list of strings, or None if it is absent.
+
+    Raises ApiError 400 for other types.
+    """
     value = data.get(name)
     if value is None:
         return None
@@ -176,7 +201,7 @@ def strings(data: Mapping[str, Any], name: str) -> list[str] | None:
 
 
 def mapping(data: Mapping[str, Any], name: str) -> dict[str, Any] | None:
-    """An object field; None when absent. Raises ApiError 400."""
+    """Return a field that is a JSON object, or None if it is absent. Raises ApiError 400 for other types."""
     value = data.get(name)
     if value is None:
         return None
@@ -186,7 +211,7 @@ def mapping(data: Mapping[str, Any], name: str) -> dict[str, Any] | None:
 
 
 def string_mapping(data: Mapping[str, Any], name: str) -> dict[str, str] | None:
-    """An object of texts; None when absent. Raises ApiError 400."""
+    """Return a field that is a JSON object of strings, or None if it is absent. Raises ApiError 400 for other types."""
     value = mapping(data, name)
     if value is None:
         return None
@@ -196,7 +221,10 @@ def string_mapping(data: Mapping[str, Any], name: str) -> dict[str, str] | None:
 
 
 def pairs(data: Mapping[str, Any], name: str) -> dict[str, str] | None:
-    """What `bao write` sends as well as an object: "key=value", or a list of them. None when absent. Raises ApiError 400."""
+    """Return a field as a dictionary of strings, or None if it is absent. Raises ApiError 400 if it is invalid.
+
+    Besides a JSON object, this accepts "key=value" or a list of such strings, which `bao write` sends.
+    """
     value = data.get(name)
     if isinstance(value, dict):
         return string_mapping({name: {key: "" if item is None else item for key, item in value.items()}}, name)

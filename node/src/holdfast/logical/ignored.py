@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The warnings with which OpenBao tells of a request's fields that have no effect: a misspelt one may be the one that protects."""
+"""OpenBao's warnings about request fields that had no effect.
+
+They matter because a misspelt field may be a security setting.
+"""
 
 from __future__ import annotations
 
@@ -18,7 +21,10 @@ def warn(
     known: Collection[str],
     path: Collection[str],
 ) -> None:
-    """Add them to a successful answer that has a body. `known`: fields of the endpoint; `path`: those that its path fills in."""
+    """Add warnings about ignored request fields to a successful response that has a body.
+
+    `known` names the route's fields. `path` names its path parameters, which override fields of the same name.
+    """
     if not data or answer is None or answer.status is not None or answer.stream is not None:
         return
     if operation in (Operation.LIST, Operation.SCAN):

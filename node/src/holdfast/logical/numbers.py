@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""JSON numbers that come back as they were written, and JSON that is always strict (no NaN, no Infinity)."""
+"""JSON encoding and decoding that preserves how numbers were written, and never accepts NaN or Infinity from clients.
+"""
 
 from __future__ import annotations
 
@@ -13,7 +14,9 @@ import msgspec
 
 
 class Number:
-    """A number that Python would write in another way than its author: 1e2, 1.10, -0, or with more digits than a float holds."""
+    """A JSON number kept as text because Python would print it differently, such as 1e2, 1.10, -0 or a very long
+    fraction.
+    """
 
     __slots__ = ("text",)
 
@@ -37,7 +40,10 @@ class Number:
 
 
 def parse_float(text: str) -> float | Number:
-    """What stands for a number with a fraction or an exponent. Raises ValueError when it is out of range."""
+    """Parse a JSON number with a fraction or exponent, as a `Number` if a float would change its text.
+
+    Raises ValueError on overflow.
+    """
     value = float(text)
     if math.isinf(value):
         raise ValueError("a number is out of range")
@@ -53,7 +59,10 @@ def _no_constant(name: str) -> Any:
 
 
 def whole(value: Any) -> Any:
-    """`value` with every half of a surrogate pair, which JSON can spell and nothing else can, as U+FFFD, as in Go."""
+    """Return `value` with every unpaired surrogate replaced by U+FFFD, as Go does.
+
+    JSON can express those, but UTF-8 cannot.
+    """
     if isinstance(value, str):
         return value.encode("utf-16", "surrogatepass").decode("utf-16", "replace")
     if isinstance(value, dict):
@@ -61,18 +70,18 @@ def whole(value: Any) -> Any:
     return [whole(item) for item in value] if isinstance(value, list | tuple) else value
 
 
-# Every secret passes here, so a decoder in C does the work. What it cannot read (half a surrogate pair, "-0" as it was
-# written, a fault that has to be named) goes to Python's own.
+# Every secret is decoded here, so a fast decoder written in C is tried first. Python's own decoder handles the rest:
+# unpaired surrogates, "-0", and errors that need a precise message.
 _fast = msgspec.json.Decoder(float_hook=parse_float).decode
 _SIGNED_ZERO = re.compile(rb"-0(?![\d.eE-])")
 _SURROGATE = re.compile(rb"\\u[dD][89a-fA-F]")
 _decode = JSONDecoder(parse_float=parse_float, parse_int=_parse_int, parse_constant=_no_constant).decode
-# Earlier versions stored 1e999 as Infinity; as a text it does not spoil the answer.
+# Earlier versions stored 1e999 as Infinity. Reading it as a string keeps the response valid JSON.
 _decode_stored = JSONDecoder(parse_float=parse_float, parse_int=_parse_int, parse_constant=str).decode
 
 
 def decode_text(text: str) -> Any:
-    """As `decode`."""
+    """Decode JSON from a string, preserving how numbers were written. Raises ValueError if it is invalid."""
     return _decode(text)
 
 
@@ -110,7 +119,7 @@ _encode, _encode_lines = _encoder.encode, _encoder.encode_lines
 
 
 def encode(value: Any) -> bytes:
-    """Compact JSON in UTF-8; see `whole` for half a surrogate pair."""
+    """Encode `value` as compact JSON in UTF-8. Unpaired surrogates are replaced (see `whole`)."""
     try:
         return _encode(value)
     except UnicodeEncodeError:
@@ -118,7 +127,7 @@ def encode(value: Any) -> bytes:
 
 
 def encode_line(value: Any) -> bytes:
-    """As `encode`, with a newline at the end (and without another copy of what may be megabytes)."""
+    """Encode `value` like `encode` and add a newline, without an extra copy of the possibly large result."""
     try:
         return _encode_lines((value,))
     except UnicodeEncodeError:

@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What is declared of a path wherever it lies, below `sys/` or in a mount: operations, parameters, sudo, help."""
+"""The declaration of an API path, shared by built-in routes and mounts: its operations, parameters, sudo rules and
+help.
+"""
 
 from __future__ import annotations
 
@@ -11,20 +13,25 @@ from holdfast.logical.response import Operation
 
 H = TypeVar("H")
 
-# Characters that a parameter may have (core/field_limits.py).
-MAX_STRING_CHARS = 32_768  # of a text: names, paths and tokens; no key of a storage is longer
-MAX_COLLECTION_CHARS = 262_144  # of a list or a map, with everything in it
-MAX_PEM_CHARS = 1_048_576  # of keys and certificates, of which one text may hold hundreds
-STORAGE_LIMIT = -1  # as many as a value in the storage may have
+# Length limits for parameters, in characters (core/field_limits.py).
+MAX_STRING_CHARS = 32_768  # For a string, such as a name, path or token. No storage key is longer.
+MAX_COLLECTION_CHARS = 262_144  # For a list or map, including all of its contents.
+MAX_PEM_CHARS = 1_048_576  # For keys and certificates. One string may hold hundreds of them.
+STORAGE_LIMIT = -1  # A sentinel that stands for the storage's maximum value size.
 
 
 @dataclass(frozen=True, slots=True)
 class Parameter:
-    """A field of a request's body. `kind` is Go's name of the type: string, bool, int, uint, []string, map, duration.
+    """A field of a request body.
 
-    `longest`: how many characters it may have, 0 for what its kind may (TEXT or TOGETHER).
-    Policies need the others. `normalize`: what the handler does to each text. `same_as`: the name that this is an alias of.
-    `commas`: the handler splits a text into a list.
+    - `kind`: Go's name for its type: string, bool, int, uint, []string, map or duration.
+    - `longest`: its maximum characters, or 0 for the default (MAX_STRING_CHARS or MAX_COLLECTION_CHARS).
+
+    The remaining attributes let policy checks read a value the way the handler does:
+
+    - `normalize`: the function that the handler applies to each string.
+    - `same_as`: the parameter that this one is an alias of.
+    - `commas`: whether the handler splits a string into a list at commas.
     """
 
     name: str
@@ -38,10 +45,14 @@ class Parameter:
 
 @dataclass(frozen=True, slots=True)
 class PathSpec(Generic[H]):
-    """One path, with a handler for each operation. In `path`, ":name" stands for one segment and "*name" for the rest.
+    """An API path with a handler for each operation.
 
-    `sudo`: the operations that need the sudo capability. `caseless`: parameters of the path without case. `stores`: the body may
-    be as long as a value in the storage. `any_fields`: it has no fixed fields, so none is told of as unknown.
+    In `path`, ":name" matches one segment and "*name" matches the rest.
+
+    - `sudo`: the operations that require the sudo capability.
+    - `caseless`: the path parameters that are case-insensitive.
+    - `stores`: whether the body may be as large as a storage value.
+    - `any_fields`: whether the body may have arbitrary fields, so that none is reported as unrecognised.
     """
 
     path: str
@@ -55,7 +66,7 @@ class PathSpec(Generic[H]):
     any_fields: bool = False
 
     def help(self, below: str = "") -> str:
-        """The text of `?help=1`. `below`: the path of its mount."""
+        """Return the help text for `?help=1`. `below` is the path of the mount."""
         lines = [below + self.path, "", self.summary, ""]
         operations = ", ".join(sorted(operation.value for operation in self.handlers))
         lines.append(f"Operations: {operations or 'none'}")

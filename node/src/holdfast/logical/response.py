@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Operations, answers and refusals of the API. No HTTP in here."""
+"""The operations, responses and errors of the API, independent of the HTTP server."""
 
 from __future__ import annotations
 
@@ -10,7 +10,10 @@ from typing import Any, Protocol
 
 
 class Operation(Enum):
-    """What a request does to its path; POST and PUT are both UPDATE (reference/api.md: HTTP contract)."""
+    """The operation that a request performs on its path.
+
+    POST and PUT both map to UPDATE (reference/api.md: HTTP contract).
+    """
 
     READ = "read"
     UPDATE = "update"
@@ -23,11 +26,11 @@ class Operation(Enum):
 
     __hash__ = (
         object.__hash__
-    )  # members are found in a few tables for each request, and Enum's own is a call into Python
+    )  # Each request looks members up in several dictionaries, and Enum's own hash is a slow Python call.
 
 
 class ByteStream(Protocol):
-    """A body, piece by piece. `aclose` is called in any case, also when nothing was read."""
+    """A body that is read in chunks. `aclose` is always called, even if nothing was read."""
 
     def __aiter__(self) -> AsyncIterator[bytes]: ...
 
@@ -38,15 +41,20 @@ class ByteStream(Protocol):
 
 @dataclass(slots=True)
 class Response:
-    """A logical answer; HTTP wraps it in the envelope. `status` None: 200.
+    """The result of a handler, which the HTTP layer puts into the response envelope.
 
-    `top_level`: repeat `data` beside it. `bare`: `data` alone, without the envelope. `stream`: the body, piece by piece;
-    it is closed in any case. `headers`: of a stream, or of a bare answer without data.
-    `wrap_info`: the token that stands for the real answer. `raw`: content type and body of a bare answer that is encoded already.
-    `accessor`: of a secret in `data`, which is told when that is wrapped. `request_id`: where it is not that of this request.
-    `irreplaceable`: it holds keys that are valid already, so it is sent even if its audit entry fails.
-    `display_name`: of the token in `auth`, for the audit log.
-    `origin`: path and mount accessor of an unwrapped response, which a new wrapping token inherits.
+    - `status`: the HTTP status, or None for 200.
+    - `top_level`: also copy the fields of `data` to the top level of the envelope.
+    - `bare`: send only `data`, without the envelope.
+    - `stream`: a body to send in chunks. It is always closed.
+    - `headers`: HTTP headers for a stream, or for a bare response without data.
+    - `wrap_info`: the wrapping token that replaces the actual response.
+    - `accessor`: the accessor of a secret in `data`, which is reported if the response is wrapped.
+    - `request_id`: an ID to report instead of the current request's.
+    - `raw`: the content type and body of a bare response that is already encoded.
+    - `irreplaceable`: the response holds keys that are already in effect, so it is sent even if auditing fails.
+    - `display_name`: the display name of the token in `auth`, for the audit log.
+    - `origin`: the path and mount accessor of an unwrapped response, which a new wrapping token inherits.
     """
 
     data: dict[str, Any] | None = field(default=None, repr=False)
@@ -69,7 +77,7 @@ class Response:
     origin: tuple[str, str] | None = None
 
     def envelope(self, request_id: str) -> dict[str, Any]:
-        """As clients get it."""
+        """Return the response in the standard JSON envelope that clients receive."""
         return {
             "request_id": self.request_id or request_id,
             "lease_id": self.lease_id,
@@ -83,9 +91,10 @@ class Response:
 
 
 class ApiError(Exception):
-    """An answer that is not a success: HTTP status and the texts of `errors`. Texts are fit for users, without secrets.
+    """An error response, with an HTTP status and messages for the `errors` field.
 
-    `cause` is a fixed text for the audit log. It must repeat nothing of the request, since it is not hashed.
+    The messages are shown to users and must not contain secrets. `cause` is a fixed string for the audit log. It is not
+    hashed, so it must not include anything from the request.
     """
 
     def __init__(
@@ -105,29 +114,34 @@ class ApiError(Exception):
 
 
 def wrapped(text: str) -> str:
-    """The form that OpenBao gives to errors which come out of its request handling."""
+    """Return `text` in the "1 error occurred" format that OpenBao uses for errors from its request handling."""
     return f"1 error occurred:\n\t* {text}\n\n"
 
 
 def denied(*, by_policy: bool = False) -> ApiError:
-    """403; OpenBao wraps the text when it is the policies that deny."""
+    """Return the 403 "permission denied" error.
+
+    With `by_policy`, it has the longer format that OpenBao uses for ACL denials.
+    """
     return ApiError(403, wrapped("permission denied") if by_policy else "permission denied")
 
 
 def client_gone() -> ApiError:
-    """Return the error for a request that is dropped because nobody waits for it. 499 is nginx's status for that."""
+    """Return the error for a request that is dropped because its client has disconnected. nginx uses status 499 for
+    that.
+    """
     return ApiError(499, "the client has closed its connection; nothing was changed")
 
 
 def unsupported_path() -> ApiError:
-    """404: there is nothing at the path."""
+    """Return the 404 error for a path that has no route."""
     return ApiError(404, wrapped("unsupported path"))
 
 
 def unsupported_operation() -> ApiError:
-    """405: the path has no such operation."""
+    """Return the 405 error for an operation that the path does not support."""
     return ApiError(405, wrapped("unsupported operation"))
 
 
 class StandbyError(Exception):
-    """This node is unsealed but not the leader: forward the request to the leader, or redirect the client."""
+    """A signal that this server is a standby, so the request must be forwarded or redirected to the leader."""

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""How long a token may live: what is asked for within the limits of the server, counted as OpenBao does. Pure; in seconds."""
+"""Calculation of a token's TTL within the configured limits, as OpenBao does it. All times are in seconds."""
 
 from __future__ import annotations
 
@@ -8,12 +8,13 @@ from dataclasses import dataclass
 from holdfast.logical.fields import brief_duration
 from holdfast.logical.response import ApiError
 
-_MOST = 2_764_800.0  # 768 h
+_MOST = 2_764_800.0  # 768 hours.
 
 
 @dataclass(slots=True)
 class TtlLimits:
-    """`default_lease_ttl` and `max_lease_ttl` of the configuration or of a mount; a reload or a tune changes them."""
+    """The `default_lease_ttl` and `max_lease_ttl` of the server or a mount. A reload or a tune changes them in place.
+    """
 
     default: float = _MOST
     longest: float = _MOST
@@ -28,10 +29,10 @@ def time_to_live(
     explicit_max: float = 0.0,
     age: float = 0.0,
 ) -> tuple[float, list[str]]:
-    """How long a token that is `age` old lives from now on, and what was shortened. 0: nothing was asked for.
+    """Return the TTL from now for a token that is `age` seconds old, and warnings about any value that was capped.
 
-    `max_ttl` is that of a role: unlike `explicit_max` it does not end a token that has a period.
-    Raises ApiError 400 when its time is over.
+    An argument of 0 means that it is not set. `max_ttl` is a role's limit. Unlike `explicit_max`, it does not limit the
+    total lifetime of a periodic token. Raises ApiError 400 if the token is past its maximum TTL.
     """
     warnings: list[str] = []
     longest = min(explicit_max or limits.longest, max_ttl or limits.longest, limits.longest)

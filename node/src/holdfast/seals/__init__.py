@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Seals: what protects the root key while the server is sealed, one file per kind.
+"""Seals, which protect the root key while the server is sealed. Each type has its own module.
 
-A new kind is one file whose `parse` makes an `AutoSeal` of its block, and one line in `registry`. May import `barrier` and `hcl`.
-Doors: `types.Seal`, `types.AutoSeal`, `registry.AUTO`, `registry.seal_of_shares`.
+To add a type, write a `parse` function that turns its block into an `AutoSeal`, and list it in `registry`. This package
+may import `barrier` and `hcl`. Its entry points are `types.Seal`, `types.AutoSeal`, `registry.AUTO` and
+`registry.seal_of_shares`.
 """

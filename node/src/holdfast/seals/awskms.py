@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The awskms seal: a key in the AWS Key Management Service (OpenBao: `seal "awskms"`; the extra `aws`).
+"""The awskms seal, which uses a key in AWS Key Management Service (OpenBao: `seal "awskms"`). It needs the `aws` extra.
 
-Settings and stored form are OpenBao's: each value has a data key of its own, which KMS encrypts, so KMS never sees the
-value. KMS may be away at any time: whatever cannot be asked raises SealAway.
+The settings and the storage format are OpenBao's. Each value is encrypted with its own data key, and KMS encrypts only
+that key, so it never sees the value. Any call raises SealUnavailable if KMS cannot be reached.
 """
 
 from __future__ import annotations
@@ -41,7 +41,7 @@ EXTRA = (
 _CREDENTIALS = ("access_key", "secret_key", "session_token")
 SETTINGS = dict.fromkeys(("kms_key_id", "region", "endpoint", *_CREDENTIALS), v.string)
 VARIABLES = {"AWSKMS_SEAL_KEY_ID": "kms_key_id"}
-# What OpenBao has besides. boto3 finds the same in these places.
+# OpenBao settings that are not supported here, each with what to do instead.
 _ELSEWHERE = {
     "shared_creds_filename": "set AWS_SHARED_CREDENTIALS_FILE in the environment",
     "shared_creds_profile": "set AWS_PROFILE in the environment",
@@ -58,41 +58,42 @@ _REFUSALS = {
     "NotFoundException": "check kms_key_id and region",
 }
 _BUSY = ("ThrottlingException", "KMSInternalException", "DependencyTimeoutException", "KeyUnavailableException")
-_CONNECT, _READ, _DEADLINE = 3.0, 6.0, 10.0  # seconds; the last one for all of a call
-# Threads of their own: while AWS lets its callers wait, those of the disk and of the policies are free.
+# Timeouts in seconds: to connect, to read, and for a whole call including retries.
+_CONNECT, _READ, _DEADLINE = 3.0, 6.0, 10.0
+# A dedicated pool, so that slow AWS calls do not occupy the threads that disk I/O and policy parsing need.
 _THREADS = ThreadPoolExecutor(max_workers=4, thread_name_prefix=KIND)
 
 
 @dataclass(frozen=True, slots=True)
 class AwsKmsSettings:
-    """`seal "awskms"`. What is empty is found as boto3 finds it."""
+    """The settings of a `seal "awskms"` block. Empty settings fall back to boto3's usual lookup."""
 
     key_id: str
     region: str
     endpoint: str
-    credentials: tuple[SecretSource, ...] = field(repr=False)  # as _CREDENTIALS, or none
+    credentials: tuple[SecretSource, ...] = field(repr=False)  # In the order of _CREDENTIALS, or empty.
     kind: str = KIND
     weakness: str = ""
 
     @property
     def keys(self) -> tuple[str, ...]:
-        """See `AutoSeal.keys`. Servers may reach KMS at different addresses."""
+        """Return the key's identifier (see `AutoSeal`). It omits the endpoint, which may differ between servers."""
         return (f"{KIND}/{self.key_id}",)
 
     @property
     def secret_files(self) -> tuple[Path, ...]:
-        """See `AutoSeal.secret_files`."""
+        """Return the files that hold the AWS credentials. See `AutoSeal`."""
         with contextlib.suppress(NoCredentials):
             return tuple(file for given in self.credentials if (file := given.file) is not None)
         return ()
 
     async def open(self) -> Seal:
-        """See `AutoSeal.open`. AWS is asked when something is to be sealed or opened."""
+        """Return the seal. AWS is not contacted until a value is encrypted or decrypted."""
         return AwsKms(self)
 
 
 class AwsKms:
-    """The seal."""
+    """A `Seal` that uses envelope encryption with an AWS KMS key."""
 
     kind = KIND
 
@@ -102,7 +103,7 @@ class AwsKms:
         self._client: Any = None
 
     async def wrap(self, data: bytes | bytearray, aad: bytes = b"") -> bytes:
-        """As `Seal.wrap`."""
+        """Encrypt `data` with a new data key, which KMS encrypts in turn. See `Seal.wrap`."""
         key, iv = Key.random(KEY_SIZE), secrets.token_bytes(12)
         key_id, wrapped = await self._ask(
             "encrypt", {"KeyId": self._settings.key_id, "Plaintext": key}, ("KeyId", "CiphertextBlob")
@@ -110,7 +111,7 @@ class AwsKms:
         return blob.encode(AESGCM(key).encrypt(iv, data, aad or None), iv, key_id, wrapped)
 
     async def unwrap(self, sealed: bytes, aad: bytes = b"") -> Key:
-        """As `Seal.unwrap`. KMS knows by itself which of its keys it needs."""
+        """Decrypt a sealed value. KMS finds the right key from the ciphertext. See `Seal.unwrap`."""
         found = _parsed(sealed)
         if not found.wrapped_key:
             raise WrongSealKey("it was sealed by unseal shares, or by another kind of seal")
@@ -123,14 +124,18 @@ class AwsKms:
             ) from None
 
     async def current(self, sealed: bytes) -> bool:
-        """As `Seal.current`: an alias may have got another key."""
+        """Return whether the value was sealed with the KMS key now in use. An alias may have been moved to another key.
+        """
         return _parsed(sealed).key_id == _parsed(await self.wrap(b"a")).key_id
 
     async def close(self) -> None:
-        """Nothing is open but connections, which end with the process."""
+        """Do nothing. The only open resources are connections, which close when the process exits."""
 
     async def _ask(self, what: str, values: Mapping[str, Any], wanted: Sequence[str]) -> list[Any]:
-        """These fields of the answer. Raises SealError and SealAway."""
+        """Call the KMS operation `what` with retries, and return the `wanted` fields of its response.
+
+        Raises SealError and SealUnavailable.
+        """
         loop = asyncio.get_running_loop()
         try:
             return await retried(lambda: loop.run_in_executor(_THREADS, self._call, what, values, wanted), _DEADLINE)
@@ -140,7 +145,7 @@ class AwsKms:
             ) from None
 
     def _call(self, what: str, values: Mapping[str, Any], wanted: Sequence[str]) -> list[Any]:
-        # What botocore says about an error may quote the request, so none of its texts is shown.
+        # botocore's error messages may quote the request, so they are never shown.
         from botocore.exceptions import ClientError, HTTPClientError, NoCredentialsError, PartialCredentialsError
         from botocore.exceptions import ConnectionError as NotConnected
 
@@ -148,7 +153,7 @@ class AwsKms:
             client = self._client = self._client or connect(self._settings)
             answer = getattr(client, what)(**values)
             return [answer[name] for name in wanted]
-        except SealError:  # of `connect`
+        except SealError:  # Raised by `connect`.
             raise
         except ClientError as error:
             code = str(error.response.get("Error", {}).get("Code", ""))
@@ -158,8 +163,8 @@ class AwsKms:
                 raise Transient(
                     f"{self._where} answered {shown} to {what}: AWS is busy or failing; try again"
                 ) from None
-            self._client = None  # the next call reads the credentials anew
-            if code == "InvalidCiphertextException":  # it has looked at it
+            self._client = None  # Make the next call read the credentials again.
+            if code == "InvalidCiphertextException":  # KMS is reachable and has rejected the ciphertext itself.
                 raise SealError(f"no key of {self._where} opens it: it is damaged, or from another region") from None
             way = _REFUSALS.get(code, "check the credentials, region and the clock")
             raise SealUnavailable(f"{self._where} answered {shown} to {what}: {way}") from None
@@ -169,7 +174,8 @@ class AwsKms:
                 "there are no AWS credentials here: give the instance a role, "
                 "or set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY"
             ) from None
-        except Exception as error:  # botocore has many; none may end the attempts of a sealed server
+        # botocore raises many exception types, and none of them may stop the unseal retries.
+        except Exception as error:
             raise (Transient if isinstance(error, NotConnected | HTTPClientError) else SealUnavailable)(
                 f"{self._where} cannot be asked ({type(error).__name__}): "
                 "check region, endpoint, the credentials and the network"
@@ -177,7 +183,7 @@ class AwsKms:
 
 
 def connect(settings: AwsKmsSettings) -> Any:
-    """A client of KMS; it may take a second. Raises SealAway, and what botocore raises."""
+    """Create a KMS client, which may block for a second. Raises SealUnavailable and botocore's exceptions."""
     import boto3.session
     import botocore.session
     from botocore.config import Config
@@ -209,7 +215,7 @@ def _parsed(sealed: bytes) -> blob.Blob:
 
 
 def parse(block: Block, environ: Mapping[str, str], warnings: list[str]) -> AwsKmsSettings:
-    """See `registry.Parse`. Nobody is asked yet."""
+    """Parse a `seal "awskms"` block, without contacting AWS. See `registry.Parse`."""
     for name, way in _ELSEWHERE.items():
         if block.get(name) not in (None, ""):
             raise ConfigError(f"{block.where(name)}: {name} is not supported: {way}")
@@ -247,7 +253,10 @@ def _is_url(text: str) -> bool:
 def _credentials(
     block: Block, found: Mapping[str, str], environ: Mapping[str, str], warnings: list[str]
 ) -> tuple[SecretSource, ...]:
-    """Those of the block. Without them boto3 looks in the environment, its files, and the role of the instance."""
+    """Return the credentials that the block sets.
+
+    Without any, boto3 uses the environment, its files or the instance role.
+    """
     if bool(found.get("access_key")) != bool(found.get("secret_key")):
         raise ConfigError(f"{block.where()}: access_key and secret_key must be given together")
     if not found.get("access_key"):

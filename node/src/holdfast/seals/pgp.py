@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Unseal shares that only their keepers can read: encrypted with PGP before they leave the server (the extra `pgp`)."""
+"""PGP encryption of key shares and root tokens, so that only their recipients can read them. It needs the `pgp` extra.
+"""
 
 from __future__ import annotations
 
@@ -14,13 +15,14 @@ NEEDS = (
 
 
 class PgpError(ValueError):
-    """A public key that cannot be used, or no library for it; one sentence."""
+    """An error for an unusable PGP public key or a missing PGP library. Its message is one sentence."""
 
 
 def encrypt(texts: Sequence[str], keys: Sequence[str], option: str) -> list[bytes]:
-    """Each text for the public key beside it, as binary messages. `option` is what the keys (base64) are called in errors.
+    """Encrypt each string for the base64 public key at the same position, and return the binary PGP messages.
 
-    Raises PgpError. It takes a millisecond for a key: not for the event loop.
+    `option` names the keys in error messages. Raises PgpError. Each key takes about a millisecond, so call this in a
+    thread.
     """
     try:
         import pysequoia
@@ -33,13 +35,13 @@ def encrypt(texts: Sequence[str], keys: Sequence[str], option: str) -> list[byte
             found.append(bytes(pysequoia.encrypt(text.encode(), recipients=[certificate], armor=False)))
         except (binascii.Error, UnicodeEncodeError):
             raise PgpError(f"key {number} of {option} is not base64: give the binary public key in that form") from None
-        except Exception as error:  # the library raises plain exceptions
+        except Exception as error:  # The library raises only generic exceptions.
             raise PgpError(f"key {number} of {option} cannot be used: {str(error).splitlines()[0]}") from None
     return found
 
 
 def fingerprint(key: str) -> str:
-    """The fingerprint of a public key (base64) that `encrypt` takes, in hex."""
+    """Return the hex fingerprint of a base64 public key that `encrypt` accepts."""
     import pysequoia
 
     return str(pysequoia.Cert.from_bytes(base64.b64decode(key)).fingerprint).lower()

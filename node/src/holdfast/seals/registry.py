@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The kinds of seal that this server has, by the label of their block."""
+"""The available seal types, keyed by the label of their `seal` block."""
 
 from __future__ import annotations
 
@@ -25,5 +25,5 @@ check_shared = shamir.check
 
 
 def seal_of_shares(key: Key) -> Seal:
-    """The seal of a key that was combined of unseal shares."""
+    """Return the Shamir seal for a key that was combined from unseal key shares."""
     return shamir.Shamir(key)

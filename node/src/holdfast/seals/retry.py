@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Repeats a call to a key service after a failure that may pass, such as a reset connection or throttling."""
+"""Retries for calls to a key service that fail temporarily, for example on a connection reset or throttling."""
 
 from __future__ import annotations
 
@@ -10,17 +10,17 @@ from typing import TypeVar
 from holdfast.seals.types import SealUnavailable
 
 T = TypeVar("T")
-_PAUSES = (0.1, 0.4, 1.5)  # seconds between the attempts
+_PAUSES = (0.1, 0.4, 1.5)  # Seconds between attempts.
 
 
 class Transient(SealUnavailable):
-    """The service could not be reached, or is busy or failing."""
+    """A temporary failure: the key service is unreachable, busy or failing."""
 
 
 async def retried(call: Callable[[], Awaitable[T]], deadline: float) -> T:
-    """Return the result of `call`, which is repeated while it raises Transient and fewer than `deadline` seconds have passed.
+    """Return the result of `call`, retrying a few times on Transient, for at most `deadline` seconds.
 
-    Raises the last error of `call`, or TimeoutError if no attempt has ended.
+    Raises the last error from `call`, or TimeoutError if no attempt finished in time.
     """
     last: Transient | None = None
     try:

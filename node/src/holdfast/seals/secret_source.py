@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A secret of a seal block: written there, in a variable (`env://NAME`), or in a file (`file://PATH`)."""
+"""A secret in a seal block, given literally, in an environment variable (`env://NAME`) or in a file (`file://PATH`)."""
 
 from __future__ import annotations
 
@@ -9,24 +9,26 @@ from pathlib import Path
 
 from holdfast.barrier.memory import Key
 
-CREDENTIALS = "CREDENTIALS_DIRECTORY"  # where systemd puts the credentials of a service
-_MOST = 16 * 1024  # bytes of a file
+CREDENTIALS = "CREDENTIALS_DIRECTORY"  # The variable in which systemd passes a service's credentials directory.
+_MOST = 16 * 1024  # Maximum bytes that are read from a file.
 
 
 class NoCredentials(ValueError):
-    """This process is not the service that has the credential, as when a configuration is only checked."""
+    """An error for a systemd credential that is unavailable outside the service, for example during a configuration
+    check.
+    """
 
 
 @dataclass(frozen=True, slots=True)
 class SecretSource:
-    """`text` is what the setting says, which may be the secret itself."""
+    """The source of a secret. `text` is the value of the setting, which may be the secret itself."""
 
     text: str = field(repr=False)
     environ: Mapping[str, str] = field(repr=False, compare=False)
 
     @property
     def file(self) -> Path | None:
-        """The file that has it, if one has. Raises NoCredentials."""
+        """Return the path of the file that holds the secret, or None if it is not in a file. Raises NoCredentials."""
         if not self.text.startswith("file://"):
             return None
         path = self.text.removeprefix("file://")
@@ -41,13 +43,13 @@ class SecretSource:
 
     @property
     def name(self) -> str:
-        """What messages call the place of it."""
+        """Return the file path or variable name to use in messages, or "" for a literal secret."""
         if (path := self.file) is not None:
             return str(path)
         return self.text.removeprefix("env://") if self.text.startswith("env://") else ""
 
     def read(self) -> Key:
-        """The secret as it is now. Raises ValueError, whose text has no part of it."""
+        """Read the current value of the secret. Raises ValueError, with a message that never includes the secret."""
         if (path := self.file) is not None:
             return _content(path)
         if not self.text.startswith("env://"):

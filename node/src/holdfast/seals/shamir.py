@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The Shamir seal: AES-256-GCM under a key that exists only as shares (reference/formats.md: Seal and shares)."""
+"""The Shamir seal, which uses AES-256-GCM with a key that is split into unseal key shares (reference/formats.md: Seal
+and shares).
+"""
 
 from __future__ import annotations
 
@@ -19,7 +21,7 @@ _IV_SIZE, _TAG_SIZE = 12, 16
 
 
 class Shamir:
-    """The seal of the key that the shares make (the KEK)."""
+    """A `Seal` that uses the key-encryption key (KEK) combined from the unseal key shares."""
 
     kind = KIND
 
@@ -27,35 +29,36 @@ class Shamir:
         self._kek = kek if isinstance(kek, Key) else Key(kek)
 
     async def wrap(self, data: bytes | bytearray, aad: bytes = b"") -> bytes:
-        """As `Seal.wrap`."""
+        """Encrypt `data` with the KEK. See `Seal.wrap`."""
         return encrypt(self._kek, data, aad)
 
     async def unwrap(self, blob: bytes, aad: bytes = b"") -> Key:
-        """As `Seal.unwrap`."""
+        """Decrypt a sealed value with the KEK. See `Seal.unwrap`."""
         return decrypt(self._kek, blob, aad)
 
     async def current(self, blob: bytes) -> bool:
-        """There is one key, and another one makes another seal."""
+        """Return True, because a Shamir seal has only one key. A rekey creates a new seal."""
         return True
 
     async def close(self) -> None:
-        """Nothing is open."""
+        """Do nothing, because this seal holds no resources."""
 
 
 def check(block: Block) -> None:
-    """`seal "shamir" {}` has no settings. Raises ConfigError for any."""
+    """Raise ConfigError if a `seal "shamir"` block has any settings, since it supports none."""
     for key, _ in block.items():
         raise ConfigError(f"{block.where(key)}: the Shamir seal has no setting {key}; remove it")
 
 
 def encrypt(kek: Buffer, plaintext: Buffer, aad: bytes = b"") -> bytes:
-    """Seal `plaintext` under the 32-byte KEK: BlobInfo of 12-byte IV and AES-256-GCM output."""
+    """Encrypt `plaintext` with the 32-byte KEK. Return a BlobInfo that holds the 12-byte IV and the AES-256-GCM output.
+    """
     iv = secrets.token_bytes(_IV_SIZE)
     return blob.encode(iv + AESGCM(kek).encrypt(iv, plaintext, aad or None))
 
 
 def decrypt(kek: Buffer, sealed: bytes, aad: bytes = b"") -> Key:
-    """Open what `encrypt` made. Raises SealError when the key is wrong or the bytes are damaged."""
+    """Decrypt the output of `encrypt`. Raises SealError if the key is wrong or the data is damaged."""
     if len(kek) != KEY_SIZE:
         raise SealError(f"invalid key size {len(kek)}")
     try:
@@ -66,7 +69,7 @@ def decrypt(kek: Buffer, sealed: bytes, aad: bytes = b"") -> Key:
         return plaintext
     except blob.BlobError as error:
         raise SealError(f"not a sealed value: {error}") from None
-    except (InvalidTag, ValueError):  # ValueError: too short to hold a nonce and a tag
+    except (InvalidTag, ValueError):  # ValueError means that the data is too short for a nonce and a tag.
         if info.key_id:
             raise WrongSealKey(f"it was sealed with the key {info.key_id} of an auto-unseal seal") from None
         raise SealError("cipher: message authentication failed") from None

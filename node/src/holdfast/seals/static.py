@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The static seal: AES-256-GCM under a key that the server is given beside its configuration (OpenBao: `seal "static"`).
+"""The static seal, which uses AES-256-GCM with a key that the operator supplies (OpenBao: `seal "static"`).
 
-Settings, variables and stored form are OpenBao's. Beyond it a key in a variable may be `file://…` too, and a path may begin with
-$CREDENTIALS_DIRECTORY, where systemd puts the credentials of a service.
+The settings, environment variables and storage format are OpenBao's, with two extensions. A key in an environment
+variable may also be `file://…`. A path may start with $CREDENTIALS_DIRECTORY, where systemd puts a service's
+credentials.
 """
 
 from __future__ import annotations
@@ -38,20 +39,22 @@ _HEX = b"0123456789abcdefABCDEF"
 
 @dataclass(frozen=True, slots=True)
 class Source:
-    """One key. `mark` tells keys apart, and tells nothing about them; "" without the key."""
+    """One configured key. `mark` is a fingerprint that reveals nothing about the key, or "" if the key could not be
+    read.
+    """
 
     key_id: str
     given: SecretSource
-    where: str  # for messages
+    where: str  # The location of the setting, for messages.
     mark: str = ""
 
     def read(self) -> Key:
-        """The key. Raises ValueError, whose text never has a part of it."""
+        """Read and decode the key. Raises ValueError, with a message that never includes the key."""
         return _decoded(self.given.read(), self.given.name or "this text")
 
 
 def _decoded(text: Key, what: str) -> Key:
-    """The 32 bytes in any form that OpenBao takes. Raises ValueError."""
+    """Decode a 32-byte key that is raw, hex or base64, as OpenBao accepts it. Raises ValueError otherwise."""
     if len(text) == KEY_SIZE:
         return text
     start, end = 0, len(text)
@@ -66,7 +69,7 @@ def _decoded(text: Key, what: str) -> Key:
             for at in range(KEY_SIZE):
                 key[at] = int(text[2 * at : 2 * at + 2], 16)
             return key
-        if len(text) == 43:  # without padding, with the characters that URLs allow
+        if len(text) == 43:  # URL-safe base64 without padding.
             padded = Key(44)
             for at, character in enumerate((*text, 61)):
                 padded[at] = {45: 43, 95: 47}.get(character, character)
@@ -81,7 +84,7 @@ def _decoded(text: Key, what: str) -> Key:
 
 
 class Static:
-    """The seal. What another key than these has sealed is named in the refusal."""
+    """A `Seal` that uses static AES-256 keys. If a value was sealed with an unknown key, the error names that key."""
 
     kind = KIND
 
@@ -90,13 +93,13 @@ class Static:
         self._keys = dict(keys)
 
     async def wrap(self, data: bytes | bytearray, aad: bytes = b"") -> bytes:
-        """As `Seal.wrap`."""
+        """Encrypt `data` with the current key. See `Seal.wrap`."""
         iv = secrets.token_bytes(12)
         ciphertext = AESGCM(self._keys[self._current]).encrypt(iv, data, aad or None)
         return blob.encode(ciphertext, iv, self._current)
 
     async def unwrap(self, sealed: bytes, aad: bytes = b"") -> Key:
-        """As `Seal.unwrap`."""
+        """Decrypt a sealed value with the current or the previous key. See `Seal.unwrap`."""
         key_id = _key_id(sealed)
         if not key_id:
             raise WrongSealKey("it was sealed by unseal shares, or by another kind of seal")
@@ -113,11 +116,11 @@ class Static:
             ) from None
 
     async def current(self, sealed: bytes) -> bool:
-        """As `Seal.current`."""
+        """Return whether the value was sealed with the current key."""
         return _key_id(sealed) == self._current
 
     async def close(self) -> None:
-        """Drop the keys."""
+        """Drop the keys from memory."""
         self._keys.clear()
 
 
@@ -130,7 +133,10 @@ def _key_id(sealed: bytes) -> str:
 
 @dataclass(frozen=True, slots=True)
 class StaticSettings:
-    """`seal "static"`: the key that seals, and before it the one that did so until now."""
+    """The settings of a `seal "static"` block.
+
+    `sources` holds the current key, followed by the previous key if there is one.
+    """
 
     sources: tuple[Source, ...]
     kind: str = KIND
@@ -138,16 +144,19 @@ class StaticSettings:
 
     @property
     def keys(self) -> tuple[str, ...]:
-        """See `AutoSeal.keys`."""
+        """Return an identifier, with ID and fingerprint, for each key that could be read. See `AutoSeal`."""
         return tuple(f"{KIND}/{source.key_id}/{source.mark}" for source in self.sources if source.mark)
 
     @property
     def secret_files(self) -> tuple[Path, ...]:
-        """See `AutoSeal.secret_files`."""
+        """Return the files that hold the keys. See `AutoSeal`."""
         return tuple(file for source in self.sources if source.mark and (file := source.given.file) is not None)
 
     async def open(self) -> Seal:
-        """The files are small, and on this machine. Raises SealAway while one is not there."""
+        """Read the keys and return the seal. Raises SealUnavailable if a key is missing or has changed since startup.
+
+        The files are small and local, so they are read on the event loop.
+        """
         keys = {}
         for source in self.sources:
             try:
@@ -166,7 +175,7 @@ def _mark(key: Key) -> str:
 
 
 def parse(block: Block, environ: Mapping[str, str], warnings: list[str]) -> StaticSettings:
-    """See `registry.Parse`. Every key is read once, to find out whether it is one."""
+    """Parse a `seal "static"` block, and read each key once to validate it. See `registry.Parse`."""
     variables = environment.overrides(environ, VARIABLES)
     found = scalars(block, SETTINGS, variables)
     unknown(block, SETTINGS, f'seal "{KIND}"', warnings)
@@ -201,11 +210,11 @@ def parse(block: Block, environ: Mapping[str, str], warnings: list[str]) -> Stat
 
 
 def _weakness(source: Source) -> str:
-    """Return a message if a path has been taken for the key, because it has the length of one."""
+    """Return a warning if the key looks like a file path that happens to have the length of a key, and otherwise ""."""
     if not source.mark or source.given.file is not None:
         return ""
     text = source.given.read()
-    # A key in base64 may begin with a slash too, but it has capital letters.
+    # A base64 key may also start with a slash, but it contains capital letters.
     if not _PATH.fullmatch(text) or (len(text) != KEY_SIZE and any(65 <= letter <= 90 for letter in text)):
         return ""
     return (

@@ -1,7 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The transit seal: a key in the transit engine of another OpenBao or Vault (OpenBao: `seal "transit"`).
+"""The transit seal, which uses a key in the transit engine of another OpenBao or Vault cluster (OpenBao: `seal
+"transit"`).
 
-Settings and stored form are OpenBao's. The other cluster may be away at any time: whatever cannot be asked raises SealAway.
+The settings and the storage format are OpenBao's. Any call raises SealUnavailable if the other cluster cannot be
+reached.
 """
 
 from __future__ import annotations
@@ -35,7 +37,7 @@ from holdfast.seals.secret_source import NoCredentials, SecretSource
 from holdfast.seals.types import Seal, SealError, SealUnavailable, WrongSealKey
 
 KIND = "transit"
-_PEM = ("tls_ca_cert", "tls_client_cert", "tls_client_key")  # files
+_PEM = ("tls_ca_cert", "tls_client_cert", "tls_client_key")  # Settings that name PEM files.
 SETTINGS = {
     **dict.fromkeys(("address", "token", "mount_path", "key_name", "namespace", "key_id_prefix"), v.string),
     "disable_renewal": v.boolean,
@@ -49,7 +51,7 @@ VARIABLES = {
     "TRANSIT_SEAL_DISABLE_RENEWAL": "disable_renewal",
     "NAMESPACE": "namespace",
 }
-# Those of every client count where nothing else says it.
+# The standard client variables, which apply only to settings that are otherwise unset.
 _OF_CLIENTS = {
     "ADDR": "address",
     "TOKEN": "token",
@@ -59,19 +61,21 @@ _OF_CLIENTS = {
     "CLIENT_KEY": "tls_client_key",
     "TLS_SERVER_NAME": "tls_server_name",
 }
-# OpenBao's other names for these variables. Earlier versions ignored them, so they replace nothing that is set.
+# OpenBao's alternative names for these variables. Earlier versions ignored them, so they never override a setting.
 _OF_WRAPPER = {
     name.replace("_SEAL_", "_WRAPPER_"): key for name, key in VARIABLES.items() if name.startswith("TRANSIT_SEAL_")
 }
-_SHORTEST, _AGAIN = 0.5, 30.0  # the shortest pause between two renewals of the token, and the longest after a failure
+# In seconds: the minimum pause between token renewals, and the maximum pause after a failure.
+_SHORTEST, _AGAIN = 0.5, 30.0
 _UNIX = "unix://"
-# RSA keys take no associated data. Its hash precedes the plaintext then, and the blob has this in place of an IV.
+# RSA keys do not accept associated data. Its hash is then prepended to the plaintext, and this marker replaces the
+# blob's IV.
 _HASH_FIRST = b"aad-sha256"
 
 
 @dataclass(frozen=True, slots=True)
 class TransitSettings:
-    """`seal "transit"`."""
+    """The settings of a `seal "transit"` block."""
 
     address: str
     token: SecretSource = field(repr=False)
@@ -87,19 +91,22 @@ class TransitSettings:
 
     @property
     def keys(self) -> tuple[str, ...]:
-        """See `AutoSeal.keys`. Servers may reach the other cluster at different addresses."""
+        """Return the key's identifier (see `AutoSeal`). It omits the address, which may differ between servers."""
         return ("/".join([KIND, *([self.namespace] if self.namespace else []), self.mount_path, self.key_name]),)
 
     @property
     def secret_files(self) -> tuple[Path, ...]:
-        """See `AutoSeal.secret_files`."""
+        """Return the file that holds the token, if there is one. See `AutoSeal`."""
         with contextlib.suppress(NoCredentials):
             if (file := self.token.file) is not None:
                 return (file,)
         return ()
 
     async def open(self) -> Seal:
-        """See `AutoSeal.open`."""
+        """Create the client for the other cluster, and return the seal.
+
+        Raises SealUnavailable, for example if a TLS file is unreadable.
+        """
         for path in self.tls_files:
             if not os.access(path, os.R_OK):
                 raise SealUnavailable(f"{path} can no longer be read, and the next start needs it")
@@ -114,11 +121,11 @@ class TransitSettings:
 
 
 class _NoAssociatedData(SealUnavailable):
-    """The type of the key does not take associated data."""
+    """An error for a transit key whose type does not accept associated data."""
 
 
 class Transit:
-    """The seal. What is wrapped goes to the other cluster and comes back encrypted: it is for small values."""
+    """A `Seal` that sends each value to the other cluster for encryption, so it is suitable only for small values."""
 
     kind = KIND
 
@@ -128,7 +135,7 @@ class Transit:
         self._renewing = asyncio.get_running_loop().create_task(self._renew()) if settings.renews else None
 
     async def wrap(self, data: bytes | bytearray, aad: bytes = b"") -> bytes:
-        """As `Seal.wrap`."""
+        """Encrypt `data` with the transit key. See `Seal.wrap`."""
         try:
             return await self._encrypt(data, aad)
         except _NoAssociatedData:
@@ -142,7 +149,7 @@ class Transit:
         return blob.encode(text.encode(), mark, key_id=self._settings.key_id_prefix + text.split(":")[1])
 
     async def unwrap(self, sealed: bytes, aad: bytes = b"") -> Key:
-        """As `Seal.unwrap`."""
+        """Decrypt a sealed value with the transit key. See `Seal.unwrap`."""
         found = _parsed(sealed)
         text = found.ciphertext.decode("utf-8", "replace")
         if text.count(":") != 2:
@@ -162,11 +169,12 @@ class Transit:
             raise SealUnavailable(f"{self._settings.address} answered with no plaintext") from None
 
     async def current(self, sealed: bytes) -> bool:
-        """As `Seal.current`: the other cluster may have rotated the key."""
+        """Return whether the value was sealed with the latest version of the transit key, which may have been rotated.
+        """
         return _parsed(sealed).key_id == _parsed(await self.wrap(b"a")).key_id
 
     async def close(self) -> None:
-        """Renew the token no more."""
+        """Stop renewing the token."""
         if self._renewing is not None:
             self._renewing.cancel()
 
@@ -191,7 +199,8 @@ class Transit:
     def _failure(self, error: RemoteError, what: str, aad: bytes) -> SealError:
         settings = self._settings
         text = f"{settings.address}: {error}"
-        if error.status == 400 and what == "decrypt":  # it has looked at it
+        # The other cluster is reachable and has rejected the ciphertext itself.
+        if error.status == 400 and what == "decrypt":
             return SealError(f"the key {self.kind}/{settings.key_name} does not open it: {error}")
         if error.status == 400 and aad and "associated_data" in str(error):
             return _NoAssociatedData(text)
@@ -202,7 +211,10 @@ class Transit:
         return Transient(text) if error.transient else SealUnavailable(text)
 
     async def _call(self, path: str, body: dict[str, Any]) -> dict[str, Any]:
-        """The token is read each time: an agent may write another one into its file."""
+        """Send a request to the other cluster.
+
+        The token is read for each call, because an agent may replace it in its file.
+        """
         try:
             token = (await asyncio.to_thread(self._settings.token.read)).decode().strip()
         except ValueError as error:
@@ -223,7 +235,7 @@ class Transit:
                 told, failures, expires, pause = "", 0, loop.time() + ttl, ttl / 2
             except (RemoteError, LookupError, TypeError, ValueError, AttributeError) as error:
                 status = error.status if isinstance(error, RemoteError) else 0
-                if status == 400:  # such as a token that never ends
+                if status == 400:  # The token is not renewable, for example because it never expires.
                     return
                 if str(error) != told:
                     told = str(error)
@@ -248,7 +260,7 @@ def _parsed(sealed: bytes) -> blob.Blob:
 
 
 def parse(block: Block, environ: Mapping[str, str], warnings: list[str]) -> TransitSettings:
-    """See `registry.Parse`. Nobody is asked yet."""
+    """Parse a `seal "transit"` block, without contacting the other cluster. See `registry.Parse`."""
     found = scalars(block, SETTINGS, environment.overrides(environ, VARIABLES))
     for key, (_, text) in environment.overrides(environ, _OF_CLIENTS).items():
         if not found.get(key):
@@ -304,7 +316,10 @@ def _check_address(block: Block, address: str, environ: Mapping[str, str], warni
 
 
 def _cas_below(block: Block, directory: str, warnings: list[str]) -> str:
-    """Return the certificates in a directory tree. Faults are only warnings, since earlier versions start with any value."""
+    """Return the PEM certificates in a directory tree.
+
+    Problems cause only warnings, because earlier versions accepted any value.
+    """
     if not directory:
         return ""
     found = []

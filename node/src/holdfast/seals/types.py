@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What every seal offers, the stored seal configuration, and the stored root key (reference/formats.md: Seal and shares)."""
+"""The seal interfaces, and the stored forms of the seal configuration and the root key (reference/formats.md: Seal and
+shares).
+"""
 
 from __future__ import annotations
 
@@ -12,55 +14,64 @@ from typing import Any, Protocol, TypeGuard
 from holdfast.barrier.memory import Buffer, Key, wipe
 
 SEAL_CONFIG_KEY = "core/seal-config"
-SEAL_KEY_KEY = "core/shamir-kek"  # behind the barrier: the key that was split into the unseal shares
+SEAL_KEY_KEY = "core/shamir-kek"  # The key that was split into the unseal key shares. It is stored behind the barrier.
 UNSEAL_KEYS_KEY = "core/hsm/barrier-unseal-keys"
-RECOVERY_CONFIG_KEY = "core/recovery-config"  # as SEAL_CONFIG_KEY, of the recovery shares
-RECOVERY_KEY_KEY = "core/recovery-key"  # the key that they make, wrapped by the seal
+# The configuration of the recovery keys, in the format of SEAL_CONFIG_KEY.
+RECOVERY_CONFIG_KEY = "core/recovery-config"
+RECOVERY_KEY_KEY = "core/recovery-key"  # The key that was split into the recovery key shares, encrypted by the seal.
 KEY_SIZE = 32
-_ROOT_KEY = re.compile(rb'\s*\[\s*"([A-Za-z0-9+/]+=*)"')  # json would leave a copy in the heap
+_ROOT_KEY = re.compile(rb'\s*\[\s*"([A-Za-z0-9+/]+=*)"')  # A JSON parser would leave a copy of the key in memory.
 
 
 class SealError(ValueError):
-    """Something wrapped cannot be unwrapped with this seal. The text holds no secret."""
+    """A failure to encrypt or decrypt with a seal. The message contains no secrets."""
 
 
 class WrongSealKey(SealError):
-    """Another key, or another kind of seal, has sealed it; the text names that."""
+    """An error for a value that was sealed with a different key or seal type. The message says which."""
 
 
 class SealUnavailable(SealError):
-    """The seal cannot be used now; it may answer when it is asked again."""
+    """An error for a seal that cannot be used now. A later attempt may succeed."""
 
 
 class Seal(Protocol):
-    """A seal that can be used. `kind` is its name in the stored configuration and in seal-status."""
+    """An open seal that encrypts and decrypts values.
+
+    `kind` is its type in the stored configuration and in seal-status.
+    """
 
     kind: str
 
     async def wrap(self, data: bytes | bytearray, aad: bytes = b"") -> bytes:
-        """`data` sealed: a BlobInfo. Raises SealAway."""
+        """Encrypt `data`, and return it as a BlobInfo. Raises SealUnavailable."""
 
     async def unwrap(self, blob: bytes, aad: bytes = b"") -> bytes | bytearray:
-        """The data that `wrap` sealed with the same `aad`. Raises SealError for another key or damaged bytes, and SealAway.
+        """Decrypt a blob that `wrap` made with the same `aad`.
 
-        A key in it can be wiped after use when it is a bytearray.
+        If the result is a bytearray, the caller can wipe it after use.
+
+        Raises SealError if the key is wrong or the blob is damaged, and SealUnavailable.
         """
 
     async def current(self, blob: bytes) -> bool:
-        """Whether `blob` was sealed with the key that `wrap` uses now; else it is sealed anew. Raises as `unwrap`."""
+        """Return whether `blob` was sealed with the key that `wrap` uses now. If not, the caller should seal it again.
+
+        Raises the same errors as `unwrap`.
+        """
 
     async def close(self) -> None:
-        """The server is stopping."""
+        """Release the seal's resources."""
 
 
 class AutoSeal(Protocol):
-    """What the `seal` block of a seal that needs no shares has become (auto-unseal): a frozen dataclass, equal to one that means
-    the same.
+    """The parsed `seal` block of an auto-unseal seal. Implementations are frozen dataclasses that compare by value.
 
-    `keys`: names, without secrets, of what a server with this block can unwrap, that of `wrap` first. Servers tell them each
-    other, and nothing is sealed with a key that one of them lacks.
-    `secret_files`: files in which somebody who copies the data must not find a key.
-    `weakness`: why no new cluster may get this seal, or "". A cluster that has it already still starts.
+    - `keys`: non-secret identifiers of the keys that this block can decrypt with, starting with the one that `wrap`
+      uses. Servers report them to each other, and nothing is sealed with a key that any server lacks.
+    - `secret_files`: the files that hold the seal's secrets, which must not be included in a copy of the data.
+    - `weakness`: the reason why a new cluster must not use this seal, or "". A cluster that already uses it still
+      starts.
     """
 
     @property
@@ -76,14 +87,15 @@ class AutoSeal(Protocol):
     def weakness(self) -> str: ...
 
     async def open(self) -> Seal:
-        """The seal. Raises SealAway when it cannot be used yet: it is asked for again then."""
+        """Open and return the seal. Raises SealUnavailable if it cannot be used yet, and the caller retries later."""
 
 
 @dataclass(frozen=True, slots=True)
 class SealConfig:
-    """The kind of seal, and into how many `shares` its key is split, `threshold` of which are needed (1 of 1 with auto-unseal).
+    """The seal's type, the number of `shares` that its key is split into, and the `threshold` needed to combine them.
 
-    That of the recovery shares has the same form; there may be none (0 of 0).
+    An auto-unseal seal has 1 of 1. The configuration of the recovery keys has the same form, with 0 of 0 if there are
+    none.
     """
 
     shares: int
@@ -91,7 +103,7 @@ class SealConfig:
     type: str = "shamir"
 
     def as_dict(self) -> dict[str, Any]:
-        """The JSON object that OpenBao stores and that `bootstrap/challenge` returns."""
+        """Return the JSON object that OpenBao stores and that `bootstrap/challenge` returns."""
         return {
             "type": self.type,
             "secret_shares": self.shares,
@@ -102,13 +114,15 @@ class SealConfig:
         }
 
     def to_bytes(self) -> bytes:
-        """The plaintext value of core/seal-config."""
+        """Serialise the configuration as it is stored, unencrypted, at core/seal-config."""
         return json.dumps(self.as_dict()).encode()
 
     @classmethod
     def from_dict(cls, fields: Any, least: int = 1) -> SealConfig:
-        """The inverse of `as_dict`; further fields are ignored. Raises SealError for anything impossible, and fewer shares than
-        `least`."""
+        """Parse the output of `as_dict`, ignoring unknown fields.
+
+        Raises SealError if it is invalid or has fewer than `least` shares.
+        """
         if not isinstance(fields, dict):
             raise SealError("the seal configuration is not a JSON object")
         kind, shares, threshold = (fields.get(name) for name in ("type", "secret_shares", "secret_threshold"))
@@ -120,7 +134,7 @@ class SealConfig:
 
     @classmethod
     def from_bytes(cls, value: bytes, least: int = 1) -> SealConfig:
-        """Parse the stored value. Raises as `from_dict`."""
+        """Parse a stored seal configuration. Raises SealError if it is invalid or has fewer than `least` shares."""
         try:
             return cls.from_dict(json.loads(value), least)
         except ValueError as error:
@@ -132,7 +146,10 @@ def _is_count(value: Any) -> TypeGuard[int]:
 
 
 async def seal_root_key(seal: Seal, root_key: Buffer) -> bytes:
-    """The value of core/hsm/barrier-unseal-keys: a JSON list with the base64 root key, sealed."""
+    """Seal the root key, and return the value for core/hsm/barrier-unseal-keys.
+
+    The plaintext is a JSON list of one base64 key.
+    """
     text = Key(root_key).base64()
     plaintext = Key(len(text) + 4)
     plaintext[:2], plaintext[2:-2], plaintext[-2:] = b'["', text, b'"]'
@@ -140,7 +157,7 @@ async def seal_root_key(seal: Seal, root_key: Buffer) -> bytes:
 
 
 async def open_root_key(seal: Seal, sealed: bytes) -> Key:
-    """The 32-byte root key from the value of core/hsm/barrier-unseal-keys. Raises SealError."""
+    """Decrypt the value of core/hsm/barrier-unseal-keys, and return the 32-byte root key. Raises SealError."""
     plaintext = await seal.unwrap(sealed)
     try:
         found = _ROOT_KEY.match(plaintext)

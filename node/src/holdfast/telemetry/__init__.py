@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Logs and what guards them: JSON or text lines, levels, and a filter for secrets. Imports nothing of ours."""
+"""Logging, redaction of secrets, and metrics. This package imports no other holdfast package."""
 
 from holdfast.telemetry.log import LEVELS, TRACE, set_level, setup_logging
 

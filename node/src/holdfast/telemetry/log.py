@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Structured logs in OpenBao's two formats, on stderr: one line an event, levels trace to error, secrets blotted out.
+"""Structured logging to stderr in OpenBao's two formats, with one line per event and secrets redacted.
 
-A module logs with `logger.info("what happened", extra={"fields": {"key": value}})`; the logger's name without
-"holdfast." is OpenBao's @module.
+Log with `logger.info("what happened", extra={"fields": {"key": value}})`. Levels range from trace to error. The
+logger's name without "holdfast." becomes OpenBao's @module.
 """
 
 from __future__ import annotations
@@ -53,10 +53,10 @@ def _plain(value: Any) -> Any:
 
 
 class StandardFormatter(logging.Formatter):
-    """`2026-01-02T03:04:05.678901Z [INFO]  module: message: key=value`."""
+    """A formatter for text lines such as `2026-01-02T03:04:05.678901Z [INFO]  module: message: key=value`."""
 
     def format(self, record: logging.LogRecord) -> str:
-        """One line; values with spaces are quoted, line breaks are escaped."""
+        """Format a record as one line, quoting values that contain spaces and escaping line breaks."""
         level = f"[{_level_name(record.levelno).upper()}]"
         fields = " ".join(f"{name}={_quoted(value)}" for name, value in _fields(record, self).items())
         message = redact(record.getMessage()).replace("\n", "\\n")
@@ -64,10 +64,11 @@ class StandardFormatter(logging.Formatter):
 
 
 class JsonFormatter(logging.Formatter):
-    """One JSON object a line, with @level, @message, @module and @timestamp as OpenBao names them."""
+    """A formatter that writes one JSON object per line, with OpenBao's fields @level, @message, @module and @timestamp.
+    """
 
     def format(self, record: logging.LogRecord) -> str:
-        """One line."""
+        """Format a record as one line of JSON."""
         body = {
             "@level": _level_name(record.levelno),
             "@message": redact(record.getMessage()),
@@ -80,14 +81,17 @@ class JsonFormatter(logging.Formatter):
 
 def _quoted(value: Any) -> str:
     text = json.dumps(value) if isinstance(value, bool) or value is None else str(value)
-    plain = text.isprintable()  # else it could steer the terminal of whoever reads the log
+    plain = text.isprintable()  # Control characters must be escaped, or they could manipulate the reader's terminal.
     if text and plain and not any(char in text for char in ' "='):
         return text
     return json.dumps(text, ensure_ascii=not plain)
 
 
 def setup_logging(level: str, log_format: str, stream: TextIO | None = None) -> logging.Logger:
-    """Send every logger below "holdfast" to `stream` (stderr); returns the root of them. May be called again."""
+    """Send the output of all "holdfast" loggers to `stream` (stderr by default), and return their root logger.
+
+    Calling this again replaces the previous setup.
+    """
     logging.addLevelName(TRACE, "TRACE")
     handler = logging.StreamHandler(stream or sys.stderr)
     handler.setFormatter(JsonFormatter() if log_format == "json" else StandardFormatter())
@@ -96,9 +100,10 @@ def setup_logging(level: str, log_format: str, stream: TextIO | None = None) -> 
         logger.removeHandler(old)
     logger.addHandler(handler)
     logger.propagate = False
-    logging.raiseExceptions = False  # a full disk behind stderr must not print tracebacks or stop the server
+    # If stderr is on a full disk, logging must not print tracebacks or stop the server.
+    logging.raiseExceptions = False
     set_level(level)
-    # Other libraries: warnings only, in the same format. uvicorn's own lines say nothing that ours do not.
+    # Other libraries log only warnings and above, in the same format. uvicorn's messages only duplicate ours.
     others = logging.getLogger()
     for old in list(others.handlers):
         others.removeHandler(old)
@@ -109,5 +114,5 @@ def setup_logging(level: str, log_format: str, stream: TextIO | None = None) -> 
 
 
 def set_level(level: str) -> None:
-    """Change the level of a running server; `level` is one of `LEVELS`."""
+    """Change the log level of a running server. `level` is a key of `LEVELS`."""
     logging.getLogger(ROOT).setLevel(LEVELS[level])

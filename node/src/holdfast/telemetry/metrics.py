@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Figures of a server: tallies that are cheap to add to, and what a scrape makes of them (docs/monitoring.md).
+"""Metric primitives: tallies that are cheap to update, and the metric families that a scrape reports
+(docs/monitoring.md).
 
-Times are those of `time.perf_counter`; what is tallied is in milliseconds, as in OpenBao.
+Timestamps come from `time.perf_counter`. Recorded durations are in milliseconds, as in OpenBao.
 """
 
 from __future__ import annotations
@@ -15,13 +16,13 @@ from dataclasses import dataclass
 from enum import Enum
 from typing import NamedTuple
 
-PREFIX = "vault"  # of the names that are OpenBao's
-INTERVAL = 10.0  # seconds that the JSON form sums up; quantiles are of the present interval and the one before
+PREFIX = "vault"  # The prefix of the metric names that are shared with OpenBao.
+INTERVAL = 10.0  # Seconds that the JSON format aggregates over. Quantiles cover the current and the previous interval.
 QUANTILES = (0.5, 0.9, 0.99)
-ORIGIN = time.perf_counter()  # where the first interval begins
+ORIGIN = time.perf_counter()  # The start of the first interval.
 
-# A value belongs to the bucket int(value ** (1 / _ROOT) * _SCALE). From a microsecond to an hour these are some 800, each at most
-# 4 % wide.
+# A value goes into the bucket int(value ** (1 / _ROOT) * _SCALE). That gives about 800 buckets between a microsecond
+# and an hour, each at most 4% wide.
 _ROOT, _SCALE = 32, 1024
 _NO_NAME = re.compile(r"[^A-Za-z0-9_]")
 
@@ -30,7 +31,10 @@ Labels = Mapping[str, str]
 
 @dataclass(frozen=True, slots=True)
 class Telemetry:
-    """The `telemetry` block; names and defaults are OpenBao's. Times in seconds, 0: off."""
+    """The settings of the `telemetry` block, with OpenBao's names and defaults.
+
+    Times are in seconds, and 0 disables the feature.
+    """
 
     metrics_prefix: str = PREFIX
     enable_hostname_label: bool = False
@@ -39,7 +43,7 @@ class Telemetry:
 
 
 class Interval:
-    """The values of one interval."""
+    """Statistics of the values recorded during one interval."""
 
     __slots__ = ("buckets", "count", "least", "most", "number", "squares", "sum")
 
@@ -55,7 +59,9 @@ _NEVER = Interval(-math.inf)
 
 
 class Tally:
-    """How often something has happened and how long it took: since the start, and in the last two intervals that had any."""
+    """The count and total duration of an event since startup, with statistics for the last two intervals in which it
+    occurred.
+    """
 
     __slots__ = ("before", "count", "last", "sum")
 
@@ -65,11 +71,13 @@ class Tally:
         self.last = self.before = _NEVER
 
     def of(self, number: float) -> Interval | None:
-        """The interval of that number, None when nothing happened in it."""
+        """Return the statistics of interval `number`, or None if it had no events or is no longer kept."""
         return next((interval for interval in (self.last, self.before) if interval.number == number), None)
 
     def quantiles(self, now: float) -> list[float]:
-        """The `QUANTILES`, right to 2 %; NaN when nothing has happened lately."""
+        """Return the `QUANTILES` of the current and previous interval, accurate to 2%. They are NaN if neither had
+        events.
+        """
         recent = [interval for interval in (self.last, self.before) if interval.number >= interval_at(now) - 1]
         if not recent:
             return [math.nan] * len(QUANTILES)
@@ -87,12 +95,12 @@ class Tally:
 
 
 def interval_at(now: float) -> float:
-    """The number of the interval that `now` lies in."""
+    """Return the number of the interval that contains the time `now`."""
     return (now - ORIGIN) // INTERVAL
 
 
 def add(tallies: Iterable[Tally], now: float, value: float = 0.0) -> None:
-    """One more value for each. Every request comes here, so nothing is called."""
+    """Record `value` in each of the tallies. This runs for every request, so it avoids function calls."""
     number = (now - ORIGIN) // INTERVAL
     bucket = int(value ** (1 / _ROOT) * _SCALE)
     for tally in tallies:
@@ -114,7 +122,7 @@ def add(tallies: Iterable[Tally], now: float, value: float = 0.0) -> None:
 
 
 class Kind(Enum):
-    """Prometheus's types. A gauge has numbers, the others have tallies."""
+    """The Prometheus metric types. A gauge's values are numbers, and those of the other types are tallies."""
 
     GAUGE = "gauge"
     COUNTER = "counter"
@@ -122,7 +130,7 @@ class Kind(Enum):
 
 
 class Family(NamedTuple):
-    """The series of one name, which is written with dots as in OpenBao's JSON."""
+    """All series of one metric. `name` is dotted, as in OpenBao's JSON format."""
 
     name: str
     kind: Kind
@@ -131,10 +139,10 @@ class Family(NamedTuple):
 
 
 def gauge(name: str, text: str, value: float, **labels: str) -> Family:
-    """A gauge with one series."""
+    """Return a gauge with a single series. `text` is its help text."""
     return Family(name, Kind.GAUGE, text, [(labels, value)])
 
 
 def flat(name: str) -> str:
-    """A name as Prometheus has it."""
+    """Convert a metric name to Prometheus's form, replacing dots and other invalid characters with underscores."""
     return _NO_NAME.sub("_", name)

@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Figures as the text that Prometheus reads, and as OpenBao's JSON. There may be thousands: `rest` is awaited after each."""
+"""Rendering of metrics in Prometheus's text format and in OpenBao's JSON format.
+
+There may be thousands of metrics, so `rest` is awaited after each to let the event loop run.
+"""
 
 from __future__ import annotations
 
@@ -33,8 +36,12 @@ Rest = Callable[[], Awaitable[None]]
 
 @dataclass(frozen=True, slots=True)
 class Scrape:
-    """What is told. `prefix` takes the place of "vault" in names; every series gets `labels`. `process`: with the figures of the
-    process, which only Prometheus gets."""
+    """The metrics of one scrape.
+
+    - `prefix`: replaces "vault" in metric names.
+    - `labels`: added to every series.
+    - `process`: whether to include process metrics, which only the Prometheus format has.
+    """
 
     families: Iterable[Family]
     prefix: str
@@ -42,14 +49,14 @@ class Scrape:
     process: bool
 
     def name(self, family: Family) -> str:
-        """The name of a family, with dots."""
+        """Return the dotted name of `family`, with the configured prefix."""
         first, _, rest = family.name.partition(".")
         return f"{self.prefix}.{rest}" if first == PREFIX else family.name
 
 
 @dataclass(frozen=True, slots=True)
 class _Collected:
-    """A collector of prometheus_client."""
+    """A prometheus_client collector that returns a fixed set of metrics."""
 
     metrics: Iterable[Metric]
 
@@ -58,14 +65,17 @@ class _Collected:
 
 
 def _of_process() -> bytes:
-    """For a thread: the first import takes longer than a step of the event loop may, and so does a look at many open files."""
+    """Render the process metrics.
+
+    Call this in a thread: the first import and counting open files would block the event loop.
+    """
     from prometheus_client import ProcessCollector, generate_latest
 
     return generate_latest(ProcessCollector(registry=None))
 
 
 async def as_prometheus(scrape: Scrape, rest: Rest) -> bytes:
-    """Prometheus's text format 0.0.4."""
+    """Render the metrics in Prometheus's text format, version 0.0.4."""
     process = await asyncio.to_thread(_of_process)
     from prometheus_client import Metric, generate_latest
 
@@ -85,7 +95,8 @@ async def as_prometheus(scrape: Scrape, rest: Rest) -> bytes:
                 metric.add_sample(f"{name}_sum", labels, value.sum)
                 metric.add_sample(f"{name}_count", labels, value.count)
         text = generate_latest(_Collected([metric]))
-        if family.kind is Kind.COUNTER:  # the library adds this to HELP and TYPE; OpenBao's counters do not have it
+        # The library adds "_total" in HELP and TYPE, but OpenBao's counters lack that suffix.
+        if family.kind is Kind.COUNTER:
             text = text.replace(f" {name}_total ".encode(), f" {name} ".encode(), 2)
         pieces.append(text)
         await rest()
@@ -93,7 +104,11 @@ async def as_prometheus(scrape: Scrape, rest: Rest) -> bytes:
 
 
 async def as_json(scrape: Scrape, rest: Rest) -> bytes:
-    """Gauges as they are now; counters and samples of the last interval that has ended, or of the first."""
+    """Render the metrics in OpenBao's JSON format.
+
+    Gauges have their current value. Counters and samples cover the last complete interval, or the first one until it
+    ends.
+    """
     now = time.perf_counter()
     number = max(interval_at(now) - 1, 0)
     found: dict[Kind, list[tuple[str, str]]] = {kind: [] for kind in Kind}
@@ -101,7 +116,7 @@ async def as_json(scrape: Scrape, rest: Rest) -> bytes:
         name = scrape.name(family)
         for labels, value in family.series:
             if not isinstance(value, Tally):
-                fields: dict[str, Any] = {"Value": value + 0}  # no true or false
+                fields: dict[str, Any] = {"Value": value + 0}  # Adding 0 turns a boolean into a number.
             elif (interval := value.of(number)) is not None:
                 fields = _counted(interval.count) if family.kind is Kind.COUNTER else _summed(interval)
             else:

@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Log lines that strangers can cause: they are rationed, so that nobody can fill a disk or hide something in a flood."""
+"""Rate limiting for log lines that unauthenticated clients can trigger, so that they cannot fill the disk or bury other
+lines.
+"""
 
 from __future__ import annotations
 
@@ -9,11 +11,14 @@ import logging
 import time
 from collections.abc import Callable, Mapping
 
-_QUIET = 10.0  # seconds after which what was left out is told, if no further line does it
+_QUIET = 10.0  # Seconds after which the number of dropped lines is logged, unless another line has reported it.
 
 
 class RateLimitedLog:
-    """At most `burst` lines at once and `rate` a second in the long run; a line says how many before it were left out."""
+    """A logger that allows bursts of `burst` lines and an average of `rate` lines per second.
+
+    Excess lines are dropped, and the next line that is logged reports their number.
+    """
 
     def __init__(
         self,
@@ -34,14 +39,14 @@ class RateLimitedLog:
         self._timer: asyncio.TimerHandle | None = None
 
     def line(self, message: str, fields: Mapping[str, object]) -> None:
-        """Log this, or count it."""
+        """Log a message with its fields, or count it as dropped if the rate limit is exceeded."""
         now = self._now()
         self._tokens = min(self._burst, self._tokens + (now - self._at) * self._rate)
         self._at = now
         if self._tokens < 1:
             self._left_out += 1
             if self._timer is None:
-                with contextlib.suppress(RuntimeError):  # there is no loop
+                with contextlib.suppress(RuntimeError):  # No event loop is running.
                     self._timer = asyncio.get_running_loop().call_later(_QUIET, self._sum_up)
             return
         self._tokens -= 1

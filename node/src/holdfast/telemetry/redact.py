@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A last guard against secrets in logs: what looks like a token, a share or a private key is replaced.
+"""A last line of defence that masks anything in a log line that looks like a token, a key share or a private key.
 
-This does not permit logging secrets: the rule is that nothing secret is handed to a logger at all.
+It does not make logging secrets acceptable. Never pass a secret to a logger.
 """
 
 from __future__ import annotations
@@ -12,23 +12,23 @@ import re
 
 MASK = "<redacted>"
 _PATTERNS = re.compile(
-    r"\b(?:hvs|hvb|hvr|s|b|r)\.[A-Za-z0-9_\-+/=]{20,}"  # tokens: service, batch, recovery
+    r"\b(?:hvs|hvb|hvr|s|b|r)\.[A-Za-z0-9_\-+/=]{20,}"  # Service, batch and recovery tokens.
     r"|-----BEGIN [A-Z ]*PRIVATE KEY-----[\s\S]*?(?:-----END [A-Z ]*PRIVATE KEY-----|\Z)"
-    r"|\b(?:[0-9a-fA-F]{66}|[0-9a-fA-F]{64})\b"  # shares in hex: 33 bytes, or 32 for a single share
-    r"|(?<![A-Za-z0-9+/])(?:[A-Za-z0-9+/]{44}|[A-Za-z0-9+/]{43}=)(?![A-Za-z0-9+/=])"  # the same in base64
+    r"|\b(?:[0-9a-fA-F]{66}|[0-9a-fA-F]{64})\b"  # Key shares in hex: 33 bytes, or 32 if there is only one share.
+    r"|(?<![A-Za-z0-9+/])(?:[A-Za-z0-9+/]{44}|[A-Za-z0-9+/]{43}=)(?![A-Za-z0-9+/=])"  # Key shares in base64.
 )
 
 
-SHORTEST = 4  # characters of a token that is masked wherever it stands; shorter ones would mask half of every line
+SHORTEST = 4  # Minimum characters of a custom token that is masked. Masking shorter ones would garble most lines.
 _MAX_KNOWN = 10_000
 _WORDS = re.compile(r"[^\s\"'<>]+")
 _PARTS = re.compile(r"[^/=&?:,;()\[\]{}@%#]+")
 _KEY = os.urandom(32)
-_known: dict[bytes, None] = {}  # hashes of tokens whose form says nothing, the latest last
+_known: dict[bytes, None] = {}  # Hashes of the custom tokens that match no pattern, oldest first.
 
 
 def remember(token: str) -> None:
-    """Mask this token from now on: somebody has chosen its text, so no pattern knows it. Only a hash of it is kept."""
+    """Mask `token` in future log lines, even if it is a custom ID that matches no pattern. Only its hash is kept."""
     if len(token) >= SHORTEST and not _PATTERNS.fullmatch(token):
         _known[_hash(token)] = None
         if len(_known) > _MAX_KNOWN:
@@ -36,9 +36,9 @@ def remember(token: str) -> None:
 
 
 def redact(text: str) -> str:
-    """`text` with everything that looks like a secret masked, and tokens of any form that were used here.
+    """Return `text` with all likely secrets and all remembered tokens masked.
 
-    SHA-256 sums are masked too, being alike.
+    SHA-256 digests are masked too, because they look like key shares.
     """
     text = _PATTERNS.sub(MASK, text)
     return _WORDS.sub(_word, text) if _known else text

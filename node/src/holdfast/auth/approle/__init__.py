@@ -1,2 +1,2 @@
 # SPDX-License-Identifier: Apache-2.0
-"""AppRole: a program logs in with the id of its role and a secret id. `paths.py` is the mount."""
+"""The AppRole auth method, in which a program logs in with a role ID and a secret ID. The backend is in `paths.py`."""

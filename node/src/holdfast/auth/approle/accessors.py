@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The accessors of a role's secret ids in sorted order. The storage has them in the order of their hashes."""
+"""A sorted index of the accessors of a role's secret IDs. It is needed because the storage orders them by hash."""
 
 from __future__ import annotations
 
@@ -11,15 +11,16 @@ from holdfast.eventloop.time_slice import free_in_turns
 
 
 class AccessorIndex:
-    """Kept in the leader's memory. It may hold too much, so each entry is checked against the storage before it is listed.
+    """The sorted accessors of one role, in the leader's memory.
 
-    `complete`: it holds every secret id of the role. `loading` is held by whoever reads them from the storage.
+    It may contain stale entries, so check each against the storage before listing it. `complete` is True once it
+    includes every secret ID of the role. Hold `loading` while filling it from the storage.
     """
 
     def __init__(self, *, complete: bool = False) -> None:
         self.complete = complete
         self.loading = asyncio.Lock()
-        self._entries: list[tuple[str, str]] = []  # accessor, and the hash of its secret id
+        self._entries: list[tuple[str, str]] = []  # Pairs of an accessor and the hash of its secret ID.
         weakref.finalize(self, free_in_turns, self._entries)
 
     def add(self, accessor: str, hashed: str) -> None:

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The mount of AppRole (docs/auth-methods.md)."""
+"""The routes and handlers of the AppRole auth method (docs/auth-methods.md)."""
 
 from __future__ import annotations
 
@@ -72,7 +72,7 @@ def _of_parts(handlers: Mapping[Operation, Handler]) -> list[MountRoute]:
 
 
 class AppRole(AuthMethod):
-    """Roles, their secret ids, and the login with both."""
+    """The AppRole auth method, which manages roles and their secret IDs, and logs clients in with them."""
 
     kind = "approle"
 
@@ -84,7 +84,7 @@ class AppRole(AuthMethod):
     # -- login
 
     def alias(self, request: AuthRequest) -> str:
-        """As in OpenBao it is the role that is locked out."""
+        """Return the role ID of a login. As in OpenBao, lockout applies to the whole role."""
         return roles.usable(fields.string(request.data, "role_id"), "role_id")
 
     async def _login(self, request: AuthRequest) -> Response:
@@ -112,7 +112,7 @@ class AppRole(AuthMethod):
         return LoginResponse(who=who, spend=spend)
 
     async def renewal(self, token: TokenEntry) -> TokenLifetime:
-        """The times of the role as it is now."""
+        """Return the current token lifetime of the token's role. Raises ApiError 400 if the role no longer exists."""
         name = (token.meta or {}).get("role_name", "")
         role = await self._store.role(name)
         if role is None:
@@ -152,7 +152,10 @@ class AppRole(AuthMethod):
         await self._store.remove_role(request.params["role_name"])
 
     async def _set(self, request: AuthRequest, data: Mapping[str, Any]) -> None:
-        """Change a role that is there; a deletion in one that is not is no error."""
+        """Update the settings of an existing role.
+
+        If the role does not exist, an update fails and a delete does nothing.
+        """
 
         def change(role: Record | None) -> Record | None:
             if role is None and request.operation is UPDATE:
@@ -258,7 +261,10 @@ class AppRole(AuthMethod):
         await self._store.destroy(await self._behind(request))
 
     async def periodic(self) -> None:
-        """Remove the secret ids that have ended; no login waits for that. A clock that has leapt ahead is not believed at once."""
+        """Delete expired secret IDs in the background.
+
+        Expiry is ignored for a while after the clock has jumped forward.
+        """
         removed = await self._store.tidy(time.time() if self._clock.steady() else 0.0)
         if removed:
             _LOGGER.info("secret ids that have ended were removed", extra={"fields": {"count": removed}})

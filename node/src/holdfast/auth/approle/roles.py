@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What a role is, and how a request changes it. Pure."""
+"""The stored record of an AppRole role, and how requests change it. This module does no I/O."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from holdfast.logical.response import ApiError
 from holdfast.logical.ttl import TtlLimits
 
 SECRET_IDS, LOCAL_SECRET_IDS = "secret_id/", "secret_id_local/"
-LONGEST = 4096  # bytes of a role's name, its id and a secret id
+LONGEST = 4096  # Maximum bytes in a role name, a role ID or a secret ID.
 SETTINGS = TokenSettings(policies="policies", period="period")
 PARAMETERS = (
     Parameter("role_id", help="What a login names the role by; a UUID by default.", normalize=str.strip),
@@ -44,10 +44,12 @@ PARAMETERS = (
 
 @dataclass(frozen=True, slots=True)
 class RoleField:
-    """A setting that has a path of its own below its role, so that a policy can allow it alone.
+    """A role setting with its own path below the role, so that a policy can grant access to only that setting.
 
-    `names`: its fields; a deletion sets the first to `reset`. `missing`: the refusal of a write without any. `conflict`: that of
-    a time to live above the longest.
+    - `names`: the request fields of the setting.
+    - `reset`: the value that a delete gives to the first field.
+    - `missing`: the error for a write that has none of the fields.
+    - `conflict`: the error for a TTL that would exceed the maximum TTL.
     """
 
     names: tuple[str, ...]
@@ -74,7 +76,8 @@ PARTS = {
 
 
 def new(data: Mapping[str, Any]) -> Record:
-    """A role in which nothing is set but what cannot be changed."""
+    """Return the record of a new role with default settings. Only the immutable `local_secret_ids` is read from `data`.
+    """
     return {
         **SETTINGS.new(),
         "role_id": str(uuid.uuid4()),
@@ -90,7 +93,10 @@ def new(data: Mapping[str, Any]) -> Record:
 
 
 def changed(role: Record, data: Mapping[str, Any], limits: TtlLimits) -> tuple[Record, list[str]]:
-    """`role` with the fields of a request laid over, and warnings. Raises ApiError 400."""
+    """Return a copy of `role` updated with the fields of a request, and any warnings.
+
+    Raises ApiError 400 for invalid values.
+    """
     role, warnings = dict(role), []
     if data.get("token_type") == "default-service":
         data = {**data, "token_type": "service"}
@@ -127,24 +133,27 @@ def changed(role: Record, data: Mapping[str, Any], limits: TtlLimits) -> tuple[R
 
 
 def usable(text: str, name: str) -> str:
-    """The id of a role, or a secret id, as a login reads it: without the line break that a file ends with. Raises ApiError 400."""
+    """Return a role name, role ID or secret ID without surrounding white space, such as a file's final newline.
+
+    Raises ApiError 400, naming the field `name`, if the value is too long.
+    """
     if len(text.encode()) > LONGEST:
         raise ApiError(400, f"{name} is longer than maximum of {LONGEST} bytes")
     return text.strip()
 
 
 def is_local(role: Record) -> bool:
-    """Whether OpenBao would keep its secret ids from other clusters."""
+    """Return whether the role has `local_secret_ids`, with which OpenBao would not replicate its secret IDs."""
     return role.get("secret_id_prefix") == LOCAL_SECRET_IDS
 
 
 def bound_cidrs(role: Record) -> list[str]:
-    """From where a login is possible; empty: from anywhere."""
+    """Return the CIDR blocks from which the role allows logins. An empty list allows any address."""
     return list(role.get("bound_cidr_list_list") or role.get("secret_id_bound_cidrs") or ())
 
 
 def shown(role: Record) -> dict[str, Any]:
-    """The answer to a read."""
+    """Return the response data for a read of the role."""
     return {
         "bind_secret_id": role["bind_secret_id"],
         "local_secret_ids": is_local(role),

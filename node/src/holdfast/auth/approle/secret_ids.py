@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What is stored of a secret id, and where it may be used. Pure."""
+"""The stored record of a secret ID, and the checks on its source addresses. This module does no I/O."""
 
 from __future__ import annotations
 
@@ -39,7 +39,8 @@ PARAMETERS = (
 
 
 def new(role: Record, data: Mapping[str, Any], limits: TtlLimits, now: float) -> Record:
-    """The record of a secret id that a request asks for. Raises ApiError 400."""
+    """Build the record of a new secret ID from a request. Raises ApiError 400 if the request exceeds the role's limits.
+    """
     if not role["bind_secret_id"]:
         raise ApiError(400, "bind_secret_id is not set on the role")
     bound = networks.given(data, "cidr_list", masked=True)
@@ -83,8 +84,9 @@ def _listed(blocks: list[str]) -> str:
 
 
 def check_address(role: Record, secret: Record, address: str) -> None:
-    """Raises ApiError 400 unless a login may come from `address`. The role counts as it is now."""
-    of_token = secret.get("token_cidr_list") if role.get("token_strictly_bind_ip") else None  # it gets this address
+    """Raise ApiError 400 unless the secret ID and the role's current settings both allow a login from `address`."""
+    # The token will be bound to this address.
+    of_token = secret.get("token_cidr_list") if role.get("token_strictly_bind_ip") else None
     for bound, what in (
         (secret.get("cidr_list"), "secret ID"),
         (of_token, "secret ID"),
@@ -99,7 +101,11 @@ def check_address(role: Record, secret: Record, address: str) -> None:
 
 
 def metadata_of(text: str) -> dict[str, str]:
-    """A JSON object of texts, or pairs with commas between them, which lose their case; either may be in base64."""
+    """Parse the metadata of a secret ID. Raises ApiError 400 if it is invalid.
+
+    It is a JSON object of strings, or comma-separated key=value pairs, which are converted to lower case. Either form
+    may be base64-encoded.
+    """
     text = text.strip()
     with contextlib.suppress(ValueError):
         text = base64.b64decode(text, validate=True).decode()
@@ -118,13 +124,13 @@ def metadata_of(text: str) -> dict[str, str]:
 
 
 def expired(secret: Record, now: float) -> bool:
-    """Whether its time is over."""
+    """Return whether the secret ID has expired at the time `now`."""
     end = secret.get("expiration_time") or _NEVER
     return end != _NEVER and datetime.fromisoformat(end).timestamp() <= now
 
 
 def shown(secret: Record) -> dict[str, Any]:
-    """The answer to a lookup."""
+    """Return the response data for a lookup of the secret ID."""
     same = (
         "cidr_list",
         "creation_time",

@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Roles and secret ids below the mount, at OpenBao's keys (reference/formats.md: Logins and wrapping). A secret id is stored nowhere.
+"""Storage of roles and secret IDs under the same keys as OpenBao uses (reference/formats.md: Logins and wrapping).
 
-What belongs together is one transaction: a role with the key that its id finds it by, a secret id with that of its accessor.
+Only the HMAC of a secret ID is stored. A role is written in one transaction with its role ID index entry, and a secret
+ID in one transaction with its accessor index entry.
 """
 
 from __future__ import annotations
@@ -27,30 +28,30 @@ from holdfast.storage.types import ABSENT, OutcomeUnknown, PreconditionFailed, S
 
 ROLES = "role/"
 _SALT = "salt"
-_AT_ONCE = 200  # secret ids that one transaction removes
+_AT_ONCE = 200  # Number of secret IDs that are deleted in one transaction.
 
 
 @dataclass(frozen=True, slots=True)
 class Role:
-    """A role as it was read."""
+    """A role's record and the version at which it was read."""
 
     name: str
     record: Record = field(repr=False)
     version: Version
 
     def hashed(self, text: str) -> str:
-        """What stands for `text` in a key."""
+        """Return the HMAC of `text` under the role's key, for use in a storage key."""
         return hmac.digest(self.record["hmac_key"].encode(), text.encode(), "sha256").hex()
 
     @property
     def folder(self) -> str:
-        """Where its secret ids are."""
+        """Return the storage prefix of the role's secret IDs."""
         return f"{self.record.get('secret_id_prefix') or roles.SECRET_IDS}{self.hashed(self.name)}/"
 
 
 @dataclass(frozen=True, slots=True)
 class SecretId:
-    """The record of a secret id as it was read."""
+    """A secret ID's storage key and record, and the version at which it was read."""
 
     key: str
     record: Record
@@ -58,33 +59,37 @@ class SecretId:
 
 
 class AppRoleStore:
-    """Of one mount. Its methods raise StorageError."""
+    """The roles and secret IDs of one AppRole mount. All methods may raise StorageError."""
 
     def __init__(self, view: View) -> None:
         self._view = view
-        self._queues = KeyedLock()  # of those who change a role or use a secret id, by key
-        self._indexes: dict[str, AccessorIndex] = {}  # by the folder of a role
+        self._queues = KeyedLock()  # Serialises the changes to each role and the uses of each secret ID.
+        self._indexes: dict[str, AccessorIndex] = {}  # Keyed by `Role.folder`.
 
     async def _salt(self) -> bytes:
-        """Empty before the first role."""
+        """Return the mount's salt, or b"" if no role has been created yet."""
         item = await self._view.get(_SALT)
         return b"" if item is None else item.value
 
     # -- roles
 
     async def role(self, name: str) -> Role | None:
-        """The role of this name, which is in lower case."""
+        """Return the role called `name`, or None. The name must be in lower case."""
         record, version = await load(self._view, ROLES + name)
         return None if record is None else Role(name, record, version)
 
     async def role_with(self, role_id: str) -> Role | None:
-        """The role that has this id."""
+        """Return the role with this role ID, or None."""
         index, _ = await load(self._view, _role_id_key(await self._salt(), role_id))
         role = None if index is None else await self.role(index["name"].lower())
         return role if role is not None and role.record["role_id"] == role_id else None
 
     async def change_role(self, name: str, change: Callable[[Record | None], Record | None]) -> None:
-        """Store what `change` makes of a role, or of None where there is none. Raises what that raises, and ApiError 400."""
+        """Apply `change` to a role's record, or to None if the role does not exist, and store the result unless it is
+        None.
+
+        Raises ApiError 400 if the role ID is already in use. Errors from `change` propagate.
+        """
 
         async def write() -> None:
             before, version = await load(self._view, ROLES + name)
@@ -103,14 +108,17 @@ class AppRoleStore:
                 expected[index], puts[index] = ABSENT, encode({"name": name})
                 deletes = [_role_id_key(salt, before["role_id"])] if before else []
             version = await self._view.transaction(expected, puts, deletes)
-            if before is None:  # Its folder is new, since its hash key is.
+            if before is None:  # A new role has a new HMAC key, so its folder is known to be empty.
                 self._indexes.setdefault(Role(name, role, version).folder, AccessorIndex(complete=True))
 
         async with self._queues.turn(ROLES + name):
             await repeated("the role", write)
 
     async def remove_role(self, name: str) -> None:
-        """The role goes first, and nobody logs in from then on; what an interruption leaves of its secret ids, `tidy` removes."""
+        """Delete a role, which stops its logins at once, and then its secret IDs.
+
+        If this is interrupted, `tidy` deletes the rest.
+        """
 
         async def remove() -> Role | None:
             role = await self.role(name)
@@ -129,11 +137,11 @@ class AppRoleStore:
     # -- secret ids
 
     async def secret_id(self, role: Role, secret_id: str) -> SecretId | None:
-        """What is stored of it while it is valid."""
+        """Return the stored secret ID, or None if it does not exist or has expired."""
         return await self._valid(role.folder + role.hashed(secret_id))
 
     async def secret_id_behind(self, role: Role, accessor: str) -> SecretId | None:
-        """The same by its accessor."""
+        """Return the secret ID with this accessor, or None if it does not exist or has expired."""
         index, _ = await load(self._view, _accessor_key(await self._salt(), role.folder, accessor))
         return None if index is None else await self._valid(role.folder + index["secret_id_hmac"])
 
@@ -177,7 +185,10 @@ class AppRoleStore:
                         yield SecretId(key, record, version)
 
     async def add(self, role: Role, secret_id: str, record: Record) -> None:
-        """Store a new secret id. Raises ApiError 400 when it is there, and PreconditionFailed when it or its role has changed."""
+        """Store a new secret ID.
+
+        Raises ApiError 400 if it already exists, and PreconditionFailed if it or its role changes concurrently.
+        """
         hashed, salt = role.hashed(secret_id), await self._salt()
         key = role.folder + hashed
         before, version = await load(self._view, key)
@@ -188,7 +199,7 @@ class AppRoleStore:
             _accessor_key(salt, key, record["secret_id_accessor"]): encode({"secret_id_hmac": hashed}),
         }
         replaced = [_accessor_key(salt, key, before["secret_id_accessor"])] if before else []
-        # Before the transaction, which may be cut off here and committed later.
+        # Index it first, because the transaction may be interrupted here and still commit later.
         self._indexes.setdefault(role.folder, AccessorIndex()).add(record["secret_id_accessor"], hashed)
         try:
             await self._view.transaction({key: version, ROLES + role.name: role.version}, puts, replaced)
@@ -200,7 +211,10 @@ class AppRoleStore:
             self._forget(key, before)
 
     async def use(self, secret: SecretId, commit: Commit) -> bool:
-        """Count a login by `commit`; the last one removes the secret id. False when there was none left."""
+        """Consume one use of a secret ID through `commit`, deleting it on its last use.
+
+        Return False if no use was left.
+        """
 
         async def count() -> bool:
             now = await self._valid(secret.key)
@@ -222,7 +236,7 @@ class AppRoleStore:
             return await repeated("the secret id", count)
 
     async def destroy(self, secret: SecretId) -> None:
-        """Remove it, however often it has been used since it was read."""
+        """Delete a secret ID, even if it has been used since it was read."""
 
         async def remove() -> None:
             if (now := await self._valid(secret.key)) is not None:
@@ -233,7 +247,11 @@ class AppRoleStore:
 
     @makes_room
     async def remove(self, secrets: list[SecretId], state: Version | None = None) -> None:
-        """Raises PreconditionFailed when one of them has changed, or the salt has another version than `state`."""
+        """Delete secret IDs and their accessors in one transaction.
+
+        Raises PreconditionFailed if one of them has changed, or if `state` is given and the salt's version differs from
+        it.
+        """
         expected = {item.key: item.version for item in secrets} | ({} if state is None else {_SALT: state})
         await self._view.transaction(expected, {}, await self._keys(secrets))
         for item in secrets:
@@ -248,8 +266,11 @@ class AppRoleStore:
         ]
 
     async def _remove_where(self, folder: str, ended: Callable[[SecretId], bool], state: Version) -> int:
-        """How many were removed. What changes meanwhile is left for the next time; a restore, which gives the salt another
-        version than `state`, may have brought their role back."""
+        """Delete the secret IDs in `folder` that `ended` selects, and return how many were deleted.
+
+        A batch that changes concurrently is left for the next run. `state` is the salt's version. It changes on a
+        restore, which may have brought the role back, so nothing is deleted then.
+        """
         batch: list[SecretId] = []
         removed = 0
 
@@ -272,9 +293,11 @@ class AppRoleStore:
         return removed
 
     async def tidy(self, now: float) -> int:
-        """Remove the secret ids that had expired by `now`, and those whose role is gone; how many they were."""
+        """Delete the secret IDs that had expired by `now` or whose role no longer exists. Return how many were deleted.
+        """
         state, removed = await self._view.version(_SALT), 0
-        # Folders before roles: a role is older than its folder, so one that is not found then is gone for good.
+        # List the folders before the roles. A role is created before its folder, so a role that is missing afterwards
+        # was deleted.
         prefixes = (roles.SECRET_IDS, roles.LOCAL_SECRET_IDS)
         folders = [prefix + name for prefix in prefixes for name in await self._view.list(prefix)]
         used = set()
@@ -288,7 +311,7 @@ class AppRoleStore:
                 ended = (lambda item: secret_ids.expired(item.record, now)) if folder in used else (lambda _: True)
                 removed += await self._remove_where(folder, ended, state)
                 if folder in used:
-                    await self._loaded_index(folder)  # So the first listing under a new leader need not read them all.
+                    await self._loaded_index(folder)  # Preload the index, so that a new leader's first listing is fast.
         return removed
 
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What is stored of a token, and who uses it."""
+"""The stored entry of a token, and the authenticated caller that uses it."""
 
 from __future__ import annotations
 
@@ -11,23 +11,24 @@ from dataclasses import asdict, dataclass, field, fields
 from typing import Any
 
 ALPHABET = string.ascii_letters + string.digits
-WRAPPING = "response-wrapping"  # the one policy of a token that stands for an answer
-_FORMAT = 2  # of stored entries (docs/decisions/0014)
-_BOUND = 3  # of those with bound addresses: a version that would not look at them does not know such a token
+WRAPPING = "response-wrapping"  # The only policy of a wrapping token.
+_FORMAT = 2  # The format version of stored entries (docs/decisions/0014).
+_BOUND = 3  # The format of entries with bound CIDRs. A version that would not enforce them rejects the token instead.
 _OPTIONAL = ("bound_cidrs", "internal_meta")
 
 
 def random_text(length: int = 24) -> str:
-    """`length` characters of base62 from the system's generator."""
+    """Return `length` cryptographically random base62 characters."""
     return "".join(secrets.choice(ALPHABET) for _ in range(length))
 
 
 @dataclass(slots=True)
 class TokenEntry:
-    """What is stored of a token. Times are Unix seconds; `expires` None means never; ttls in seconds, 0 for none.
+    """The stored properties of a token. Times are Unix times. TTLs are in seconds, and 0 means none.
 
-    `parent` is the salted id of the parent, "" for an orphan. `internal_meta` is never shown: after a login, and for a
-    wrapped answer, it has the `mount_accessor` of the mount.
+    - `parent`: the salted ID of the parent, or "" for an orphan.
+    - `expires`: None if the token never expires.
+    - `internal_meta`: never shown to clients. For login and wrapping tokens, it holds the issuer's `mount_accessor`.
     """
 
     accessor: str
@@ -47,20 +48,23 @@ class TokenEntry:
     cubbyhole_id: str = field(default_factory=random_text)
     bound_cidrs: list[str] | None = None
     internal_meta: dict[str, str] | None = None
-    more: dict[str, Any] = field(default_factory=dict, repr=False)  # what a later version has stored beside; it is kept
+    # Unknown fields written by a later version. They are preserved.
+    more: dict[str, Any] = field(default_factory=dict, repr=False)
 
     def to_bytes(self) -> bytes:
-        """The stored form: JSON."""
+        """Serialise the entry as JSON for storage."""
         stored = {name: value for name, value in asdict(self).items() if value or name not in _OPTIONAL}
         number = _BOUND if self.bound_cidrs else _FORMAT
         return json.dumps({"format": number, **stored.pop("more"), **stored}, separators=(",", ":")).encode()
 
     @classmethod
     def from_bytes(cls, value: bytes) -> TokenEntry:
-        """The inverse of `to_bytes`. Raises ValueError for a foreign form (OpenBao's own entries are not honoured)."""
+        """Parse an entry that `to_bytes` has serialised. Raises ValueError for any other format, including OpenBao's.
+        """
         try:
             stored = json.loads(value)
-            number = stored.pop("format", 1)  # 1: before the first release, the same without further fields
+            # Format 1 predates the first release. It is the same, but allows no unknown fields.
+            number = stored.pop("format", 1)
             more = {name: stored.pop(name) for name in stored.keys() - _FIELDS}
             if number > _BOUND or (more and number < _FORMAT):
                 raise ValueError("a token entry of another format")
@@ -70,19 +74,19 @@ class TokenEntry:
 
     @property
     def root(self) -> bool:
-        """Whether it carries the root policy."""
+        """Return whether the token has the root policy."""
         return "root" in self.policies
 
     def issued_by(self, accessor: str) -> bool:
-        """Whether nothing says that another mount than that with `accessor` has issued it."""
+        """Return whether the mount with `accessor` issued the token. A token that records no mount always matches."""
         return (self.internal_meta or {}).get("mount_accessor", accessor) == accessor
 
     def expired(self, now: float | None = None) -> bool:
-        """Whether its time is over."""
+        """Return whether the token has expired."""
         return self.expires is not None and self.expires <= (time.time() if now is None else now)
 
     def remaining(self) -> int:
-        """Whole seconds left, 0 for a token that never expires."""
+        """Return the remaining TTL in whole seconds, or 0 if the token never expires."""
         return 0 if self.expires is None else max(0, round(self.expires - time.time()))
 
 
@@ -91,7 +95,9 @@ _FIELDS = frozenset(item.name for item in fields(TokenEntry)) - {"more"}
 
 @dataclass(slots=True)
 class Client:
-    """An authenticated caller: its entry, its salted id, and whether this was the token's last use."""
+    """An authenticated caller: its token's entry and salted ID, and whether this request is the token's last use
+    (`spent`).
+    """
 
     entry: TokenEntry
     salted: str
@@ -99,7 +105,7 @@ class Client:
 
 
 def auth_body(token: str, entry: TokenEntry) -> dict[str, Any]:
-    """The `auth` of an answer that brings a token."""
+    """Return the `auth` field of a response that issues or renews a token."""
     return {
         "client_token": token,
         "accessor": entry.accessor,
@@ -117,5 +123,5 @@ def auth_body(token: str, entry: TokenEntry) -> dict[str, Any]:
 
 
 def root_entry() -> TokenEntry:
-    """A root token as init makes it: orphan, never expires."""
+    """Return the entry for a new root token, which has no parent and never expires."""
     return TokenEntry(random_text(), "", ["root"], "auth/token/root", "root", time.time())

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""When tokens are to be looked at because their time is over, and whether the wall clock that says so can be believed."""
+"""The schedule of token expiries, and a guard against forward jumps of the wall clock."""
 
 from __future__ import annotations
 
@@ -9,29 +9,33 @@ import time
 from holdfast.eventloop import clock
 from holdfast.eventloop.time_slice import free_in_turns
 
-JUMP = 60.0  # seconds by which the wall clock may part from the other one before it is doubted
-DOUBT = 900.0  # seconds until it is believed all the same
-_SPARE = 1000  # outdated entries that are not worth a clean-up
-_MOVED = 8  # entries that one call cleans up
+JUMP = 60.0  # Seconds that the wall clock may jump ahead of the monotonic clock and still be trusted.
+DOUBT = 900.0  # Seconds after which a larger jump is accepted as correct.
+_SPARE = 1000  # Number of stale heap entries that are tolerated without a clean-up.
+_MOVED = 8  # Number of heap entries that one call cleans up.
 
 
 class ExpiryQueue:
-    """One time a token, however often that is renewed: whoever is called up too early is entered again.
+    """A priority queue of token expiry times, with one time per token however often it is renewed.
 
-    No call takes longer with more tokens. Outdated entries are cleaned up a few at a time, by moving the others to a new heap.
+    A renewed token comes due at its old time, and the caller then schedules it again. No call scans the whole queue:
+    stale entries are cleaned up a few at a time, by moving the live ones to a new heap.
     """
 
     def __init__(self) -> None:
         self._due: dict[str, float] = {}
         self._heap: list[tuple[float, str]] = []
-        self._old: list[tuple[float, str]] = []  # a heap that is being cleaned up
+        self._old: list[tuple[float, str]] = []  # The heap that is being cleaned up.
 
     def __len__(self) -> int:
-        """How many entries there are in memory."""
+        """Return the number of heap entries, including stale ones."""
         return len(self._heap) + len(self._old)
 
     def put(self, due: float, salted: str) -> bool:
-        """Call `salted` up at `due` (Unix seconds), or earlier when that was asked before. Whether it is the first of all now."""
+        """Schedule a token for the Unix time `due`, unless it is already scheduled earlier.
+
+        Return whether it became the first.
+        """
         if due >= self._due.get(salted, float("inf")):
             return False
         self._due[salted] = due
@@ -39,27 +43,27 @@ class ExpiryQueue:
         return len(self._due) == 1 or self._earlier()[0][1] == salted
 
     def drop(self, salted: str) -> None:
-        """The token is gone."""
+        """Remove a token from the schedule, and clean up a few stale entries."""
         self._due.pop(salted, None)
         if not self._old and len(self._heap) > 2 * len(self._due) + _SPARE:
             self._old, self._heap = self._heap, []
         for _ in range(min(_MOVED, len(self._old))):
-            due, other = self._old.pop()  # Without its last entry it is still a heap.
+            due, other = self._old.pop()  # Removing the last element keeps the heap valid.
             if self._due.get(other) == due:
                 heapq.heappush(self._heap, (due, other))
 
     def clear(self) -> None:
-        """Forget all."""
+        """Remove all tokens from the schedule."""
         for items in (self._due, self._heap, self._old):
             free_in_turns(items)
         self._due, self._heap, self._old = {}, [], []
 
     def first(self) -> float | None:
-        """Return when `pop` has to be called next, or None if no token is waiting."""
+        """Return the time of the earliest entry, which may be stale, or None if no token is scheduled."""
         return self._earlier()[0][0] if self._due else None
 
     def pop(self) -> str | None:
-        """Remove the entry that `first` spoke of. Return its token, or None if the entry was outdated."""
+        """Remove the earliest entry, and return its token's salted ID, or None if the entry was stale."""
         due, salted = heapq.heappop(self._earlier())
         if self._due.get(salted) != due:
             return None
@@ -71,20 +75,26 @@ class ExpiryQueue:
 
 
 class WallClock:
-    """Whether the wall clock has leapt ahead since this process has looked at it first: what it says then may be wrong for a moment,
-    and what is deleted because of it is gone for good."""
+    """A detector of forward jumps of the wall clock.
+
+    Such a jump may be a temporary error, and anything deleted as expired because of it would be lost for good.
+    """
 
     def __init__(self) -> None:
-        self._offset = time.time() - clock.now()  # which counts the time when the machine sleeps
-        self._doubted: float | None = None  # since when
+        self._offset = time.time() - clock.now()  # `clock.now` includes the time during which the machine is suspended.
+        self._doubted: float | None = None  # When the current jump was first seen.
 
     def steady(self) -> bool:
-        """False after a leap, for as long as it lasts, but no longer than `DOUBT`."""
+        """Return whether the wall clock can be trusted.
+
+        After a jump it is not, until it is corrected or `DOUBT` seconds pass.
+        """
         now = clock.now()
         offset = time.time() - now
         if offset - self._offset > JUMP:
             self._doubted = now if self._doubted is None else self._doubted
             if now - self._doubted < DOUBT:
                 return False
-        self._offset, self._doubted = offset, None  # it is being set slowly, or has gone back
+        # Accept gradual adjustments, backward steps, and a jump that has persisted.
+        self._offset, self._doubted = offset, None
         return True

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""auth/token/: create, look up, renew and revoke tokens (reference/api.md: Tokens and policies)."""
+"""Handlers for `auth/token/`, which create, look up, renew and revoke tokens (reference/api.md: Tokens and policies).
+"""
 
 from __future__ import annotations
 
@@ -20,7 +21,7 @@ from holdfast.logical.response import ApiError, Response, wrapped
 from holdfast.logical.ttl import TtlLimits, time_to_live
 
 _MOUNT = "auth/token/"
-_OF_INIT = _MOUNT + "root"  # the path of the token that init makes, which has no lease
+_OF_INIT = _MOUNT + "root"  # The path of the initial root token, which has no lease.
 _TOKEN = Parameter("token", help="The token.")
 _UNUSED = Parameter("token", help="Not looked at.")
 _ACCESSOR = Parameter("accessor", help="The accessor of the token.")
@@ -51,7 +52,10 @@ _CREATE = (
 
 
 class TokenPaths(BackendType):
-    """The one mount `auth/token/`, which is there from the start. The store is the core's, which therefore opens it itself."""
+    """The backend of the built-in `auth/token/` mount.
+
+    The core creates it directly, because it needs the core's token store.
+    """
 
     kind = "token"
     mountable = False
@@ -64,7 +68,9 @@ class TokenPaths(BackendType):
         has_policy: Callable[[str], Awaitable[object]],
         renewal: Callable[[TokenEntry], Awaitable[tuple[TtlLimits, TokenLifetime]]],
     ) -> None:
-        """`renewal`: what the auth method that has issued a token allows it now."""
+        """Create the backend. `renewal` returns the current TTL limits and lifetime from the auth method that issued a
+        token.
+        """
         super().__init__(view, limits)
         self._tokens = tokens
         self._has_policy = has_policy
@@ -78,7 +84,7 @@ class TokenPaths(BackendType):
 
     async def _make(self, request: AuthRequest, *, orphan: bool) -> Response:
         data, caller = request.data, _caller(request)
-        if caller.entry.num_uses:  # its children could be used more often than it may itself
+        if caller.entry.num_uses:  # A child token would let it exceed its use limit.
             raise ApiError(400, "restricted use token cannot generate child tokens")
         sudo = request.sudo
         if (kind := fields.string(data, "type", "service")) not in ("", "service"):
@@ -278,12 +284,12 @@ class TokenPaths(BackendType):
 
 
 def _caller(request: AuthRequest) -> Client:
-    assert request.client is not None  # no path here is a login
+    assert request.client is not None  # Every route of this mount requires a token.
     return request.client
 
 
 def _check_chosen(token: str) -> None:
-    """What a token may be called that is not made here; OpenBao's rules and texts. Raises ApiError 400."""
+    """Raise ApiError 400 if a custom token ID is invalid. The rules and messages follow OpenBao."""
     for prefix in ("hvs.", "s."):
         if token.startswith(prefix):
             raise ApiError(400, f"custom token ID cannot have the '{prefix}' prefix")
@@ -296,7 +302,8 @@ def _check_chosen(token: str) -> None:
 
 
 def _policies(data: dict[str, Any], parent: TokenEntry, sudo: bool) -> list[str]:
-    """The policies of the new token. "default" comes by itself only where the parent has it or could give it."""
+    """Return the policies of a new child token. "default" is added automatically only if the parent has it or has sudo.
+    """
     wanted = data.get("policies")
     policies = _clean([wanted] if isinstance(wanted, str) else fields.strings(data, "policies") or [])
     without_default = fields.boolean(data, "no_default_policy")
@@ -322,7 +329,10 @@ def _clean(names: list[str]) -> set[str]:
 
 
 def _granted(entry: TokenEntry) -> float:
-    """For how many seconds the token was made or renewed last: so long again, when a renewal names no increment."""
+    """Return the TTL in seconds that the token got at its creation or last renewal.
+
+    It is the default renewal increment.
+    """
     if entry.expires is None or entry.last_renewal is None:
         return entry.ttl
     return round(entry.expires - entry.last_renewal)

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """The stored records of tokens, and a cache of their entries.
 
-Keys: sys/token/id/h<id>, sys/token/accessor/<accessor>, sys/token/parent/<parent>/<child>, where ids and accessors are
-HMAC-SHA256 under the salt at sys/token/salt. The token itself is stored nowhere.
+The keys are sys/token/id/h<id>, sys/token/accessor/<accessor> and sys/token/parent/<parent>/<child>. IDs and accessors
+in them are hashed with HMAC-SHA256 under the salt at sys/token/salt. The token itself is never stored.
 """
 
 from __future__ import annotations
@@ -23,28 +23,30 @@ ID_PREFIX = "sys/token/id/"
 ACCESSOR_PREFIX = "sys/token/accessor/"
 PARENT_PREFIX = "sys/token/parent/"
 SALT_KEY = "sys/token/salt"
-# What `num_uses` of an entry says when it is negative: nobody may use the token any more.
-SPENT = -1  # on its last use
-REVOKED = -2  # being removed with its descendants
-RELEASING = -3  # being removed while its children become orphans
+# Negative values of an entry's `num_uses`. Each means that the token can no longer be used.
+SPENT = -1  # Its last use has been consumed.
+REVOKED = -2  # It is being revoked together with its descendants.
+RELEASING = -3  # It is being revoked, and its children become orphans.
 CACHE_SIZE = 50_000
 
 
 def initial(token: str, entry: TokenEntry) -> dict[str, Buffer]:
-    """Return what init stores for the root token, and a new salt (plaintext values for the barrier)."""
+    """Return the unencrypted storage entries that init writes: a new token salt and the records of the root token."""
     salt = Key.random(43)
     for at, number in enumerate(salt):
-        salt[at] = ord(ALPHABET[number % len(ALPHABET)])  # text, as OpenBao has it
+        salt[at] = ord(ALPHABET[number % len(ALPHABET)])  # The salt is printable text, as in OpenBao.
     return {SALT_KEY: salt, **_values(_salt(salt, token), _salt(salt, entry.accessor), entry)}
 
 
 def link(parent: str, child: str = "") -> str:
-    """Return the key by which a child is found, or the prefix of all such keys of `parent`."""
+    """Return the index key that links `parent` to `child`, or, without `child`, the prefix of all of the parent's
+    links.
+    """
     return f"{PARENT_PREFIX}{parent}/{child}"
 
 
 def parsed(item: Item) -> tuple[TokenEntry, Version] | None:
-    """Return a stored entry and its version, or None for another format."""
+    """Return a stored token entry and its version, or None if its format is unknown."""
     try:
         return TokenEntry.from_bytes(item.value), item.version
     except ValueError:
@@ -64,10 +66,10 @@ def _values(salted: str, salted_accessor: str, entry: TokenEntry) -> dict[str, b
 
 
 class TokenRecords:
-    """Reads and writes entries by salted id, whether their tokens are valid or not.
+    """Access to token entries by salted ID, regardless of whether the tokens are valid.
 
-    A cached entry counts only while the stored one has its version, so no change or removal can be missed, not even
-    one whose commit was cut off and took effect later.
+    A cached entry is used only while the stored one has the same version. No change or deletion can be missed that way,
+    not even a write that was interrupted and committed later.
     """
 
     def __init__(self, barrier: Barrier) -> None:
@@ -76,28 +78,29 @@ class TokenRecords:
         self._cache: OrderedDict[str, tuple[Version, TokenEntry]] = OrderedDict()
 
     def forget(self, salt: Key | None) -> None:
-        """Drop the cache, and use another salt."""
+        """Clear the cache and switch to `salt`."""
         self.salt = salt
         free_in_turns(self._cache)
         self._cache = OrderedDict()
 
     def salted(self, text: str) -> str:
-        """Return the storage id of a token or an accessor. Raises ApiError 500 without a salt."""
+        """Return the salted hash under which a token or accessor is stored. Raises ApiError 500 if the salt is missing.
+        """
         if self.salt is None:
             raise ApiError(500, "the token salt is missing from storage; restore a snapshot of this cluster")
         return _salt(self.salt, text)
 
     def values(self, salted: str, entry: TokenEntry) -> dict[str, bytes]:
-        """Return all that is stored of a new token."""
+        """Return the storage entries for a new token: its entry, its accessor index and its parent link."""
         return _values(salted, self.salted(entry.accessor), entry)
 
     async def load(self, salted: str) -> tuple[TokenEntry, Version] | None:
-        """Return an entry that the caller may change, and its version."""
+        """Return a private copy of a token's entry and its version, or None if it is missing or unreadable."""
         item = await self.barrier.get(ID_PREFIX + salted)
         return None if item is None else parsed(item)
 
     async def cached(self, salted: str) -> TokenEntry | None:
-        """Return the current entry, which is shared and must not be changed."""
+        """Return a token's current entry from the cache, or None. The entry is shared and must not be changed."""
         item = await self.barrier.stored(ID_PREFIX + salted)
         known = self._cache.get(salted)
         if known is not None and item is not None and known[0] == item.version:
@@ -112,7 +115,7 @@ class TokenRecords:
         return loaded[0]
 
     def uncache(self, salted: str) -> None:
-        """Free the memory of a token that is gone."""
+        """Remove a deleted token from the cache."""
         self._cache.pop(salted, None)
 
     @makes_room

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Removes tokens that were revoked, have expired or have lost their mount, many in one transaction.
+"""Batched deletion of tokens that were revoked, have expired, or belong to a disabled mount.
 
-A token stops working before that, as soon as it or an ancestor has ended (`TokenStore.find`). The token that has ended is
-removed last, so that the next leader finds and finishes an interrupted removal.
+A token stops working before it is deleted, as soon as it or an ancestor becomes invalid (`TokenStore.find`). The token
+at the top of a revoked tree is deleted last, so that the next leader can find and finish an interrupted deletion.
 """
 
 from __future__ import annotations
@@ -22,9 +22,9 @@ from holdfast.storage.batches import MAX_KEYS, batches
 from holdfast.storage.space_freeing import makes_room
 from holdfast.storage.types import EntryTooLarge, PreconditionFailed, StorageError, Version
 
-_BATCH = 200  # tokens in one transaction
-_LOOK = 3600.0  # seconds after which the sweep looks at the clock, though nothing is due
-_AGAIN = 60.0  # ... and when it does not believe the clock
+_BATCH = 200  # Number of tokens handled in one transaction.
+_LOOK = 3600.0  # Maximum seconds that the sweep sleeps before it checks the clock again.
+_AGAIN = 60.0  # Seconds that it sleeps while the wall clock is not trusted.
 
 
 class Mounts(Protocol):
@@ -37,7 +37,7 @@ class Mounts(Protocol):
         """Return the prefix of the keys in a token's cubbyhole."""
 
     async def wrote_lately(self, owner: str) -> bool:
-        """Wait for the writes to a cubbyhole that are under way. Return whether there were any lately."""
+        """Wait for the writes in progress to a cubbyhole, and return whether it was written recently."""
 
 
 class _Token(NamedTuple):
@@ -47,7 +47,10 @@ class _Token(NamedTuple):
 
 
 class Revocations:
-    """Removes tokens with their cubbyholes and descendants. Reads are batched too, since each may be a query."""
+    """The component that deletes tokens with their cubbyholes and descendants.
+
+    Reads are batched too, because each may be a database query.
+    """
 
     def __init__(self, records: TokenRecords, mounts: Mounts) -> None:
         self._records = records
@@ -58,21 +61,21 @@ class Revocations:
         self._due = asyncio.Event()
 
     def forget(self) -> None:
-        """Forget when tokens expire: the stored state is another one."""
+        """Clear the expiry schedule. Call this when the stored state has been reloaded."""
         self._expiries.clear()
 
     def watch(self, salted: str, entry: TokenEntry) -> None:
-        """Have the sweep look at a token when it expires."""
+        """Schedule the sweep to check a token at its expiry time."""
         if entry.expires is not None:
             self._schedule(entry.expires, salted)
 
     def removed(self, salted: str) -> None:
-        """Free the memory of a token that is gone."""
+        """Remove a deleted token from the cache and the expiry schedule."""
         self._records.uncache(salted)
         self._expiries.drop(salted)
 
     async def keys_of(self, salted: str, entry: TokenEntry, *, cubbyhole: bool = True) -> list[str]:
-        """Return every key of a token, except the link from its parent. Its entry comes last."""
+        """Return all storage keys of a token except the link from its parent. The key of its entry comes last."""
         accessor = ACCESSOR_PREFIX + self._records.salted(entry.accessor)
         return [accessor, *(await self._cubbyhole_keys(entry) if cubbyhole else ()), ID_PREFIX + salted]
 
@@ -80,24 +83,27 @@ class Revocations:
         return [key async for page in self._barrier.scan(self._mounts.cubbyhole(entry.cubbyhole_id)) for key in page]
 
     async def revoke(self, salted: str, *, orphan_children: bool = False) -> None:
-        """Remove a token and its descendants, or make its children orphans.
+        """Delete a token and its descendants or, with `orphan_children`, make its children orphans.
 
-        A mark comes first. From then on the token does not work and gets no further child.
+        The token is first marked as revoked. From then on it cannot be used and cannot get new children.
         """
         try:
             token = await self._mark(salted, RELEASING if orphan_children else REVOKED)
-            if token is None:  # It is gone, or its entry cannot be read.
+            if token is None:  # The token is already deleted, or its entry is unreadable.
                 await self._remove_descendants([salted])
                 await self._delete([ID_PREFIX + salted])
             else:
                 await self._remove([token])
         except (asyncio.CancelledError, StorageError):
-            # It took too long, or the disk is full: the sweep goes on with it.
+            # The request timed out or the disk is full, so let the sweep finish the revocation.
             self._schedule(time.time(), salted)
             raise
 
     async def revoke_issued_by(self, prefix: str, accessor: str) -> None:
-        """Remove every token that was issued below the path `prefix`, but not those of a later mount than `accessor` there."""
+        """Delete the tokens that the disabled mount `accessor` issued below the path `prefix`.
+
+        Tokens from a newer mount at the same path are kept.
+        """
 
         def issued(entry: TokenEntry) -> bool:
             return entry.path.startswith(prefix) and entry.issued_by(accessor)
@@ -107,7 +113,7 @@ class Revocations:
             if issued(token.entry):
                 batch.append(token)
             if len(batch) >= _BATCH:
-                if await self._mounts.exists(accessor):  # A restore has brought it back.
+                if await self._mounts.exists(accessor):  # A restore has brought the mount back.
                     return
                 await self._remove_where(batch, issued)
                 batch = []
@@ -115,10 +121,13 @@ class Revocations:
             await self._remove_where(batch, issued)
 
     async def sweep(self) -> None:
-        """Remove the tokens that have ended. Runs on the leader until it is cancelled."""
+        """Delete tokens as they expire, and finish interrupted revocations.
+
+        This runs on the leader until it is cancelled.
+        """
         self._expiries.clear()
         async for token in self._all():
-            if token.entry.num_uses < 0:  # Its last use, or its revocation, ended with the previous leader.
+            if token.entry.num_uses < 0:  # The previous leader did not finish deleting this spent or revoked token.
                 self._schedule(0.0, token.salted)
             else:
                 self.watch(token.salted, token.entry)
@@ -142,7 +151,7 @@ class Revocations:
         return due is not None and due <= time.time() and self._wall_clock.steady()
 
     async def _wait(self) -> None:
-        """Return when the next token may be due."""
+        """Sleep until the next token may be due."""
         due = self._expiries.first()
         wait = _LOOK if due is None else min(_LOOK, due - time.time())
         if wait <= 0 and not self._wall_clock.steady():
@@ -173,20 +182,26 @@ class Revocations:
         return [salted for salted in ids if link(salted) in occupied]
 
     async def _mark(self, salted: str, mark: int) -> _Token | None:
-        """Put a mark on a token, and return it. One with a use count needs none, since it has no children."""
+        """Mark a token as revoked and return it, or None if it does not exist.
+
+        A token with a use limit is not marked, because it cannot have children.
+        """
         while (loaded := await self._records.load(salted)) is not None:
             entry, version = loaded
             if not entry.num_uses:
                 entry.num_uses = mark
                 try:
                     await self._records.store((salted, entry, version))
-                except PreconditionFailed:  # It was renewed meanwhile, or somebody else revokes it.
+                except PreconditionFailed:  # The token was renewed meanwhile, or another request is revoking it.
                     continue
             return _Token(salted, entry, version)
         return None
 
     async def _remove_where(self, tokens: list[_Token], ended: Callable[[TokenEntry], bool]) -> None:
-        """Remove the tokens that have `ended`. They have no mark, so a renewal may still be under way."""
+        """Delete the tokens that `ended` selects.
+
+        They are not marked, so any that are renewed concurrently are checked again.
+        """
         while tokens:
             for token in tokens:
                 if not ended(token.entry):
@@ -198,7 +213,7 @@ class Revocations:
                 tokens = await self._load(token.salted for token in tokens)
 
     async def _remove_unchanged(self, tokens: list[_Token]) -> None:
-        """Remove tokens on condition that they are as they were read. Raises PreconditionFailed."""
+        """Delete tokens if they are unchanged since they were read. Raises PreconditionFailed otherwise."""
         with_children = set(await self._with_children([token.salted for token in tokens]))
         parents = [token for token in tokens if token.salted in with_children]
         leaves = [token for token in tokens if token.salted not in with_children]
@@ -206,7 +221,7 @@ class Revocations:
             await self._mark_all([token for token in parents if not token.entry.num_uses])
             await self._remove(parents)
         await self._delete_tokens(leaves, {ID_PREFIX + token.salted: token.version for token in leaves})
-        # A child may have been on its way.
+        # A child may have been created concurrently.
         await self._remove_descendants(await self._with_children([token.salted for token in leaves]))
 
     async def _mark_all(self, tokens: list[_Token]) -> None:
@@ -215,12 +230,12 @@ class Revocations:
         try:
             if tokens:
                 await self._records.store(*tokens)
-        except EntryTooLarge:  # They have much metadata.
+        except EntryTooLarge:  # Their metadata is too large for one transaction.
             for token in tokens:
                 await self._records.store(token)
 
     async def _remove(self, tokens: list[_Token]) -> None:
-        """Remove tokens that can get no further child."""
+        """Delete tokens that can no longer get new children, after deleting or orphaning their descendants."""
         for token in tokens:
             if token.entry.num_uses == RELEASING:
                 await self._release_children(token.salted)
@@ -228,7 +243,11 @@ class Revocations:
         await self._delete_tokens(tokens, {})
 
     async def _remove_descendants(self, parents: Iterable[str]) -> None:
-        """Remove each child before its own children are looked up, so that it gets no further one. The links go last."""
+        """Delete all descendants of `parents`.
+
+        Each token is deleted before its children are listed, so that it cannot get new ones. The parent links are
+        deleted last.
+        """
         waiting, children, links = deque(parents), list[str](), list[str]()
         seen = set(waiting)
 
@@ -260,7 +279,7 @@ class Revocations:
             del links[-MAX_KEYS:]
 
     async def _release_children(self, parent: str) -> None:
-        """Make the children orphans."""
+        """Turn the children of `parent` into orphan tokens."""
         prefix = link(parent)
         async for page in self._barrier.scan(prefix):
             for start in range(0, len(page), _BATCH):
@@ -275,7 +294,8 @@ class Revocations:
         try:
             if children:
                 await self._records.store(*children)
-        except (PreconditionFailed, EntryTooLarge) as error:  # One was used or renewed meanwhile, or they are large.
+        # One was used or renewed meanwhile, or the batch is too large.
+        except (PreconditionFailed, EntryTooLarge) as error:
             if len(ids) == 1 and isinstance(error, EntryTooLarge):
                 raise
             middle = len(ids) // 2
@@ -302,7 +322,10 @@ class Revocations:
 
     @makes_room
     async def _delete(self, keys: list[str], expected: Mapping[str, Version] | None = None) -> None:
-        """Delete keys in order. Each transaction depends on those of `expected` that are not deleted yet."""
+        """Delete keys in order, in batches.
+
+        Each transaction requires the `expected` versions of the keys that are not deleted yet.
+        """
         expected = dict(expected or {})
         for batch in batches(keys):
             await self._barrier.transaction(expected, {}, batch)

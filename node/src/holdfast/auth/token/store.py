@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The token store (reference/api.md: Tokens and policies): which tokens are valid, and how they are made and changed."""
+"""The token store, which creates, validates and updates tokens (reference/api.md: Tokens and policies)."""
 
 from __future__ import annotations
 
@@ -23,11 +23,11 @@ from holdfast.storage.types import ABSENT, PreconditionFailed, Version
 from holdfast.telemetry.redact import remember
 
 _ATTEMPTS = 5
-_ANCESTORS = 200  # that are looked at in one step of the event loop
+_ANCESTORS = 200  # Number of ancestors that are checked before yielding to the event loop.
 
 
 class TokenStore:
-    """Tokens in the barrier."""
+    """The store of all tokens, which are kept in the barrier."""
 
     def __init__(self, barrier: Barrier, mounts: Mounts) -> None:
         self._barrier = barrier
@@ -36,31 +36,37 @@ class TokenStore:
         self.salted = self._records.salted
         self.revocations = Revocations(self._records, mounts)
         self.revoke = self.revocations.revoke
-        # Salted ids of valid tokens, found by a hash under a key of this process (HMAC costs five times as much).
+        # A cache of the salted IDs of valid tokens, keyed by a fast hash under a per-process key. HMAC is five times
+        # slower.
         self._known: OrderedDict[bytes, str] = OrderedDict()
         self._hash_key = secrets.token_bytes(32)
-        self._queues = KeyedLock()  # of those who change an entry, by salted id
+        self._queues = KeyedLock()  # Serialises the changes to each entry, by salted ID.
 
     def forget(self, salt: Key | None = None) -> None:
-        """Drop caches: the state below has changed. `salt` is the value at SALT_KEY; without it no token can be used."""
+        """Clear the caches after the stored state has changed.
+
+        `salt` is the value at SALT_KEY. Without it, no token can be used.
+        """
         self._records.forget(salt)
         free_in_turns(self._known)
         self._known = OrderedDict()
         self.revocations.forget()
 
     async def find(self, salted: str) -> TokenEntry | None:
-        """Return a valid token: neither it nor an ancestor has expired, was revoked or has lost its mount."""
+        """Return a token's entry, or None if it or an ancestor has expired, was revoked, or came from a disabled mount.
+        """
         entry = await self._records.cached(salted)
         if entry is None or entry.num_uses < 0 or entry.expired():
             return None
         return entry if not (entry.parent or entry.internal_meta) or await self._backed(salted, entry) else None
 
     async def _backed(self, salted: str, entry: TokenEntry) -> bool:
-        """Return whether the ancestors of a token are valid, and the mount that has issued the first of them exists."""
+        """Return whether all ancestors of a token are valid, and the mount that issued the topmost one still exists."""
         depth = 0
         while entry.parent:
             parent = await self._records.cached(entry.parent)
-            if parent is None:  # It was revoked, unless it has made this child an orphan since that was read.
+            # The parent was revoked. The child survives only if it has been made an orphan since it was read.
+            if parent is None:
                 again = await self._records.cached(salted)
                 return again is not None and not again.parent
             if parent.num_uses == RELEASING:
@@ -74,26 +80,34 @@ class TokenStore:
         return accessor is None or await self._mounts.exists(accessor)
 
     async def stands(self, client: Client) -> bool:
-        """Whether what `use` has found is still so. Cheaper than to look it up again, and for tokens without a use count."""
+        """Return whether a token that `use` accepted is still valid and unchanged.
+
+        This is cheaper than calling `use` again. It works only for tokens without a use limit.
+        """
         return await self.find(client.salted) is client.entry
 
     async def stored(self, client: Client) -> bool:
-        """Whether the token is there, valid or not."""
+        """Return whether the token still exists in storage, even if it is no longer valid."""
         return await self._barrier.version(ID_PREFIX + client.salted) != ABSENT
 
     async def salted_by_accessor(self, accessor: str) -> str | None:
-        """Return the salted id behind an accessor, also of a token that has ended and is not removed yet."""
+        """Return the salted ID for an accessor, or None. This also finds tokens that are invalid but not deleted yet.
+        """
         item = await self._barrier.get(ACCESSOR_PREFIX + self.salted(accessor))
         return None if item is None else str(json.loads(item.value)["token_id"])
 
     async def by_accessor(self, accessor: str) -> tuple[str, TokenEntry] | None:
-        """Salted id and entry of the valid token behind an accessor."""
+        """Return the salted ID and the entry of the valid token with this accessor, or None."""
         salted = await self.salted_by_accessor(accessor)
         entry = None if salted is None else await self.find(salted)
         return None if salted is None or entry is None else (salted, entry)
 
     async def accessors(self, after: str = "", limit: int = 0) -> list[str]:
-        """Return all accessors, sorted. A page is in the order of the storage instead, so that it costs only its own size."""
+        """Return the accessors of all tokens, sorted.
+
+        With `after` or `limit`, return one page in storage order instead, so that the cost depends only on the page
+        size.
+        """
         found: list[str] = []
         with TimeSlicer() as rest:
             async for page in self._barrier.scan(
@@ -108,7 +122,10 @@ class TokenStore:
         return found if after or limit else await sorted_in_turns(found)
 
     async def use(self, token: str, address: str = "", *, count: bool = True) -> Client | None:
-        """The caller behind a token; None when it is not valid, or not from `address`. A token with num_uses loses one here."""
+        """Authenticate a token, and return the caller, or None if the token is invalid or not allowed from `address`.
+
+        If the token has a use limit, one use is consumed, unless `count` is False.
+        """
         if not token:
             return None
         digest = hashlib.blake2b(token.encode(), key=self._hash_key, digest_size=32).digest()
@@ -118,7 +135,8 @@ class TokenStore:
         if entry is None:
             self._known.pop(digest, None)
             return None
-        if known is None and self._records.salt is salt:  # else the state was replaced meanwhile
+        # A different salt means that the state was replaced meanwhile.
+        if known is None and self._records.salt is salt:
             if len(self._known) >= CACHE_SIZE:
                 self._known.popitem(last=False)
             self._known[digest] = salted
@@ -142,10 +160,13 @@ class TokenStore:
         raise ApiError(409, "the token is being used by too many requests at once; try again")
 
     async def create(self, token: str, entry: TokenEntry) -> str:
-        """Store a new token; returns its salted id. Raises ApiError 400 when the id or the accessor is taken."""
+        """Store a new token and return its salted ID. Raises ApiError 400 if the ID is taken or the parent is no longer
+        valid.
+        """
         salted = self.salted(token)
         if not await self._created(salted, entry):
-            # The parent has been renewed. Its children do not wait for each other, but now for those who change it.
+            # The parent changed, for example by a renewal. The first attempt takes no lock, but retries queue behind
+            # such changes.
             async with self._queues.turn(entry.parent):
                 for _ in range(_ATTEMPTS):
                     if await self._created(salted, entry):
@@ -157,7 +178,10 @@ class TokenStore:
         return salted
 
     async def _created(self, salted: str, entry: TokenEntry) -> bool:
-        """False when the parent was changed meanwhile: it must be what it was, or the child would outlive it."""
+        """Try to store a new token, and return False if its parent changed concurrently.
+
+        The write requires an unchanged parent, or the child could outlive a parent that was just revoked.
+        """
         conditions, values = {ID_PREFIX + salted: ABSENT}, self._records.values(salted, entry)
         if entry.parent:
             parent = await self._records.load(entry.parent)
@@ -180,14 +204,16 @@ class TokenStore:
         puts: Mapping[str, bytes],
         deletes: Collection[str],
     ) -> None:
-        """Store a token without a parent, whose id was made at random, in one transaction with other changes."""
+        """Store an orphan token with a random ID, in one transaction with the given conditions, puts and deletes."""
         salted = self.salted(token)
         await self._barrier.transaction(conditions, {**puts, **self._records.values(salted, entry)}, deletes)
         self.revocations.watch(salted, entry)
 
     async def take(self, salted: str, commit: Callable[[Mapping[str, Version], list[str]], Awaitable[object]]) -> bool:
-        """Remove a token that has one use in one transaction, which `commit(conditions, deletes)` makes. False when that use is
-        gone: nothing is changed then."""
+        """Consume a single-use token by deleting it in the transaction that `commit(conditions, deletes)` runs.
+
+        Return False, with nothing changed, if the token has already been used or has expired.
+        """
         loaded = await self._records.load(salted)
         if loaded is None or loaded[0].num_uses != 1 or loaded[0].expired():
             return False
@@ -199,7 +225,10 @@ class TokenStore:
         return True
 
     async def update(self, salted: str, change: Callable[[TokenEntry], None]) -> TokenEntry:
-        """Load, change and store an entry on condition that nobody else did. Raises ApiError 403 when it is gone."""
+        """Apply `change` to a token's entry and store it, retrying on conflicts.
+
+        Raises ApiError 403 if the token is no longer valid.
+        """
         async with self._queues.turn(salted):
             for _ in range(_ATTEMPTS):
                 loaded = await self._records.load(salted)

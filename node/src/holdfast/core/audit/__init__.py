@@ -1,2 +1,2 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Formats audit entries and hands them to the audit devices."""
+"""Formatting of audit entries and their delivery to the audit devices."""

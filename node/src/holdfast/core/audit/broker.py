@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The audit point: where request, caller and answer are seen together, before anything leaves the server.
+"""The audit broker, which passes each request and its response to the audit devices before the response is sent.
 
-Every request passes it exactly once on the server that answers: also one that is refused, and one that another server
-has carried here. Only what each server answers to anybody and in every state does not: health, unseal and their like.
+Every request is audited exactly once, on the server that handles it. That includes rejected and forwarded requests. The
+only exceptions are the unauthenticated endpoints that each server handles itself, such as health and unseal.
 """
 
 from __future__ import annotations
@@ -16,24 +16,30 @@ from holdfast.core.request import AuditDevice, AuthRequirement, Outcome, Request
 from holdfast.logical.response import ApiError, Operation
 from holdfast.telemetry.rate_limit import RateLimitedLog
 
-_CARRIED = b"x-holdfast-audited-"  # before their names, of which some mean something between servers
+# Prefix for forwarded audited headers, because some header names have a meaning between servers.
+_CARRIED = b"x-holdfast-audited-"
 _FAILED = "an audit device failed, and no other has written, so {}; the server's log has the cause"
 
 
 class AuditBroker:
-    """The devices of a server; none while it is sealed. All are told everything, and one that has written is enough.
+    """A dispatcher that sends each audit entry to all devices.
 
-    Without devices it costs nothing: look at `devices` and `Request.audited` before a call.
+    An entry counts as recorded once one device has written it.
+
+    A sealed server has no devices. To avoid overhead without devices, check `devices` and `Request.audited` before
+    calling.
     """
 
     def __init__(self) -> None:
-        self.devices: list[AuditDevice] = []  # replaced, not changed: requests that are under way have the former ones
-        self.headers: dict[str, bool] = {}  # of requests that are written down too, in lower case: whether hashed
-        self.request_failures = self.response_failures = 0  # entries that no device has written
+        # Replace this list instead of changing it: requests in flight refer to the old one.
+        self.devices: list[AuditDevice] = []
+        # Maps the lower-case name of each audited request header to whether it is hashed.
+        self.headers: dict[str, bool] = {}
+        self.request_failures = self.response_failures = 0  # Entries that no device could write.
         self._log = RateLimitedLog(logging.getLogger("holdfast.audit"), level=logging.ERROR)
 
     async def request(self, request: Request) -> None:
-        """Tell the devices. Raises ApiError 500 when none has written."""
+        """Record a request on all devices. Raises ApiError 500 if none of them could write it."""
         devices = self.devices
         if not devices or _is_exempt(request):
             return
@@ -44,7 +50,10 @@ class AuditBroker:
         request.audited = devices
 
     async def response(self, request: Request, outcome: Outcome) -> None:
-        """Tell the devices that have the request, also when the server was sealed meanwhile. Raises as `request`."""
+        """Record a response on the devices that got its request, even if the server has been sealed since.
+
+        Raises ApiError 500 if none of them could write it.
+        """
         devices = request.audited or self.devices
         if not devices or _is_exempt(request):
             return
@@ -55,23 +64,23 @@ class AuditBroker:
                 raise ApiError(500, _FAILED.format(done if request.audited else "the request is not carried out"))
 
     def carried(self, request: Request) -> list[tuple[bytes, bytes]]:
-        """The headers that a standby sends on for the leader's entries."""
+        """Return the audited headers that a standby forwards, so that the leader can include them in its entries."""
         return [(_CARRIED + name.encode(), value) for name, value in self.sent(request).items()]
 
     def sent(self, request: Request) -> dict[str, bytes]:
-        """Those of `headers` that the client has sent."""
+        """Return the audited headers that the client sent with this request."""
         before = _CARRIED if request.forwarded else b""
         found = ((name, request.headers.get(before + name.encode())) for name in self.headers)
         return {name: value for name, value in found if value is not None}
 
     async def _any(self, calls: Iterable[Awaitable[PendingWrite | None]]) -> bool:
-        """Whether one device has written. The others are not waited for: they go on by themselves."""
+        """Return whether at least one device wrote the entry. Slower devices finish in the background."""
         pending: set[PendingWrite] = set()
         written = False
         for call in calls:
             try:
                 writing = await call
-            except Exception as error:  # its text may be of the request
+            except Exception as error:  # Log only the type, because the message may contain request data.
                 self._log.line("an audit entry cannot be made", {"error": type(error).__name__})
                 continue
             if writing is None:
@@ -96,7 +105,10 @@ def _is_exempt(request: Request) -> bool:
 
 
 def _is_scrape(request: Request) -> bool:
-    """What a server says of itself is recorded where that can be, and answered anyway: it is how a failed device is noticed."""
+    """Return whether the request reads this server's own status, such as its metrics.
+
+    Such a request succeeds even if auditing fails, because it is how operators notice a failed device.
+    """
     return (
         request.route is not None and request.route.served_by is ServedBy.HERE and request.operation is Operation.READ
     )

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The audit devices of one process: what its configuration says of them, and those that are in use at its audit point."""
+"""The audit devices of one process: their configuration, and the open devices that the audit broker writes to."""
 
 from __future__ import annotations
 
@@ -16,17 +16,21 @@ from holdfast.core.request import Outcome, Request
 from holdfast.telemetry.rate_limit import RateLimitedLog
 
 _LOGGER = logging.getLogger("holdfast.audit")
-_CLOSING = 1.0  # seconds that the end of the process waits for lines that another device has written already
+# Seconds that shutdown waits for a slow device to write entries that another device has already recorded.
+_CLOSING = 1.0
 
 
 class EnabledDevice:
-    """A device in use; an `AuditDevice`. One that this server cannot have fails at every entry, and says why."""
+    """An enabled audit device, which implements `AuditDevice`.
+
+    If this server cannot set the device up, every write fails with the reason.
+    """
 
     def __init__(self, device: DeviceConfig, salt: Salt | None, owner: Devices, mount_of: MountOf) -> None:
         self.device, self.salt = device, salt
         self._sink: Sink | None = None
         self._lacks = "its salt is not stored yet"
-        self._told = ""  # the failure that was logged last
+        self._told = ""  # The last failure that was logged.
         self._log = RateLimitedLog(_LOGGER, burst=10, rate=0.2, level=logging.ERROR)
         self._retired = False
         self.last: PendingWrite | None = None
@@ -38,13 +42,16 @@ class EnabledDevice:
                 self._lacks = str(error)
 
     async def request(self, request: Request) -> PendingWrite:
-        """See `AuditDevice`."""
+        """Start writing the audit entry for a request. See `AuditDevice`."""
         if self._sink is None:
             return self._failed()
         return self._write(self._sink, await self._entries.request(request))
 
     async def response(self, request: Request, outcome: Outcome) -> PendingWrite:
-        """See `AuditDevice`. What was refused before its handler gets both entries now."""
+        """Start writing the audit entry for a response. See `AuditDevice`.
+
+        A request that was rejected before its handler ran has no request entry yet, so both entries are written.
+        """
         if self._sink is None:
             return self._failed()
         early = not request.audited and outcome.status >= 400
@@ -52,13 +59,13 @@ class EnabledDevice:
         return self._write(self._sink, first + await self._entries.response(request, outcome))
 
     def reopen(self) -> None:
-        """Go on in whatever is at its place now."""
+        """Close and reopen the device's output, for example after log rotation."""
         if self._sink is not None:
             self._sink.close()
             self._sink.open().add_done_callback(partial(self._note, wrote=False))
 
     def retire(self) -> None:
-        """It is in use no longer, but for the ends of requests that it has."""
+        """Close the device. It still records the responses to requests that it has already recorded."""
         self._retired = True
         if self._sink is not None:
             self._sink.close()
@@ -87,7 +94,10 @@ class EnabledDevice:
 
 
 class Devices:
-    """Of one server. `settings` may be replaced; `AuditTable` says which devices follow from them."""
+    """The enabled audit devices of one server.
+
+    `settings` changes on reload, and `AuditTable` decides which devices to enable.
+    """
 
     def __init__(self, settings: AuditSettings | None = None) -> None:
         self.settings = settings or AuditSettings()
@@ -95,7 +105,7 @@ class Devices:
         self.running: dict[str, EnabledDevice] = {}
 
     def use(self, wanted: Iterable[tuple[DeviceConfig, Salt | None]], mount_of: MountOf) -> None:
-        """Have these at the audit point, and no others. One that stays as it is stays open."""
+        """Enable exactly the `wanted` devices in the audit broker. A device that is unchanged stays open."""
         before, now = self.running, {}
         for device, salt in wanted:
             known = before.get(device.path)
@@ -109,7 +119,7 @@ class Devices:
         self._replace(now)
 
     def drop(self) -> None:
-        """The server is sealed."""
+        """Close all devices. Call this when the server is sealed."""
         self._replace({})
 
     def _replace(self, now: dict[str, EnabledDevice]) -> None:
@@ -121,17 +131,18 @@ class Devices:
                 running.retire()
 
     def reopen(self) -> None:
-        """Logs have been rotated."""
+        """Reopen all devices after log rotation."""
         for running in self.running.values():
             running.reopen()
 
     async def drain(self) -> None:
-        """Wait a moment for what is still being written."""
+        """Wait briefly for pending writes to finish."""
         if last := [running.last for running in self.running.values() if running.last is not None]:
             await asyncio.wait(last, timeout=_CLOSING)
 
     async def test(self, device: DeviceConfig) -> None:
-        """Have a new device write a line. Raises ValueError with a sentence."""
+        """Check a new device by opening it and writing a test entry. Raises ValueError with the reason if that fails.
+        """
         sink, style = self.settings.parts(device)
         try:
             if failure := await sink.open():

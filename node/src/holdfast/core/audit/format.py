@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The entries of an audit log, one line of JSON each, with OpenBao's fields. What is empty is left out."""
+"""The format of audit log entries: one line of JSON each, with OpenBao's fields. Empty fields are omitted."""
 
 from __future__ import annotations
 
@@ -20,12 +20,14 @@ from holdfast.logical.response import Operation, Response, wrapped
 
 MountOf = Callable[[str], MountEntry | None]
 
-_HERE = b"\0"  # where data belong; JSON has no such byte
+_HERE = b"\0"  # A placeholder for the data. This byte cannot occur in JSON.
 _NAMESPACE = {"id": "root"}
-# The text of such a refusal may repeat what was sent: `error` names its kind, and the text is data, which are hashed.
+# The messages of these errors may echo the request. So `error` holds only the category, and the message is hashed as
+# data.
 _KINDS = {400: "invalid request", 403: "permission denied", 404: "unsupported path", 405: "unsupported operation"}
-_ISSUED = ("id", "role_id", "secret_id")  # credentials in responses, which a user may have chosen to look like a time
-_NO_CREDENTIALS = ("bool", "duration", "int")  # kinds of parameters
+# Credentials in responses. A user may have chosen one that looks like a timestamp.
+_ISSUED = ("id", "role_id", "secret_id")
+_NO_CREDENTIALS = ("bool", "duration", "int")  # Parameter types that cannot hold a credential.
 
 
 class _Data(NamedTuple):
@@ -37,17 +39,18 @@ class _Data(NamedTuple):
 
 
 class EntryFormatter:
-    """Makes the lines of one device, in pieces."""
+    """A formatter that builds the audit entries of one device, each as a list of byte chunks."""
 
     def __init__(self, salt: Salt, style: EntryFormat, mount_of: MountOf, point: AuditBroker) -> None:
         self._point = point
-        self._hash_header = salt.hash  # also where all else is raw
+        self._hash_header = salt.hash  # Headers are hashed even if the device logs everything else raw.
         self._salt = None if style.raw else salt
         self._style = style
         self._mount_of = mount_of
 
     async def request(self, request: Request, refusal: Outcome | None = None) -> list[bytes]:
-        """The entry of a request; `refusal`: it has not come as far as its handler."""
+        """Return the entry for a request. `refusal` is the outcome if the request was rejected before its handler ran.
+        """
         mount = self._mount_of(request.path)
         entry = self._entry("request", request, mount, refusal)
         if refusal is not None:
@@ -55,7 +58,7 @@ class EntryFormatter:
         return await self._line(entry, self._sent(request, mount))
 
     async def response(self, request: Request, outcome: Outcome) -> list[bytes]:
-        """The entry of its end."""
+        """Return the entry for the response to a request."""
         mount, answer = self._mount_of(request.path), outcome.answer or Response()
         entry = self._entry("response", request, mount, outcome)
         data = {"error": "; ".join(outcome.errors)} if outcome.errors and outcome.status in _KINDS else answer.data
@@ -63,7 +66,7 @@ class EntryFormatter:
             counted = {name: data.get(name) for name in ("keys", "key_info")}
             data = data | {name: len(value) for name, value in counted.items() if isinstance(value, list | dict)}
         sent = self._sent(request, mount)
-        # A warning would repeat such a name.
+        # If a field name was hashed, hash the warnings too, because they would repeat the name.
         hidden = sent.value is not request.data and sent.value.keys() != request.data.keys()
         if request.login is not None and request.login.auth:
             entry["auth"] = self._issued(request.login)
@@ -83,7 +86,7 @@ class EntryFormatter:
         return await self._line(entry, sent, _Data(data, _clear(mount, "response"), credential))
 
     async def _line(self, entry: dict[str, Any], *data: _Data) -> list[bytes]:
-        """`entry` with the `data` that are not empty in their places."""
+        """Encode `entry` as one line, replacing its placeholders with the non-empty items of `data`."""
         first, *others = encode_line(entry).split(_HERE)
         line = [self._style.prefix.encode(), first]
         for item, after in zip((item for item in data if item.value), others, strict=True):
@@ -111,7 +114,7 @@ class EntryFormatter:
                 token_policies=caller.policies,
                 policy_results=judged and {"allowed": allowed or request.acl is not None},
                 metadata=caller.meta,
-                remaining_uses=max(caller.num_uses, 0) + counted,  # with this one
+                remaining_uses=max(caller.num_uses, 0) + counted,  # Includes the current use.
                 token_type="service",  # noqa: S106
                 token_ttl=int(caller.ttl),
                 token_issue_time=_time(datetime.fromtimestamp(int(caller.creation_time), UTC)),
@@ -133,7 +136,11 @@ class EntryFormatter:
         return {"time": _time(datetime.now(UTC)), "type": kind, "auth": auth, "request": about}
 
     def _sent(self, request: Request, mount: MountEntry | None) -> _Data:
-        """Return the data of a request. An unknown name without a value is hashed: a form makes that of a wrongly quoted body."""
+        """Return the data of a request, with the rules for hashing it.
+
+        An unknown field name with an empty value is hashed too. A badly quoted body that is parsed as a form turns into
+        such a name, and may contain secrets.
+        """
         row, data = request.mount_route or request.route, request.data
         kinds = {item.name: item.kind for item in row.parameters} if row is not None else {}
         if self._salt is not None and row is not None and not row.any_fields and len(data) <= MAX_FIELDS:
@@ -141,12 +148,12 @@ class EntryFormatter:
                 self._salt.hash(name) if value == "" and name not in kinds else name: value
                 for name, value in data.items()
             }
-        # A mistyped path may have been meant for an auth method, and a mistyped name for a credential.
+        # A mistyped path may have been meant for an auth method, and a mistyped field may hold a credential.
         routed = request.mount_route is not None or (request.route is not None and not request.route.mounted)
         clear = _clear(mount, "request")
         if not routed or request.path.startswith(AUTH_PATH):
             return _Data(data, clear, lambda name: kinds.get(name) not in _NO_CREDENTIALS)
-        if row is not None and row.any_fields:  # the data of a secret
+        if row is not None and row.any_fields:  # The fields are the data of a secret.
             return _Data(data, clear)
         return _Data(data, clear, lambda name: kinds.get(name, "string") == "string")
 
@@ -155,7 +162,7 @@ class EntryFormatter:
         return {name: [self._hash_header(text) if self._point.headers[name] else text] for name, text in texts.items()}
 
     def _issued(self, answer: Response) -> dict[str, Any]:
-        """Describe the token that an answer brings."""
+        """Return the audit fields for the token that a response issues."""
         auth = answer.auth or {}
         return _filled(
             client_token=self._hash(auth.get("client_token")),
@@ -186,14 +193,17 @@ class EntryFormatter:
 
 
 def probe(style: EntryFormat) -> list[bytes]:
-    """The line with which a new device is tried."""
+    """Return the test entry that is written to check a new device."""
     about = {"id": str(uuid.uuid4()), "operation": "update", "namespace": _NAMESPACE, "path": "sys/audit/test"}
     entry = {"time": _time(datetime.now(UTC)), "type": "request", "auth": {"token_type": "default"}, "request": about}
     return [style.prefix.encode(), encode(entry), b"\n"]
 
 
 def _client_id(policies: list[str]) -> str:
-    """OpenBao counts tokens without an entity as one client when they have the same policies."""
+    """Return the client ID for a token.
+
+    As in OpenBao, tokens without an entity share an ID if they have the same policies.
+    """
     return base64.b64encode(hashlib.sha256(("\x7f".join(sorted(policies)) + "\0root").encode()).digest()).decode()
 
 

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The data of a request or an answer as the JSON of an audit entry: every text is replaced by its HMAC, as OpenBao does it.
+"""JSON encoding of request and response data for the audit log, with each string replaced by its HMAC as in OpenBao.
 
-Names of fields, numbers, booleans and texts that are times stay as they are, except in a field that may hold a credential.
+Field names are never hashed. Numbers, booleans and timestamps are hashed only in fields that may hold a credential.
 """
 
 from __future__ import annotations
@@ -19,13 +19,13 @@ from holdfast.logical.numbers import Number, decode, encode
 _PREFIX = "hmac-sha256:"
 _TIME = re.compile(r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(?:\.\d{1,9})?(?:Z|[+-]\d\d:\d\d)", re.ASCII)
 _PLAIN = frozenset((type(None), bool, int, float, Number))
-_SLICE = 65_536  # characters of a text that are hashed or copied at once
-_ITEMS = 256  # of a list that are looked at at once
-_WORK = 1024  # bytes of JSON between two looks at the clock
+_SLICE = 65_536  # Characters of a string that are hashed or copied in one step.
+_ITEMS = 256  # List items that are processed in one step.
+_WORK = 1024  # Bytes of JSON produced between two checks of the time slice.
 
 
 class Salt:
-    """The key of one device's hashes."""
+    """The HMAC key of one audit device."""
 
     def __init__(self, key: bytes | bytearray) -> None:
         self._keyed = hmac.new(key, digestmod="sha256")
@@ -36,13 +36,16 @@ class Salt:
     __hash__ = None  # type: ignore[assignment]
 
     def hash(self, text: str) -> str:
-        """What stands for `text`, which is short, in the log."""
+        """Return the HMAC of a short string, as it appears in the audit log."""
         digest = self._keyed.copy()
         digest.update(text.encode(errors="replace"))
         return _PREFIX + digest.hexdigest()
 
     def steps(self, text: str) -> Iterator[bytes]:
-        """The same as JSON, for a text of any length; b"" says that some work is done."""
+        """Hash a string of any length in steps, and yield the HMAC as a JSON string.
+
+        Yield b"" where the caller may pause.
+        """
         digest = self._keyed.copy()
         for start in range(0, len(text), _SLICE):
             digest.update(text[start : start + _SLICE].encode(errors="replace"))
@@ -54,9 +57,11 @@ class Salt:
 async def hashed(
     data: Any, salt: Salt | None, clear: Container[str] = (), credential: Callable[[str], bool] | None = None
 ) -> list[bytes]:
-    """The JSON of `data` in pieces, made in turns. Nothing is hashed without `salt`, nor texts whose nearest name is in `clear`.
+    """Encode `data` as chunks of JSON with hashed strings, yielding to the event loop regularly.
 
-    `credential` tells the top-level fields in which every value is hashed, whatever its type.
+    - `salt`: the HMAC key. If it is None, nothing is hashed.
+    - `clear`: names of the fields whose strings are not hashed. The innermost field name counts.
+    - `credential`: selects the top-level fields in which all values are hashed, regardless of type.
     """
     pieces, piece = [], bytearray()
     with TimeSlicer() as rest:
@@ -82,7 +87,7 @@ def _value(
             _text(value) if salt is None or name in clear or (not strict and _is_time(value)) else salt.steps(value)
         )
     elif strict and salt is not None and name not in clear and value is not None and type(value) in _PLAIN:
-        yield from salt.steps(fields.string({name: value}, name))  # as the handler reads it
+        yield from salt.steps(fields.string({name: value}, name))  # Convert it to a string the way the handler does.
     elif type(value) in _PLAIN:
         yield encode(value)
     elif isinstance(value, dict):
@@ -108,7 +113,7 @@ def _value(
                     yield b","
                 yield from _value(item, name, salt, clear, strict)
         yield b"]"
-    else:  # whatever else can be sent may hold texts
+    else:  # Any other serialisable object may contain strings too.
         yield from _value(decode(encode(value)), name, salt, clear, strict)
 
 

@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What a cluster stores of its audit, in OpenBao's form: devices, their salts, headers. Every unsealed server uses it.
+"""The cluster's stored audit configuration, in OpenBao's format: devices, their salts, and audited headers.
 
-The leader keeps the part of it that comes of `audit` blocks as its own configuration says, before it serves anything.
+Every unsealed server uses it. Before a leader serves requests, it updates the stored devices to match the `audit`
+blocks in its own configuration.
 """
 
 from __future__ import annotations
@@ -31,15 +32,20 @@ from holdfast.storage.types import ABSENT, RaftMembership, StorageError, Version
 
 TABLE_KEY, LOCAL_KEY = "core/audit", "core/local-audit"
 HEADERS_KEY = "sys/audited-headers-config/audited-headers"
-_MOST_HEADERS = 50  # a standby sends them on, and a leader takes 100
-_BY_API, _DECLARED = "audit", "audit-config"  # `table` of an entry
-_NAMES = uuid.UUID("0b1f5c0e-6d57-4a4e-9c59-2f6a7d3e8a41")  # of which the uuids of declared devices are made
-_LOOK = 1.0  # seconds between two looks for another table; ten times as many where a look is a request
+_MOST_HEADERS = 50  # A standby forwards these headers, and a leader accepts at most 100 headers.
+_BY_API, _DECLARED = "audit", "audit-config"  # Values of an entry's `table` field.
+# The UUID namespace for devices declared in the configuration.
+_NAMES = uuid.UUID("0b1f5c0e-6d57-4a4e-9c59-2f6a7d3e8a41")
+# Seconds between checks for a changed table. Ten times as long if each check is a request to remote storage.
+_LOOK = 1.0
 _LOGGER = logging.getLogger("holdfast.audit")
 
 
 class _Stored(NamedTuple):
-    """`version` is that of TABLE_KEY, which is written at every change; `salts` by uuid."""
+    """The stored audit configuration.
+
+    `version` is that of TABLE_KEY, which every change rewrites. `salts` is keyed by device UUID.
+    """
 
     entries: list[MountEntry]
     salts: dict[str, Salt]
@@ -51,7 +57,10 @@ _NOTHING = _Stored([], {}, ABSENT, {})
 
 
 def check_format(cluster: RaftMembership | None, settings: AuditSettings) -> None:
-    """Raises ApiError 400 for blocks that a leader of an earlier version would not honour. A server without state cannot tell."""
+    """Raise ApiError 400 if `audit` blocks are configured while an upgrade is unfinished.
+
+    A leader of an earlier version would ignore them. A server without Raft state cannot know the format, so it passes.
+    """
     if settings.declared and cluster is not None and 0 < cluster.format < SAFEGUARDS:
         raise ApiError(
             400,
@@ -61,7 +70,8 @@ def check_format(cluster: RaftMembership | None, settings: AuditSettings) -> Non
 
 
 class AuditTable:
-    """Of one unsealed state. `leads()`: whether this server may write."""
+    """The audit table of an unsealed server. `leads()` returns whether this server is the leader and may write to it.
+    """
 
     def __init__(
         self,
@@ -76,12 +86,13 @@ class AuditTable:
         self._devices = devices
         self._cluster = cluster
         self._leads = leads
-        self._lock = asyncio.Lock()  # what was read earlier never takes the place of what was read later
+        self._lock = asyncio.Lock()  # Prevents an older read from overwriting a newer one.
         self._stored = _NOTHING
-        self._settings = devices.settings  # with which it was loaded
+        self._settings = devices.settings  # The settings with which the table was loaded.
         self._differing: list[str] = []
         self.lacking = (
-            False  # a block of this server is not in the table: after a restore, until the leader has stored it again
+            # True while one of this server's `audit` blocks is missing from the table, such as just after a restore.
+            False
         )
         self._wake = asyncio.Event()
         self._closed = False
@@ -89,23 +100,24 @@ class AuditTable:
 
     @property
     def entries(self) -> list[MountEntry]:
-        """The devices of the cluster."""
+        """Return the cluster's audit devices."""
         return self._stored.entries
 
     def salt(self, path: str) -> Salt | None:
-        """Of the device at `path`."""
+        """Return the salt of the device at `path`, or None."""
         return next((self._stored.salts.get(entry.uuid) for entry in self.entries if entry.path == path), None)
 
     async def load(self, barrier: Barrier) -> None:
-        """Use the devices that are stored; a leader first stores what its configuration says.
+        """Enable the stored devices. A leader first stores the devices from its own configuration.
 
-        Raises ApiError for an unknown form and for blocks that have to wait, BarrierError and StorageError.
+        Raises ApiError for an unknown storage format or an unfinished upgrade. Also raises BarrierError and
+        StorageError.
         """
         async with self._lock:
             await self._load(barrier)
 
     async def enable(self, device: DeviceConfig) -> None:
-        """Add a device that has written a first line here. Raises ApiError 400, and StorageError."""
+        """Test a new device on this server, and add it to the table. Raises ApiError 400 and StorageError."""
         settings = self._devices.settings
         if not settings.by_api:
             raise ApiError(
@@ -126,7 +138,10 @@ class AuditTable:
             await self._load(self._barrier)
 
     async def disable(self, path: str) -> None:
-        """Remove a device, where there is one, and its salt. Raises ApiError 400 for a declared one, and StorageError."""
+        """Remove a device and its salt, if it exists.
+
+        Raises ApiError 400 if the device is declared in the configuration, and StorageError.
+        """
         async with self._lock:
             stored = await _read(self._barrier)
             entry = next((entry for entry in stored.entries if entry.path == path), None)
@@ -139,7 +154,7 @@ class AuditTable:
             await self._load(self._barrier)
 
     async def set_header(self, name: str, hashed: bool | None) -> None:
-        """Have a header of requests written down, or no longer (None). Raises ApiError 400, and StorageError."""
+        """Start auditing a request header, or stop if `hashed` is None. Raises ApiError 400 and StorageError."""
         async with self._lock:
             stored = await _read(self._barrier)
             changed = {**stored.headers, name: hashed}
@@ -150,11 +165,11 @@ class AuditTable:
             await self._load(self._barrier)
 
     def look(self) -> None:
-        """The settings may be others."""
+        """Wake the background task to check whether the audit settings have changed."""
         self._wake.set()
 
     def close(self) -> None:
-        """Drop salts and devices."""
+        """Drop the salts from memory and close the devices."""
         self._closed, self._stored = True, _NOTHING
         self._watching.cancel()
         self._devices.drop()
@@ -174,7 +189,7 @@ class AuditTable:
         if self._closed:
             return
         self._stored, self._settings = stored, settings
-        # Where a server writes is for its own block to say: the leader's may name a file that only its host has.
+        # This server's own block takes precedence, because the leader's may name a file that exists only on its host.
         own = {device.path: device for device in settings.declared}
         used = [(own.get(entry.path) or _device(entry), stored.salts.get(entry.uuid)) for entry in stored.entries]
         self._devices.point.headers = stored.headers
@@ -194,14 +209,18 @@ class AuditTable:
         return None if mount is None else mount.entry
 
     async def _watch(self) -> None:
-        """Take up other settings, and a table that nobody has asked for: a standby refuses requests without a look at it."""
+        """Reload the table whenever it or the settings change.
+
+        Polling is needed because a standby can reject, and must then audit, a request without reading the table.
+        """
         barrier = self._barrier
         while True:
             with contextlib.suppress(TimeoutError):
                 async with asyncio.timeout(_LOOK if barrier.steady else 10 * _LOOK):
                     await self._wake.wait()
             self._wake.clear()
-            with contextlib.suppress(ApiError, BarrierError, StorageError):  # what lasts is met by the loader too
+            # The loader also runs into any persistent error.
+            with contextlib.suppress(ApiError, BarrierError, StorageError):
                 same = self._settings is self._devices.settings
                 if barrier.opened is not ABSENT and not (
                     same and await barrier.version(TABLE_KEY) == self._stored.version
@@ -215,7 +234,10 @@ def _check_free(entries: list[MountEntry], path: str) -> None:
 
 
 def _as_declared(entries: list[MountEntry], declared: Collection[DeviceConfig]) -> list[MountEntry]:
-    """The table as these blocks want it. A name keeps its salt: when its options change, and when it was away for a while."""
+    """Return the table updated to match the `declared` devices.
+
+    A device path keeps its salt when its options change, and when it is removed and later declared again.
+    """
     left = {device.path: device for device in declared}
     kept = []
     for entry in entries:
@@ -259,7 +281,7 @@ async def _read(barrier: Barrier) -> _Stored:
     return _Stored(entries, salts, item.version if item else ABSENT, headers)
 
 
-@makes_room  # a leader that could not store these few bytes would serve nothing, not even a deletion
+@makes_room  # May use the disk reserve: a leader that cannot store this serves no requests, not even deletions.
 async def _store(barrier: Barrier, before: _Stored, entries: list[MountEntry], deletes: Collection[str] = ()) -> None:
     puts = {HEADERS_KEY: json.dumps({name: {"hmac": hashed} for name, hashed in before.headers.items()}).encode()}
     for key, local in ((TABLE_KEY, False), (LOCAL_KEY, True)):

@@ -15,7 +15,10 @@ DURATIONS = ("last_contact_threshold", "dead_server_last_contact_threshold", "se
 
 
 def autopilot_config(item: Item | None) -> AutopilotConfig:
-    """The settings stored at AUTOPILOT_KEY over the defaults. Durations are stored in Go form, as OpenBao does; "0s": unset."""
+    """Return the autopilot settings stored at AUTOPILOT_KEY, with defaults for those that are unset.
+
+    As in OpenBao, durations are stored as Go duration strings, and "0s" means unset.
+    """
     if item is None:
         return AutopilotConfig()
     stored = json.loads(item.value)
@@ -27,7 +30,7 @@ def autopilot_config(item: Item | None) -> AutopilotConfig:
 
 
 def autopilot_dict(config: AutopilotConfig) -> dict[str, Any]:
-    """The settings as the API shows and the barrier keeps them."""
+    """Return the autopilot settings in the form that the API shows and the barrier stores."""
     return {
         name: fields.format_duration(value) if name in DURATIONS else value for name, value in asdict(config).items()
     }

@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Raft as `ha_storage`: forming its cluster and joining it, with what is in the shared storage (reference/api.md: Bootstrap)."""
+"""Bootstrap and join for a Raft cluster that is used only as `ha_storage`, next to shared data storage
+(reference/api.md: Bootstrap).
+"""
 
 from __future__ import annotations
 
@@ -21,9 +23,9 @@ _NOT_FORMED = "could not bootstrap clustered storage: error bootstrapping cluste
 
 
 async def with_leader(opened: UnsealedState | None, params: JoinParams, *, stored: bool) -> JoinParams:
-    """The join, with the address that the leader has left in the storage. Raises ApiError 500 as OpenBao, and StorageError.
+    """Return `params` with the address that the leader has published in the shared storage.
 
-    `stored`: the storage is initialised.
+    `stored` is whether that storage is initialised. Raises ApiError 500, as OpenBao does, and StorageError.
     """
     if not stored:
         raise ApiError(500, f"{_NO_LEADER}: the storage is empty; {_SAME}")
@@ -40,14 +42,17 @@ async def with_leader(opened: UnsealedState | None, params: JoinParams, *, store
 
 
 async def bootstrap(storage: Backend, opened: UnsealedState | None) -> None:
-    """Form the cluster with this server as its only voter. Raises ApiError 400 on a sealed server, 500 for a second cluster."""
+    """Form a Raft cluster with this server as its only voter.
+
+    Raises ApiError 400 if it is sealed, or 500 if a cluster already exists.
+    """
     cluster = storage.membership
     assert cluster is not None
     if opened is None:
         raise ApiError(400, "node must be unsealed to bootstrap")
     if cluster.has_state() or not storage.shared:
         raise ApiError(500, f"{_NOT_FORMED}: cluster already has state")
-    cluster_id = str(uuid.uuid4())  # of the Raft cluster; another one on these values has another
+    cluster_id = str(uuid.uuid4())  # Identifies the Raft cluster. A later one on the same storage gets a new ID.
     ca = opened.stored_ca or ClusterCa.generate(opened.cluster_id)
     first_server = identity(cluster.node_id, cluster_id, ca)
     try:
@@ -55,7 +60,7 @@ async def bootstrap(storage: Backend, opened: UnsealedState | None) -> None:
     except StorageError as error:
         raise ApiError(500, f"{_NOT_FORMED}: {error}") from None
     try:
-        opened.ca = ca  # stored by the first leader where it is new
+        opened.ca = ca  # If the CA is new, the first leader stores it.
         await cluster.bootstrap(first_server)
     except StorageError as error:
         with contextlib.suppress(StorageError):

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What a new cluster consists of (reference/api.md: Status)."""
+"""Initialisation of a new cluster: its keys, root token and initial stored state (reference/api.md: Status)."""
 
 from __future__ import annotations
 
@@ -48,7 +48,7 @@ from holdfast.storage.types import (
     StorageError,
 )
 
-_ELECTION = 10.0  # seconds that an init waits until it may write
+_ELECTION = 10.0  # Seconds that init waits for this server to become the leader.
 _POLL = 0.05
 
 
@@ -57,8 +57,11 @@ _RECOVERY = ("recovery_shares", "recovery_threshold", "recovery_pgp_keys")
 
 
 def parse_params(params: dict[str, Any], kind: str) -> tuple[SealConfig, SealConfig | None]:
-    """The configuration of the seal that an init request asks for and, with auto-unseal, that of the recovery shares, with types
-    checked already; `kind`: of this server's seal. Raises ApiError 400 before anything changes."""
+    """Validate an init request, and return the seal configuration and the recovery key configuration.
+
+    `kind` is the type of this server's seal. With a Shamir seal, the recovery configuration is None. The types of
+    `params` must already have been checked. Raises ApiError 400 for invalid values.
+    """
     own, others = (_UNSEAL, _RECOVERY) if kind == SHAMIR else (_RECOVERY, _UNSEAL)
     if unused := [name for name in others if params.get(name)]:
         raise ApiError(400, f"parameters {','.join(unused)} not applicable to seal type {kind}")
@@ -88,15 +91,19 @@ def parse_params(params: dict[str, Any], kind: str) -> tuple[SealConfig, SealCon
 
 @dataclass(slots=True)
 class InitialState:
-    """A new cluster's first state and the secrets that go to the caller once."""
+    """The initial storage entries of a new cluster, and the secrets that are returned only once, to the caller of init.
+    """
 
     values: dict[str, bytes] = field(repr=False)
-    shares: list[bytes] = field(repr=False)  # that unseal, or with auto-unseal the recovery shares
+    shares: list[bytes] = field(repr=False)  # The unseal keys or, with auto-unseal, the recovery keys.
     root_token: str = field(repr=False)
     recovery: bool = False
 
     def answer(self, params: dict[str, Any]) -> dict[str, Any]:
-        """The body of sys/init, encrypted as `params` say. Raises ApiError 400 for unusable public keys."""
+        """Return the response body of sys/init, PGP-encrypted if `params` asks for it.
+
+        Raises ApiError 400 for an unusable PGP key.
+        """
         shares, root_token = self.shares, self.root_token
         option = "recovery_pgp_keys" if self.recovery else "pgp_keys"
         try:
@@ -126,9 +133,10 @@ async def create(
     root_token: str = "",
     dev: bool = False,
 ) -> InitialState:
-    """Make keys, shares, root token and every value of the first transaction (ciphertext, but for the seal configuration).
+    """Generate the keys, key shares, root token and initial storage entries of a new cluster, without storing them.
 
-    A new key is made and split: that of the seal or, with auto-unseal (`own_seal`), the one that proves its `recovery` shares.
+    All entries except the seal and recovery configurations are encrypted. The key that is split into shares is the
+    unseal key or, with auto-unseal (`own_seal`), the recovery key.
     """
     key, split = Key.random(KEY_SIZE), recovery or config
     used = own_seal or seal_of_shares(key)
@@ -173,11 +181,10 @@ async def run(
     root_token: str = "",
     dev: bool = False,
 ) -> dict[str, Any]:
-    """Form the cluster and store its first state as one transaction; the answer to the request with `params` leaves this server
-    only when all of it is durable.
+    """Form the cluster and store its initial state in one transaction. Return the init response once that is durable.
 
-    Raises ApiError 400 for an unusable public key and SealError when the seal cannot be used (nothing has changed),
-    ApiError 500 when storage fails.
+    Raises ApiError 400 for an unusable PGP key, and SealError if the seal cannot be used. Nothing has changed in those
+    cases. Raises ApiError 500 if the storage fails.
     """
     cluster = storage.membership
     cluster_id = str(uuid.uuid4())
@@ -203,7 +210,7 @@ async def run(
 
 
 async def _store(storage: Backend, first_server: Identity | None, values: dict[str, bytes]) -> None:
-    """Form the cluster, where there is one, and store its first state. Raises StorageError."""
+    """Bootstrap the Raft cluster, if Raft is used, and store the initial state. Raises StorageError."""
     cluster, ha = storage.membership, storage.high_availability
     try:
         if cluster is not None and first_server is not None:
@@ -221,13 +228,18 @@ async def _store(storage: Backend, first_server: Identity | None, values: dict[s
 
 
 def wipe(storage: Backend, then: str) -> str:
-    """What to do with a server whose Raft state is of no use; what other servers share is not to be touched."""
+    """Return instructions for wiping a server's unusable Raft state, ending with the step `then`.
+
+    They leave shared storage alone.
+    """
     what = "the path of its ha_storage block (not that of storage)" if storage.shared else "its data directory"
     return f"stop the server, wipe {what}, start it and {then}"
 
 
 async def cut_off(storage: Backend) -> ApiError:
-    """The answer to an init where an earlier one has formed a cluster and stored nothing; what is shared is free for the next."""
+    """Return the error for an init that follows an interrupted one, and release that one's reservation of shared
+    storage.
+    """
     if storage.membership is not None:
         with contextlib.suppress(StorageError):
             await storage.give_back(storage.membership.cluster_id())
@@ -248,7 +260,7 @@ def _failure(storage: Backend, error: StorageError) -> ApiError:
 
 
 async def _lead(ha: HighAvailability) -> None:
-    """Return when this server leads. Raises StorageError when another one does, or nobody can."""
+    """Wait until this server is the leader. Raises StorageError if that does not happen in time."""
     ha.set_eligible(True)
     end = time.monotonic() + _ELECTION
     while not ha.is_leader():
@@ -258,6 +270,6 @@ async def _lead(ha: HighAvailability) -> None:
 
 
 def identity(node_id: str, cluster_id: str, ca: ClusterCa) -> Identity:
-    """A certificate of the cluster's for a server that holds its CA."""
+    """Issue a cluster certificate and private key for `node_id`, signed directly with `ca`."""
     key_pem, csr = new_request(node_id)
     return Identity(cluster_id, node_id, ca.cert_pem, ca.sign(csr, node_id), key_pem)

@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Who leads, in the storage that all servers reach (`ha_storage`): a server that joins looks here, for it gets no address."""
+"""The record of the current leader in shared storage.
+
+With `ha_storage`, a joining server finds the leader's address here.
+"""
 
 from __future__ import annotations
 
@@ -11,12 +14,15 @@ LEADER_KEY = "core/leader"
 
 
 async def announce(barrier: Barrier, node_id: str, api_addr: str) -> None:
-    """Write it. Raises StorageError."""
+    """Store this server's ID and API address as the leader record. Raises StorageError."""
     await barrier.transaction({}, {LEADER_KEY: json.dumps({"node_id": node_id, "api_addr": api_addr}).encode()})
 
 
 async def address(barrier: Barrier) -> str:
-    """The API address of the server that led last; "" when none has said so. Raises StorageError and BarrierError."""
+    """Return the API address of the most recent leader, or "" if there is no record.
+
+    Raises StorageError and BarrierError.
+    """
     item = await barrier.get(LEADER_KEY)
     try:
         return str(json.loads(item.value)["api_addr"]) if item is not None else ""

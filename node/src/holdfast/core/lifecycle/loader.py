@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Keeps what an unsealed node has in memory in step with the stored state: at unseal, at a change of leadership, after a restore.
+"""Loading of an unsealed server's in-memory state from storage: at unseal, on a leader change, and after a restore.
 
-Reading takes as long as the storage takes. Until it is done requests wait (`wait`); when leadership or the state changes
-meanwhile, what was read is dropped and reading begins again.
+Loading has no time limit, and requests block in `wait` until it is done. If the leadership or the stored state changes
+meanwhile, the result is discarded and loading starts again.
 """
 
 from __future__ import annotations
@@ -17,55 +17,62 @@ from holdfast.core.lifecycle.unsealed import UnsealedState
 from holdfast.logical.response import ApiError
 from holdfast.storage.types import HighAvailability, StorageError
 
-_PAUSE = 0.1  # seconds before storage that does not answer is asked again
-_LOOK = 1.0  # seconds between two looks of a standby for other keys; ten times as many where a look is a request
+_PAUSE = 0.1  # Seconds before a failed storage read is retried.
+# Seconds between a standby's checks for new keys. Ten times as long if each check is a request to remote storage.
+_LOOK = 1.0
 
 
 class Loader:
-    """Of one unsealed state. `failed(reason, replaced)` is called when it cannot be loaded; the node must be sealed then.
+    """The task that keeps an `UnsealedState` in sync with the storage.
 
-    `replaced`: since the state was last loaded, it or its keys were replaced. A new unseal may open it.
+    If the state cannot be loaded, `failed(reason, replaced)` is called and must seal the server. `replaced` is True if
+    the state or its keys were replaced since the last load, in which case unsealing again may succeed.
     """
 
     def __init__(self, opened: UnsealedState, ha: HighAvailability | None, failed: Callable[[str, bool], None]) -> None:
         self._opened = opened
         self._ha = ha
         self._failed = failed
-        self._wanted = True  # what is in memory is out of date
+        self._wanted = True  # Whether the in-memory state is stale.
         self._replaced = self._loaded = False
-        self._term: int | None = None  # in which it was loaded
-        # `HighAvailability.revision` of what is in memory, and of what is being read.
+        self._term: int | None = None  # The Raft term in which the state was loaded.
+        # The `HighAvailability.revision` of the state in memory, and of the state being read.
         self._revision: int | None = None
         self._reading: int | None = None
         self._task: asyncio.Task[None] | None = None
         self._ended = False
-        self._done = asyncio.Event()  # set when there is nothing to wait for
+        self._done = asyncio.Event()  # Set while no load is pending.
         self._watching = asyncio.get_running_loop().create_task(self._watch()) if ha is not None else None
-        self.trouble = ""  # why the storage could not be read last
-        self.active_since: float | None = None  # Unix seconds; None on a standby
+        self.trouble = ""  # The last error from reading the storage.
+        self.active_since: float | None = None  # A Unix time, or None on a standby.
 
     @property
     def empty(self) -> bool:
-        """Whether nothing in memory is of the stored state: it was never loaded, or another one has taken its place."""
+        """Return whether the in-memory state is unusable, because it was never loaded or the stored state has been
+        replaced.
+        """
         return self._replaced or not self._loaded
 
     def current(self) -> bool:
-        """Whether what is in memory is that of the stored state and of this term."""
+        """Return whether the in-memory state is up to date and was loaded in the current term."""
         return not (self._wanted or self.empty) and (self._ha is None or self._term == self._ha.term)
 
     def follows(self) -> bool:
-        """Whether what is in memory is that of the stored state, on a server that does not lead."""
+        """Return whether a standby's in-memory state matches the current revision of the stored state."""
         return self._loaded and not (self._wanted or self._replaced) and self._revision == self._revision_now()
 
     async def follow(self, timeout: float) -> bool:
-        """Load what has changed since; False after `timeout` seconds. Look at `follows` again: more may have changed."""
+        """Reload the state on a standby, and return False if that takes more than `timeout` seconds.
+
+        Check `follows` again afterwards, because the state may have changed once more.
+        """
         busy = self._task is not None and not self._task.done()
         if not busy or self._reading != self._revision_now():
             self.demand()
         return await self.wait(timeout)
 
     def demand(self, *, replaced: bool = False) -> None:
-        """Load, or load again: leadership has changed, or the state (`replaced`)."""
+        """Schedule a load, for example after a leader change. Set `replaced` if the stored state was replaced."""
         if self._ended:
             return
         self._wanted = True
@@ -77,22 +84,22 @@ class Loader:
             self._task = asyncio.get_running_loop().create_task(self._load())
 
     async def wait(self, timeout: float) -> bool:
-        """Wait until everything is loaded, or can never be; False after `timeout` seconds."""
-        if not self._wanted and not self._replaced and not self.current():  # a term has begun that no event has told of
+        """Wait until loading has finished or the server is sealed. Return False after `timeout` seconds."""
+        if not self._wanted and not self._replaced and not self.current():  # A new term has begun without an event.
             self.demand()
         try:
             async with asyncio.timeout(timeout):
-                return await self._done.wait()  # whatever has begun since: who waits looks again
+                return await self._done.wait()  # Another load may have started since, so the caller must check again.
         except TimeoutError:
             return False
 
     def lost(self) -> None:
-        """Leadership is gone: end what only the leader does."""
+        """Stop the leader's background tasks after leadership is lost."""
         self.active_since = None
         self._opened.stop()
 
     def end(self) -> None:
-        """The node is sealed: whoever waits finds out, and nothing is loaded any more."""
+        """Stop loading for good and wake all waiters. Call this when the server is sealed."""
         self._ended = True
         self.active_since = None
         self._done.set()
@@ -101,7 +108,9 @@ class Loader:
                 task.cancel()
 
     async def _watch(self) -> None:
-        """Take up other keys although nobody asks here: what leads to them is removed one day."""
+        """Poll for new keys on a standby even if it gets no requests, because key upgrade records are eventually
+        deleted.
+        """
         barrier = self._opened.barrier
         while not self._ended:
             await asyncio.sleep(_LOOK if barrier.steady else 10 * _LOOK)
@@ -112,7 +121,7 @@ class Loader:
             except StorageError:
                 continue
             except BarrierError:
-                self.demand()  # which finds out whether the keys are lost for this server
+                self.demand()  # The reload determines whether this server can still obtain the keys.
 
     def _term_now(self) -> int | None:
         return self._ha.term if self._ha is not None else None
@@ -136,9 +145,9 @@ class Loader:
                 self._wanted = True
                 await asyncio.sleep(_PAUSE)
                 continue
-            except Exception as error:  # whatever it is: nobody is served from half a state
+            except Exception as error:  # Catch everything: a partly loaded state must never be served.
                 one_state = not self._wanted and revision == self._revision_now()
-                if one_state and not self._ended:  # else what was read may have been of two states
+                if one_state and not self._ended:  # Otherwise the read may have mixed two states, so retry.
                     known = isinstance(error, BarrierError | ApiError)
                     self._failed(
                         str(error) if known else type(error).__name__, replaced or isinstance(error, KeysReplaced)

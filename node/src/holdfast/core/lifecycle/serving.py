@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What of a server's state requests may use: the unsealed state, as far as it is loaded, and who leads."""
+"""The view of a server's state that request handlers use: whether it is unsealed, loaded, and the leader."""
 
 from __future__ import annotations
 
@@ -12,24 +12,26 @@ from holdfast.core.lifecycle.unsealed import UnsealedState
 from holdfast.logical.response import ApiError, StandbyError
 from holdfast.storage.types import Backend, StorageError, Unavailable
 
-TAKEOVER = 5.0  # seconds that a request waits for the stored state to be loaded
-_BEHIND = 1.0  # seconds by which the wall clock of a server that answers may be slow
-_ATTEMPTS = 3  # of a server that follows, to load what keeps changing, until the leader is asked
+TAKEOVER = 5.0  # Seconds that a request waits for the stored state to load.
+_BEHIND = 1.0  # Seconds that a standby's wall clock may lag before the standby stops serving reads.
+_ATTEMPTS = 3  # Number of times a standby reloads a changing state before it forwards the request to the leader.
 
 
 class ServingState:
-    """The side of `HoldfastCore` that requests see; the core changes the fields."""
+    """The read-only base class of `HoldfastCore` that requests use. Only `HoldfastCore` changes its fields."""
 
     def __init__(self, storage: Backend) -> None:
         self.storage = storage
-        self.ha = storage.high_availability  # None: always the leader
+        # None if the storage has no HA, in which case this server is always the leader.
+        self.ha = storage.high_availability
         self.cluster = storage.membership
         self._unsealed_state: UnsealedState | None = None
-        self._loader: Loader | None = None  # of `_opened`
+        self._loader: Loader | None = None  # The loader of `_unsealed_state`.
         self._removed = self.cluster is not None and self.cluster.removed()
 
     def unsealed(self) -> UnsealedState:
-        """The unsealed state. Raises ApiError 503 on a sealed server, and on one that has been removed from its cluster."""
+        """Return the unsealed state. Raises ApiError 503 if the server is sealed or has been removed from its cluster.
+        """
         if self._removed:
             raise removed()
         if self._unsealed_state is None:
@@ -38,12 +40,14 @@ class ServingState:
 
     @property
     def unsealed_state(self) -> UnsealedState | None:
-        """The unsealed state, None while there is none."""
+        """Return the unsealed state, or None while the server is sealed."""
         return self._unsealed_state
 
     async def ready(self) -> UnsealedState:
-        """The unsealed state, good enough to look tokens up in, whether this server leads or not. Raises as `unsealed`, and
-        Unavailable."""
+        """Return the unsealed state once it is loaded far enough to look up tokens, on a leader or a standby.
+
+        Raises Unavailable, and the same errors as `unsealed`.
+        """
         try:
             return self.serving() or await self.taking_over()
         except StandbyError:
@@ -51,9 +55,9 @@ class ServingState:
         return await self.loaded(again=False) if loader is not None and loader.empty else state
 
     async def following(self) -> UnsealedState:
-        """The unsealed state of a server that does not lead, as of everything that was acknowledged before this call.
+        """Return a standby's unsealed state once it includes every write that was acknowledged before this call.
 
-        Raises as `unsealed`, and StandbyError where only the leader can answer.
+        Raises StandbyError if the request has to go to the leader, and the same errors as `unsealed`.
         """
         ha = self.ha
         if ha is None or not self.storage.steady or ha.revision is None:
@@ -62,7 +66,7 @@ class ServingState:
             behind = await ha.standby_read_barrier()
         except StorageError:
             raise StandbyError from None
-        if behind > _BEHIND:  # tokens and secrets that have ended would be good here for a while
+        if behind > _BEHIND:  # With a slow clock, this server would accept expired tokens and return expired secrets.
             raise StandbyError
         for _ in range(_ATTEMPTS):
             state, loader = self.unsealed(), self._loader
@@ -73,18 +77,18 @@ class ServingState:
         raise StandbyError
 
     async def state_warnings(self) -> list[str]:
-        """What an administrator has to know of the state: its policies that cannot be read. Empty while sealed."""
+        """Return a warning for each stored policy that is unreadable. The list is empty while the server is sealed."""
         try:
             if self._loader is not None:
-                await self._loader.wait(TAKEOVER)  # a restore may just have replaced it
+                await self._loader.wait(TAKEOVER)  # A restore may just have replaced the state.
             return await self._unsealed_state.policies.unreadable() if self._unsealed_state is not None else []
-        except (BarrierError, StorageError):  # sealed meanwhile, or nobody can tell
+        except (BarrierError, StorageError):  # The server was sealed meanwhile, or the storage cannot be read.
             return []
 
     def serving(self) -> UnsealedState | None:
-        """The unsealed state of the server that leads; None while it is being loaded: await `taking_over` then.
+        """Return the leader's unsealed state, or None while it is loading. In that case, await `taking_over`.
 
-        Raises as `unsealed`, and StandbyError when another server leads.
+        Raises StandbyError if this server is not the leader, and the same errors as `unsealed`.
         """
         if self._removed:
             raise removed()
@@ -95,37 +99,42 @@ class ServingState:
         return self._unsealed_state if self._loader.current() else None
 
     async def taking_over(self) -> UnsealedState:
-        """Wait a bounded time until what is stored has been loaded. Raises as `serving`."""
+        """Wait until a new leader has loaded the stored state, and return it.
+
+        Raises ApiError 503 on timeout, and the same errors as `serving`.
+        """
         loop = asyncio.get_running_loop()
         end = loop.time() + TAKEOVER
         while (left := end - loop.time()) > 0 and self._loader is not None and await self._loader.wait(left):
             if (state := self.serving()) is not None:
                 return state
-        self.serving()  # it may be sealed, or a standby, by now
+        self.serving()  # Raises if the server has been sealed or has lost leadership by now.
         raise ApiError(503, "the active node is still loading the stored state; try again in a moment")
 
     def active_since(self) -> float | None:
-        """Unix seconds since when this server leads with everything loaded; None elsewhere."""
+        """Return the Unix time at which this server became the active node, or None if it is not active."""
         return self._loader.active_since if self._loader is not None else None
 
     def sealed(self) -> bool:
-        """Whether there are no keys."""
+        """Return whether the server is sealed."""
         return self._unsealed_state is None
 
     def is_active(self) -> bool:
-        """Whether this server is the one that answers for the cluster."""
+        """Return whether this server is the active node: unsealed, a member, and the leader."""
         if self._unsealed_state is None or self._removed:
             return False
         return self.ha is None or self.ha.is_leader()
 
     def removed(self) -> bool:
-        """Whether this server has been removed from its cluster."""
+        """Return whether this server has been removed from its cluster."""
         return self._removed
 
     async def loaded(self, *, again: bool) -> UnsealedState:
-        """The unsealed state with everything loaded that is stored here, whether this server leads or not; `again`: afresh.
+        """Wait until the locally stored state is loaded, on a leader or a standby, and return it.
 
-        Raises Unavailable when the storage does not answer in time, and ApiError 503 when the server is sealed meanwhile.
+        `again` forces a reload.
+
+        Raises Unavailable if the storage does not respond in time, and ApiError 503 if the server is sealed meanwhile.
         """
         state, loader = self.unsealed(), self._loader
         if loader is not None:

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Everything that exists only while the node is unsealed. Dropping it is what sealing means."""
+"""The state that exists only while the server is unsealed. Sealing the server discards it."""
 
 from __future__ import annotations
 
@@ -65,33 +65,36 @@ from holdfast.storage.types import (
 )
 
 CLUSTER_INFO_KEY = "core/cluster/local/info"
-_AGAIN = 10.0  # seconds until background work that the storage has refused is tried again
-_TEND = 300.0  # seconds between two rounds of what mounts do in the background
+_AGAIN = 10.0  # Seconds before a background task is retried after a storage error.
+_TEND = 300.0  # Seconds between runs of the mounts' periodic work.
 
 
 @dataclass(frozen=True, slots=True)
 class CachedState:
-    """What is kept in memory of the stored state: read by `UnsealedState.read`, used from `UnsealedState.adopt` on."""
+    """The part of the stored state that is cached in memory.
 
-    keyring: Keyring | None = field(repr=False)  # None from `adopt` on: the barrier has it
+    `UnsealedState.read` builds it, and `UnsealedState.adopt` applies it.
+    """
+
+    keyring: Keyring | None = field(repr=False)  # None after `adopt`, which hands it to the barrier.
     keyring_version: Version
-    before: Version  # of the keyring that was open when the reading began
-    changes: int  # of the mount table then
+    before: Version  # The version of the keyring that was open when the read began.
+    changes: int  # The mount table's change count when the read began.
     salt: Key | None = field(repr=False)
-    unseal_key: Key | None = field(repr=False)  # None under auto-unseal, and from `adopt` on
+    unseal_key: Key | None = field(repr=False)  # None with auto-unseal, and after `adopt`.
     mounts: list[MountEntry]
     auth: list[MountEntry]
     name: str
     cluster_id: str
-    ca: ClusterCa | None  # the stored one
+    ca: ClusterCa | None  # The CA in storage.
     ca_version: Version
     autopilot: AutopilotConfig
 
 
 class UnsealedState:
-    """The open barrier and what is built on it. `used` is the seal that it was unsealed with.
+    """The open barrier and the components built on it. `used` is the seal with which the server was unsealed.
 
-    It starts empty: `adopt` gives it what `read` has found, and nothing is served before (core/lifecycle/loader.py).
+    It starts empty. No request is served until the result of `read` is passed to `adopt` (core/lifecycle/loader.py).
     """
 
     def __init__(
@@ -111,14 +114,17 @@ class UnsealedState:
         ha: HighAvailability | None = None,
         migrate: bool = False,
     ) -> None:
-        """`api_addr`: what a leader says of itself in the storage, where that is shared by several servers. `migrate`: operators
-        have agreed to another kind of seal."""
+        """Create the components, without reading the storage.
+
+        - `api_addr`: the address that this server publishes in shared storage when it becomes leader, or "".
+        - `migrate`: whether operators have authorised a seal migration.
+        """
         self._storage = storage
         self._cluster = cluster
         self._used: Seal | None = used
-        self._followed = ABSENT  # the version of the keyring when `_used` was last brought up to date
+        self._followed = ABSENT  # The keyring's version when `_used` was last refreshed.
         self._seals = seals
-        self._keyring: Keyring | None = keyring  # while the barrier is closed: it leads to the one that is stored
+        self._keyring: Keyring | None = keyring  # Held only while the barrier is closed, to open the stored keyring.
         self._logger = logger
         self._api_addr = api_addr
         self.ca: ClusterCa | None = None
@@ -149,7 +155,7 @@ class UnsealedState:
             )
 
     async def _retire(self, entry: MountEntry) -> None:
-        """What a mount has left elsewhere: tokens of logins and of wrapped answers, and lockouts."""
+        """Revoke the login and wrapping tokens that a disabled mount issued, and delete its lockouts."""
         await self.tokens.revocations.revoke_issued_by(entry.prefix, entry.accessor)
         await self.logins.locked.retire(entry)
 
@@ -157,7 +163,7 @@ class UnsealedState:
         return TokenPaths(view, limits, self.tokens, self.policies.get, self.logins.renewal)
 
     async def _tend(self) -> None:
-        await asyncio.sleep(_AGAIN)  # a new leader has more urgent things to do
+        await asyncio.sleep(_AGAIN)  # Let a new leader do its more urgent work first.
         while True:
             await self.mounts.periodic()
             await self.logins.periodic()
@@ -165,17 +171,20 @@ class UnsealedState:
             await asyncio.sleep(_TEND)
 
     async def _unmount(self) -> None:
-        """What an interrupted unmount has left."""
+        """Complete interrupted unmounts after a delay."""
         await asyncio.sleep(_AGAIN)
         await self.mounts.finish()
 
     async def seal_config(self) -> SealConfig | None:
-        """The stored seal configuration."""
+        """Return the stored seal configuration, or None."""
         item = await self._storage.get(SEAL_CONFIG_KEY)
         return None if item is None else SealConfig.from_bytes(item.value)
 
     async def seal(self) -> Seal:
-        """The cluster's current seal, which may be another one than at our unseal. Raises SealError when it cannot be used here."""
+        """Return the cluster's current seal, which may have changed since the unseal.
+
+        Raises SealError if this server cannot use it.
+        """
         used, config = self._used, await self.seal_config()
         if used is None:
             raise BarrierSealed
@@ -188,7 +197,7 @@ class UnsealedState:
         return seal
 
     async def follow(self) -> None:
-        """Take up keys that were replaced. Raises BarrierError and StorageError."""
+        """Pick up keys that were rotated or rekeyed. Raises BarrierError and StorageError."""
         await self.barrier.follow()
         if self._followed != self.barrier.opened:
             version = self.barrier.opened
@@ -213,9 +222,12 @@ class UnsealedState:
         return await follow(self._storage, known.rooted(root_key))
 
     async def read(self) -> CachedState:
-        """What is stored now, with the keyring that is stored now. Changes nothing here but the audit devices.
+        """Read the current state with the currently stored keyring.
 
-        Raises BarrierError when the keys that are known do not lead to it, ApiError 500 for an unknown form, StorageError.
+        The only side effect is that the audit table is loaded.
+
+        Raises BarrierError if the known keys cannot open the keyring, ApiError 500 for an unknown format, and
+        StorageError.
         """
         changes, before = self.mounts.changes, self.barrier.opened
         keyring, keyring_version = await self._stored_keyring()
@@ -228,7 +240,8 @@ class UnsealedState:
         about = json.loads(info.value) if info else {}
         ca = await barrier.get(RAFT_TLS_KEY)
         autopilot = autopilot_config(await barrier.get(AUTOPILOT_KEY))
-        await self.audit.load(barrier)  # last: whether this server leads is the same for it and for `adopt`
+        # Do this last, so that it and `adopt` agree on whether this server is the leader.
+        await self.audit.load(barrier)
         return CachedState(
             barrier.keyring,
             barrier.opened,
@@ -246,14 +259,15 @@ class UnsealedState:
         )
 
     async def claim(self) -> None:
-        """This server serves from now on: a database has to be its own before anything is read. Raises StorageError."""
+        """Take ownership of database storage, which a new leader must do before it reads anything. Raises StorageError.
+        """
         if not self._storage.steady:
             await self._storage.read_barrier()
 
     def adopt(self, contents: CachedState, *, went_on: bool) -> bool:
-        """Take what was read for what is so; False when it is out of date already: read again.
+        """Apply the result of `read`. Return False if it is already stale, and the caller must then read again.
 
-        `went_on`: no other server has led since the last time.
+        `went_on` is True if no other server has been the leader since the last load.
         """
         now, keyring = self.barrier.opened, contents.keyring
         if (contents.changes, contents.before) != (self.mounts.changes, now) or keyring is None:
@@ -261,7 +275,8 @@ class UnsealedState:
         self._contents, self._keyring = replace(contents, keyring=None, unseal_key=None), None
         if contents.unseal_key is not None:
             self._used = seal_of_shares(contents.unseal_key)
-        if not went_on or contents.keyring_version != now:  # else the barrier knows the uses better than the storage
+        # Otherwise the barrier's count of key uses is more accurate than the stored one.
+        if not went_on or contents.keyring_version != now:
             self.barrier.open(keyring, contents.keyring_version)
         self.policies.forget()
         self.tokens.forget(contents.salt)
@@ -271,26 +286,32 @@ class UnsealedState:
         return True
 
     def suspend(self) -> None:
-        """The state has been replaced: nothing may be read or written with the old keys any more."""
+        """Close the barrier after the stored state was replaced, so that the old keys are no longer used."""
         self.stop()
         self.data_keys.went_back()
-        with contextlib.suppress(BarrierSealed):  # it was replaced again
+        with contextlib.suppress(BarrierSealed):  # Already closed by an earlier replacement.
             self._keyring = self.barrier.keyring
         self.barrier.close()
 
     def _trusted(self, stored: ClusterCa | None) -> ClusterCa | None:
-        """A CA that the cluster trusts: after a forced restore the stored one is another cluster's."""
+        """Return the stored CA or the one in memory, whichever the cluster trusts, or None.
+
+        After a forced restore, the stored CA belongs to another cluster.
+        """
         trusted = self._cluster.ca_pem() if self._cluster is not None else ""
         known = (candidate for candidate in (stored, self.ca) if candidate is not None)
         return next((candidate for candidate in known if candidate.trusted_by(trusted)), None) if trusted else None
 
     def start(self) -> None:
-        """Begin what only the leader does: autopilot, expiry, unfinished unmounts, the CA and its rotation."""
+        """Start the leader's background tasks, such as autopilot, key and CA rotation, token expiry and unfinished
+        unmounts.
+        """
         self.stop()
         contents = self._contents
         if contents is None:
             return
-        self._spawn(self.data_keys.run)  # first: what it stores covers what the others write
+        # Start this first: it reserves the key uses that the other tasks' writes consume.
+        self._spawn(self.data_keys.run)
         if self._cluster is not None:
             self._cluster.set_autopilot(contents.autopilot)
             if self.rotation is not None:
@@ -307,11 +328,11 @@ class UnsealedState:
 
     @property
     def stored_ca(self) -> ClusterCa | None:
-        """The CA that is stored, whether this server is in a cluster that trusts it or in none."""
+        """Return the CA in storage, regardless of whether this server's cluster trusts it."""
         return self._contents.ca if self._contents is not None else None
 
     async def _check_policies(self) -> None:
-        """Have what cannot be read logged now, not when the first of its tokens is refused."""
+        """Log unreadable policies now, instead of when one of their tokens is first denied."""
         await self.policies.unreadable(pause=3.0)
 
     async def _read_ca(self) -> None:
@@ -332,10 +353,11 @@ class UnsealedState:
             while True:
                 try:
                     return await job()
-                except PreconditionFailed as error:  # somebody else has done it
+                except PreconditionFailed as error:  # Another writer has already done the work.
                     self._logger.warning("background work stopped: %s", error)
                     return
-                except StorageError as error:  # such as a full disk; when leadership is lost, `stop` ends this
+                # For example, a full disk. If leadership is lost, `stop` cancels this task.
+                except StorageError as error:
                     if str(error) != told:
                         told = str(error)
                         self._logger.warning("background work is interrupted and tried again: %s", error)
@@ -351,7 +373,7 @@ class UnsealedState:
             self._logger.error("background work failed: %s", type(error).__name__)
 
     def stop(self) -> None:
-        """End the leader's work."""
+        """Cancel the leader's background tasks, pending logins, and any rekey or root generation in progress."""
         for attempts in (self.root_generation, self.rekey, self.recovery_rekey):
             attempts.forget()
         self.logins.stop()
@@ -360,17 +382,18 @@ class UnsealedState:
         self._tasks.clear()
 
     def close(self) -> None:
-        """Drop the keys."""
+        """Stop all tasks and drop the keys from memory."""
         self.stop()
         self.audit.close()
         self.barrier.close()
         self.policies.forget()
         self.tokens.forget()
-        self._contents = self._used = self._keyring = None  # whoever may still refer to this has no key then
+        # A remaining reference to this object must not keep any key alive.
+        self._contents = self._used = self._keyring = None
 
 
 def _ca_of(item: Item | None) -> ClusterCa | None:
-    """None where there is none, or one of another kind."""
+    """Parse the stored CA. Return None if it is missing or has an unknown format."""
     try:
         return ClusterCa.from_bytes(item.value) if item else None
     except CertificateError:

@@ -1,2 +1,2 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Turns a successful login into a token, and locks users out after failed ones."""
+"""Token issuance for successful logins, and user lockout after failed ones."""

@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Between the auth methods and the tokens: a login becomes a token, and its method is asked again at each renewal."""
+"""The link between auth methods and tokens.
+
+It issues a token for each login, and consults the auth method at each renewal.
+"""
 
 from __future__ import annotations
 
@@ -18,7 +21,7 @@ from holdfast.storage.types import Version
 
 
 class TokenIssuer:
-    """Of one unsealed server."""
+    """The issuer of login tokens on an unsealed server. It also enforces user lockout."""
 
     def __init__(self, mounts: MountTable, tokens: TokenStore, locked: LockedUsers) -> None:
         self._mounts = mounts
@@ -27,7 +30,10 @@ class TokenIssuer:
         self._checks: set[asyncio.Task[Response | None]] = set()
 
     def stop(self) -> None:
-        """This server leads no longer. Who waits for a password to be checked is passed on at once: a standby does not wait long."""
+        """Cancel pending logins and forget failed attempts, because this server is no longer the leader.
+
+        The logins raise StandbyError at once, so that they can be forwarded before a waiting standby times out.
+        """
         self.locked.forget()
         for check in self._checks:
             check.cancel()
@@ -45,10 +51,13 @@ class TokenIssuer:
             self._checks.remove(check)
 
     async def login(self, mount: Mount, method: AuthMethod, request: AuthRequest) -> Response | None:
-        """The answer of a path that needs no token, with a new one where the method has recognised somebody. Raises ApiError."""
+        """Handle an unauthenticated request to an auth method, and issue a token if the login succeeds.
+
+        Raises ApiError.
+        """
         alias = (claimed := method.alias(request)) and identifier(claimed)
         await self._check(mount, alias)
-        # Once more afterwards: of passwords that are tried all at once, no more are judged than of those that come one by one.
+        # Check the lockout again afterwards, so that parallel guesses get no more attempts than sequential ones.
         try:
             answer = await self._checked(method, request)
         except WrongCredentials:
@@ -67,7 +76,7 @@ class TokenIssuer:
         below = mount.entry.data
 
         async def commit(expected: Mapping[str, Version], puts: Mapping[str, bytes], deletes: Collection[str]) -> None:
-            if request.gone():  # It may have waited for other uses of its secret id.
+            if request.gone():  # The login may have been queued behind other uses of its secret ID.
                 raise client_gone()
             conditions = {below + key: version for key, version in expected.items()}
             values = {below + key: value for key, value in puts.items()}
@@ -85,12 +94,15 @@ class TokenIssuer:
             raise denied()
 
     async def periodic(self) -> None:
-        """Background work: remove lockouts that are over."""
+        """Delete the expired lockouts of all auth methods."""
         for mount in list(self._mounts.auth.values()):
             await self.locked.tidy(mount.entry)
 
     async def renewal(self, token: TokenEntry) -> tuple[TtlLimits, TokenLifetime]:
-        """What the mount that has issued `token` allows it now. Raises ApiError 400 when it is not to be renewed."""
+        """Return the current TTL limits and token lifetime from the auth method that issued `token`.
+
+        Raises ApiError 400 if the token may not be renewed.
+        """
         mount = self._mounts.match_auth(token.path)
         if mount is None or not isinstance(mount.engine, AuthMethod) or not token.issued_by(mount.entry.accessor):
             raise ApiError(400, "the auth method of this token has been disabled; log in again")
@@ -98,7 +110,10 @@ class TokenIssuer:
 
 
 def _token_for(who: Authentication, mount: Mount, path: str) -> tuple[TokenEntry, list[str]]:
-    """The entry of a token without a parent, and what was shortened. Raises ApiError 400."""
+    """Return the entry of the orphan token for a login, and warnings about capped TTLs.
+
+    Raises ApiError 400 for forbidden policies.
+    """
     names = {name.strip().lower() for name in who.policies if name.strip()}
     if "root" in names:
         raise ApiError(400, "auth methods cannot create root tokens")

@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Who is locked out. As in OpenBao the leader counts failures in its memory, and stores a lockout: that outlasts it.
+"""User lockout after repeated failed logins.
 
-The key is core/login/lockedUsers/<accessor of the mount>/<alias>, the value the Unix time of the last failure.
+As in OpenBao, the leader counts failures in memory, and stores each lockout so that it survives a leader change. The
+key is core/login/lockedUsers/<mount accessor>/<alias>, and the value is the Unix time of the last failure.
 """
 
 from __future__ import annotations
@@ -22,34 +23,37 @@ from holdfast.storage.space_freeing import makes_room
 from holdfast.storage.types import ABSENT, PreconditionFailed
 
 PREFIX = "core/login/lockedUsers/"
-_LONGEST = 256  # characters of an alias in a key
+_LONGEST = 256  # Maximum characters of an alias in a storage key.
 _LOGGER = logging.getLogger("holdfast.core")
 
 
 class LockedUsers:
-    """Of one unsealed server. Only who exists is counted, so strangers cannot fill the memory."""
+    """The failed logins and lockouts on an unsealed server.
+
+    Only failures of existing users are counted, so unauthenticated clients cannot exhaust the memory.
+    """
 
     def __init__(self, barrier: Barrier, lockouts: LockoutConfig) -> None:
         self._barrier = barrier
         self._lockouts = lockouts
-        self._failures: dict[str, dict[str, FailedLogins]] = {}  # by accessor and alias
+        self._failures: dict[str, dict[str, FailedLogins]] = {}  # Keyed by mount accessor, then by alias.
 
     def forget(self) -> None:
-        """Another server leads, or the state is another one."""
+        """Clear the failure counts. Call this when leadership is lost or the state is replaced."""
         self._failures.clear()
 
     def _rule(self, entry: MountEntry) -> LockoutRule:
         return self._lockouts.rule(entry.type, entry.config)
 
     async def locked(self, entry: MountEntry, alias: str) -> bool:
-        """Whether `alias` is kept out now. Nothing suspends between the look at the count and the answer."""
+        """Return whether `alias` is locked out now. There is no await between reading the count and returning."""
         rule = self._rule(entry)
         item = await self._barrier.get(_key(entry.accessor, alias))
         stored = FailedLogins() if item is None else FailedLogins(rule.lockout_threshold, _time_of(item.value))
         return rule.locks(self._failures.get(entry.accessor, {}).get(alias, stored), time.time())
 
     async def failed(self, entry: MountEntry, alias: str) -> None:
-        """Count a failure, at once; store the lockout that follows from it."""
+        """Count a failed login before the first await, and store a lockout if the threshold is reached."""
         rule, now = self._rule(entry), time.time()
         if rule.disable_lockout:
             return
@@ -63,12 +67,12 @@ class LockedUsers:
             await self._barrier.transaction({}, {_key(entry.accessor, alias): b"G" + gzip.compress(b"%d\n" % now)})
 
     def succeeded(self, entry: MountEntry, alias: str) -> None:
-        """The count begins anew."""
+        """Reset the failure count of `alias` after a successful login."""
         self._failures.get(entry.accessor, {}).pop(alias, None)
 
     @makes_room
     async def unlock(self, accessor: str, alias: str) -> None:
-        """End a lockout, and forget the failures."""
+        """Remove a user's lockout and reset the failure count."""
         if await self._barrier.version(_key(accessor, alias)) != ABSENT:
             await self._barrier.transaction({}, {}, (_key(accessor, alias),))
         self._failures.get(accessor, {}).pop(alias, None)
@@ -82,28 +86,31 @@ class LockedUsers:
                     yield key[start:]
 
     async def of(self, entry: MountEntry) -> list[str]:
-        """Who is kept out of a mount now."""
+        """Return the aliases that are currently locked out of a mount."""
         return [alias async for alias in self._stored(entry.accessor) if await self.locked(entry, alias)]
 
     @makes_room
     async def tidy(self, entry: MountEntry) -> None:
-        """Remove the lockouts of a mount that are over."""
+        """Delete the expired lockouts of a mount."""
         async for alias in self._stored(entry.accessor):
             key = _key(entry.accessor, alias)
             version = await self._barrier.version(key)
             if not await self.locked(entry, alias):
-                with contextlib.suppress(PreconditionFailed):  # there is a new one
+                with contextlib.suppress(PreconditionFailed):  # The user has just been locked out again.
                     await self._barrier.transaction({key: version}, {}, (key,))
 
     async def retire(self, entry: MountEntry) -> None:
-        """The mount is gone."""
+        """Delete all lockouts and failure counts of a disabled mount."""
         self._failures.pop(entry.accessor, None)
         for batch in batches([_key(entry.accessor, alias) async for alias in self._stored(entry.accessor)]):
             await self._barrier.transaction({}, {}, batch)
 
 
 def identifier(alias: str) -> str:
-    """What somebody is listed and unlocked by: the alias itself, or its hash where that can be no key, or no part of a path."""
+    """Return the name under which a user is listed and unlocked.
+
+    This is the alias, or its SHA-256 hash if the alias is not usable in a storage key or a request path.
+    """
     fits = len(alias) <= _LONGEST and alias.isprintable() and not {"", ".", ".."} & set(alias.split("/"))
     return alias if fits else hashlib.sha256(alias.encode()).hexdigest()
 

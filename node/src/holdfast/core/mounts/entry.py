@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What is stored of a mount: one barrier entry each, as OpenBao keeps it (reference/formats.md: Barrier)."""
+"""The stored form of mounts: one barrier entry for each, as in OpenBao (reference/formats.md: Barrier)."""
 
 from __future__ import annotations
 
@@ -22,15 +22,18 @@ MOUNT_PREFIX = "core/mounts/"
 LOCAL_PREFIX = "core/local-mounts/"
 AUTH_PREFIX = "core/auth/"
 DATA_PREFIX, AUTH_DATA_PREFIX = "logical/", "auth/"
-UNMOUNTED_PREFIX = "core/unmounted/"  # <uuid>: our own unmount has begun to delete the data of this mount
-TABLES = ("core/mounts", "core/local-mounts", "core/auth")  # whole tables: the layout of Vault and older OpenBao
+# Followed by a mount's UUID. Marks a disabled mount whose data is still being deleted.
+UNMOUNTED_PREFIX = "core/unmounted/"
+# Keys that hold a whole table in one value, as Vault and older versions of OpenBao store it.
+TABLES = ("core/mounts", "core/local-mounts", "core/auth")
 PROTECTED_AUTH = ("token/",)
 AUTH_PATH = "auth/"
-BUILT_IN = ("cubbyhole", "identity", "system", "token")  # types of the mounts that are there from the start
+BUILT_IN = ("cubbyhole", "identity", "system", "token")  # Types of the mounts that every cluster starts with.
 PROTECTED = ("audit/", "auth/", "sys/", "cubbyhole/", "identity/")
 _PATH = re.compile(r"[^\s/][^/\x00-\x1f\x7f]*(?:/[^/\x00-\x1f\x7f]+)*/")
 _VERSION = "v0+builtin.holdfast"
-_TOKEN_TYPES = ("default", "service", "batch", "default-service", "default-batch")  # by the numbers that OpenBao stores
+# Indexed by the number that OpenBao stores.
+_TOKEN_TYPES = ("default", "service", "batch", "default-service", "default-batch")
 _STORED = frozenset(
     (
         "table",
@@ -45,12 +48,15 @@ _STORED = frozenset(
         "seal_wrap",
         "namespace_id",
     )
-)  # fields of an entry
+)  # The known fields of a stored entry.
 
 
 @dataclass(slots=True)
 class MountEntry:
-    """A mount. `path` ends in "/"; `config` holds ttls in whole seconds and texts as the API shows them."""
+    """The settings of one mount.
+
+    `path` ends in "/". `config` holds TTLs in whole seconds, and strings as the API shows them.
+    """
 
     path: str
     type: str
@@ -62,37 +68,38 @@ class MountEntry:
     local: bool = False
     seal_wrap: bool = False
     table: str = "mounts"
-    more: dict[str, Any] = field(default_factory=dict, repr=False)  # what a later version has stored beside; it is kept
+    # Unknown fields written by a later version. They are preserved.
+    more: dict[str, Any] = field(default_factory=dict, repr=False)
 
     def __post_init__(self) -> None:
         self.accessor = self.accessor or f"{'auth_' if self.table == 'auth' else ''}{self.type}_{secrets.token_hex(4)}"
 
     @property
     def key(self) -> str:
-        """Where the entry is stored."""
+        """Return the storage key of this entry."""
         if self.table == "auth":
             return AUTH_PREFIX + self.uuid
         return (LOCAL_PREFIX if self.local and self.path == "cubbyhole/" else MOUNT_PREFIX) + self.uuid
 
     @property
     def prefix(self) -> str:
-        """What the paths of its requests begin with."""
+        """Return the prefix of the request paths that this mount serves."""
         return AUTH_PATH + self.path if self.table == "auth" else self.path
 
     @property
     def data(self) -> str:
-        """Where its data are: what the keys begin with."""
+        """Return the prefix of the storage keys that hold this mount's data."""
         return f"{AUTH_DATA_PREFIX if self.table == 'auth' else DATA_PREFIX}{self.uuid}/"
 
     def to_bytes(self) -> bytes:
-        """The stored form; field names are OpenBao's, its durations nanoseconds."""
+        """Serialise the entry in OpenBao's storage format, which has durations in nanoseconds."""
         config = dict(self.config)
         for name in ("default_lease_ttl", "max_lease_ttl"):
             if config.get(name):
                 config[name] = int(config[name]) * 10**9
         if (
             "token_type" in config and self.type != "token"
-        ):  # that one has the text, which earlier versions show as it is
+        ):  # The token mount stores the name instead, because earlier versions display the stored value as it is.
             config["token_type"] = _TOKEN_TYPES.index(config["token_type"])
         return json.dumps(
             {
@@ -113,7 +120,7 @@ class MountEntry:
 
     @classmethod
     def from_bytes(cls, value: bytes) -> MountEntry:
-        """The inverse of `to_bytes`. Raises ApiError 500 for a form that we do not know."""
+        """Parse an entry that `to_bytes` has serialised. Raises ApiError 500 for an unknown format."""
         try:
             return cls.from_dict(json.loads(value))
         except ValueError:
@@ -121,7 +128,7 @@ class MountEntry:
 
     @classmethod
     def from_dict(cls, stored: dict[str, Any]) -> MountEntry:
-        """An entry from its stored JSON object. Raises ApiError 500 for a form that we do not know."""
+        """Build an entry from its stored JSON object. Raises ApiError 500 for an unknown format."""
         try:
             config = dict(stored.get("config") or {})
             for name in ("default_lease_ttl", "max_lease_ttl"):
@@ -146,7 +153,7 @@ class MountEntry:
             raise ApiError(500, "a mount table entry has an unknown form") from None
 
     def info(self) -> dict[str, Any]:
-        """The entry as sys/mounts and sys/auth show it."""
+        """Return the entry as sys/mounts and sys/auth show it."""
         config = {"default_lease_ttl": 0, "force_no_cache": False, "max_lease_ttl": 0, **self.config}
         if lockout.TUNED in config:
             config[lockout.TUNED] = lockout.shown(config[lockout.TUNED] or {})
@@ -168,7 +175,7 @@ class MountEntry:
 
 
 def built_in(*, dev: bool = False) -> list[MountEntry]:
-    """The mounts of a new cluster; `secret/` (kv 2) only for development servers."""
+    """Return the mounts of a new cluster. A development server also gets KV version 2 at `secret/`."""
     entries = [
         MountEntry("cubbyhole/", "cubbyhole", "per-token private secret storage", local=True),
         MountEntry(
@@ -191,14 +198,14 @@ def built_in(*, dev: bool = False) -> list[MountEntry]:
 
 
 def initial(*, dev: bool = False) -> dict[str, bytes]:
-    """What init stores."""
+    """Return the storage entries that init writes for the built-in mounts."""
     return {entry.key: entry.to_bytes() for entry in built_in(dev=dev)}
 
 
 async def read_tables(barrier: Barrier) -> tuple[list[MountEntry], list[MountEntry]]:
-    """The stored entries of mounts and of auth methods, in either layout; where a whole table is stored, it stands.
+    """Read the stored entries, and return those of the secrets engines and those of the auth methods.
 
-    Raises ApiError 500 for a form that we do not know.
+    A table stored as a single value takes precedence over per-mount entries. Raises ApiError 500 for an unknown format.
     """
     return (
         await _entries(barrier, TABLES[:2], (MOUNT_PREFIX, LOCAL_PREFIX)),
@@ -222,12 +229,15 @@ async def _entries(barrier: Barrier, tables: Iterable[str], prefixes: Iterable[s
 
 
 def whole_table(key: str, item: Item | None) -> list[dict[str, Any]] | None:
-    """The entries of a whole table, None when there is none at `key`. Raises ApiError 500 for an unknown form."""
+    """Return the entries of a table stored as a single value, or None if `item` is None.
+
+    Raises ApiError 500 for an unknown format.
+    """
     if item is None:
         return None
     value = item.value
     try:
-        if value[:1] == b"G":  # the mark of a compressed value; a gzip stream follows
+        if value[:1] == b"G":  # "G" marks a compressed value, and a gzip stream follows.
             value = zlib.decompress(value[1:], 31)
         return list(json.loads(value)["entries"] or ())
     except (ValueError, LookupError, TypeError, zlib.error):
@@ -235,7 +245,7 @@ def whole_table(key: str, item: Item | None) -> list[dict[str, Any]] | None:
 
 
 def check_path(entry: MountEntry) -> None:
-    """Raises ApiError 400 when a mount cannot be where `entry` says."""
+    """Raise ApiError 400 if the path of `entry` is reserved or invalid."""
     path, protected = entry.path, PROTECTED_AUTH if entry.table == "auth" else PROTECTED
     if any(path == name or path.startswith(name) for name in protected):
         raise ApiError(400, f'cannot mount "{path}"')

@@ -1,15 +1,16 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Writes that engines are working on, so that what is taken away from below them leaves nothing behind."""
+"""Tracking of writes in progress, so that deleting a mount or a cubbyhole can wait for them and leave no data behind.
+"""
 
 from __future__ import annotations
 
 import asyncio
 
-_LATEST = 10_000  # owners that are remembered after their write
+_LATEST = 10_000  # Number of recent writers to remember.
 
 
 class InflightWrites:
-    """By owner: the UUID of a mount, or the id of a token's cubbyhole."""
+    """Counts of the writes in progress for each owner. An owner is a mount's UUID or the ID of a token's cubbyhole."""
 
     def __init__(self) -> None:
         self._counts: dict[str, int] = {}
@@ -17,15 +18,15 @@ class InflightWrites:
         self._latest: dict[str, None] = {}
 
     def begin(self, owner: str) -> None:
-        """A write begins; `end` has to follow, whatever becomes of it."""
+        """Register the start of a write. The caller must call `end` afterwards, even if the write fails."""
         self._counts[owner] = self._counts.get(owner, 0) + 1
-        self._latest.pop(owner, None)  # it comes to the end
+        self._latest.pop(owner, None)  # Move the owner to the most recent position.
         self._latest[owner] = None
         if len(self._latest) > _LATEST:
             del self._latest[next(iter(self._latest))]
 
     def end(self, owner: str) -> None:
-        """It is over."""
+        """Register the end of a write."""
         if self._counts[owner] == 1:
             del self._counts[owner]
             self._ended.set()
@@ -33,11 +34,11 @@ class InflightWrites:
             self._counts[owner] -= 1
 
     async def over(self, owner: str) -> None:
-        """Wait for those that have begun."""
+        """Wait until `owner` has no write in progress."""
         while owner in self._counts:
             self._ended.clear()
             await self._ended.wait()
 
     def wrote(self, owner: str) -> bool:
-        """Whether the owner has written anything lately."""
+        """Return whether `owner` is writing now or has written recently."""
         return owner in self._latest or owner in self._counts

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The mount table in memory: what runs on each mount, and how mounts come and go (reference/api.md: Mounts)."""
+"""The in-memory mount table, and the enabling, tuning and disabling of mounts (reference/api.md: Mounts)."""
 
 from __future__ import annotations
 
@@ -37,9 +37,11 @@ from holdfast.storage.types import ABSENT, NotLeader, PreconditionFailed, Storag
 
 @dataclass(slots=True)
 class Mount:
-    """An entry and what runs on it: None for `sys/` and for types that we do not have.
+    """A mount entry together with its running backend.
 
-    `start`: the length of its prefix. `limits`: its lease times, or the server's where it has none.
+    - `start`: the length of the mount's path prefix.
+    - `limits`: the mount's lease TTLs, which default to the server's.
+    - `engine`: the backend, or None for `sys/` and for unsupported types.
     """
 
     entry: MountEntry
@@ -49,16 +51,16 @@ class Mount:
 
 
 class Table(dict[str, Mount]):
-    """Mounts by path, which ends in "/". They never nest."""
+    """A mapping from mount paths to mounts. Each path ends in "/", and mounts are never nested."""
 
-    longest = 0  # characters of a path; only this much of a request's path is looked at
+    longest = 0  # Length of the longest mount path. Lookups examine only this much of a request path.
 
     def __setitem__(self, path: str, mount: Mount) -> None:
         super().__setitem__(path, mount)
         self.longest = max(self.longest, len(path))
 
     def holding(self, path: str, start: int = 0) -> Mount | None:
-        """The mount that `path` lies in, from the character `start` on."""
+        """Return the mount that contains `path[start:]`, or None."""
         end = start + self.longest
         position = path.find("/", start, end)
         while position >= 0:
@@ -70,9 +72,10 @@ class Table(dict[str, Mount]):
 
 
 class MountTable:
-    """All mounts by path, in memory. Give it what is stored before use; writes go through the leader's barrier.
+    """The in-memory table of all secrets engines and auth methods. Call `adopt` before use.
 
-    `changes` counts what this process has stored in the table: what was read before a change is out of date.
+    Writes go through the leader's barrier. `changes` counts this process's writes to the table, so that a reader can
+    detect that its copy is stale.
     """
 
     def __init__(
@@ -83,9 +86,11 @@ class MountTable:
         interrupted: Callable[[], None],
         tokens: Callable[[View, TtlLimits], BackendType],
     ) -> None:
-        """`retire(entry)` ends what an unmounted entry has left elsewhere: its tokens.
+        """Create an empty table.
 
-        `interrupted()`: an unmount did not come to its end, so `finish` has to be run. `tokens` opens `auth/token/`.
+        - `retire(entry)` cleans up what a disabled mount has left elsewhere, such as its tokens.
+        - `interrupted()` is called when an unmount is interrupted. `finish` must be run later.
+        - `tokens` creates the backend for `auth/token/`.
         """
         self._interrupted = interrupted
         self.limits = limits
@@ -97,10 +102,11 @@ class MountTable:
         self.auth = Table()
         self.changes = 0
         self.running = InflightWrites()
-        self._keys: dict[str, str | None] = {}  # where the entry with an accessor is stored; None: it is gone
+        # Maps an accessor to the storage key of its entry, or to None if the mount is gone.
+        self._keys: dict[str, str | None] = {}
 
     def adopt(self, mounts: Iterable[MountEntry], auth: Iterable[MountEntry]) -> None:
-        """Take what `read_tables` has found."""
+        """Replace the table with the entries that `read_tables` returned."""
         self.mounts, self.auth = self._run_all(mounts), self._run_all(auth)
         self._keys = {}
 
@@ -122,7 +128,10 @@ class MountTable:
         return table
 
     async def convert(self) -> None:
-        """Store what whole tables hold as one entry per mount, as OpenBao does at its first start. Nothing is lost."""
+        """Convert tables stored as a single value to one storage entry per mount, as OpenBao does.
+
+        All fields are preserved.
+        """
         puts: dict[str, bytes] = {}
         present: dict[str, Version] = {}
         for key in TABLES:
@@ -145,7 +154,7 @@ class MountTable:
         return mount
 
     def renew_leases(self) -> None:
-        """The limits have changed."""
+        """Recompute the lease TTLs of all mounts after the server's limits have changed."""
         for mount in self.all():
             self._lease(mount)
 
@@ -154,11 +163,13 @@ class MountTable:
         mount.limits.longest = mount.entry.config.get("max_lease_ttl") or self.limits.longest
 
     def all(self) -> list[Mount]:
-        """The mounts of both tables."""
+        """Return all secrets engine and auth method mounts."""
         return [*self.mounts.values(), *self.auth.values()]
 
     def now(self, entry: MountEntry) -> Mount | None:
-        """What runs on this mount now; None when it is gone, whatever else is at its path."""
+        """Return the current mount for `entry`, or None if it has been disabled, even if another mount now has its
+        path.
+        """
         mount = self._table_of(entry).get(entry.path)
         return mount if mount is not None and mount.entry.uuid == entry.uuid else None
 
@@ -166,22 +177,23 @@ class MountTable:
         return self.auth if entry.table == "auth" else self.mounts
 
     def match(self, path: str) -> Mount | None:
-        """The mount that `path` lies in."""
+        """Return the secrets engine mount that contains `path`, or None."""
         return self.mounts.holding(path)
 
     def match_auth(self, path: str) -> Mount | None:
-        """The auth method that `path` lies in, which begins with "auth/"."""
+        """Return the auth method mount that contains `path`, or None. `path` must begin with "auth/"."""
         return self.auth.holding(path, len(AUTH_PATH))
 
     def locate(self, path: str) -> tuple[Mount | None, MountRoute | None, Mapping[str, str]]:
-        """The mount of either table that `path` lies in, its row there, and what the parameters of that stand for."""
+        """Return the mount that contains `path`, the matching route in its backend, and that route's path parameters.
+        """
         mount = self.match_auth(path) if path[:5] == AUTH_PATH else self.mounts.holding(path)
         if mount is None or mount.engine is None:
             return mount, None, NO_PARAMS
         return mount, *mount.engine.routes.find(path[mount.start :])
 
     async def periodic(self) -> None:
-        """Have every mount do its background work, one after the other. Raises StorageError."""
+        """Run the periodic work of each mount in turn. Raises StorageError."""
         for known in self.all():
             await asyncio.sleep(0)
             if (mount := self.now(known.entry)) is not None and mount.engine is not None:
@@ -192,19 +204,22 @@ class MountTable:
                     self.running.end(mount.entry.uuid)
 
     def cubbyhole(self, owner: str) -> str:
-        """Return the prefix of the keys in a token's cubbyhole. Nothing is stored there if the state lacks that mount."""
+        """Return the storage prefix of a token's cubbyhole.
+
+        If the cubbyhole mount is missing, the prefix is an unused one.
+        """
         mount = self.mounts.get("cubbyhole/")
         return f"{mount.entry.data if mount is not None else DATA_PREFIX + 'cubbyhole/'}{owner}/"
 
     async def wrote_lately(self, owner: str) -> bool:
-        """Wait for the writes to a cubbyhole that are under way. Return whether there were any lately."""
+        """Wait for the writes in progress to a cubbyhole, and return whether it was written recently."""
         if not self.running.wrote(owner):
             return False
         await self.running.over(owner)
         return True
 
     async def enable(self, entry: MountEntry) -> None:
-        """Add a mount. Raises ApiError 400 when the path is not possible or taken."""
+        """Add a mount. Raises ApiError 400 if the path is invalid or already in use."""
         check_path(entry)
         async with self._lock:
             await self.convert()
@@ -219,9 +234,9 @@ class MountTable:
                 self._table_of(entry)[entry.path] = self._run(entry)
 
     async def change(self, before: MountEntry, change: Callable[[MountEntry], MountEntry]) -> None:
-        """Store what `change` makes of the entry of a mount, which was `before` or has been changed since by others.
+        """Apply `change` to the current entry of the mount that `before` identifies, and store the result.
 
-        Raises what `change` raises, and ApiError 409 when there is another mount, or none, at this path by now.
+        Raises ApiError 409 if that mount has been disabled or replaced in the meantime. Errors from `change` propagate.
         """
         async with self._lock:
             await self.convert()
@@ -237,7 +252,10 @@ class MountTable:
 
     @makes_room
     async def disable(self, path: str, *, auth: bool = False) -> None:
-        """Remove a mount, or an auth method, and then its data; absent is fine. Raises ApiError 400 for the built-in ones."""
+        """Disable a secrets engine or auth method, if it exists, and delete its data.
+
+        Raises ApiError 400 for built-in mounts.
+        """
         if path in (PROTECTED_AUTH if auth else PROTECTED):
             raise ApiError(400, f'cannot unmount "{path}"')
         async with self._lock:
@@ -251,17 +269,21 @@ class MountTable:
                 if await self._stands(mark, version):
                     self._table_of(entry).pop(path, None)
         try:
-            # Also what an earlier request has begun: nobody hears that a mount is gone while its tokens work.
+            # Also finish earlier unmounts of this path. Success must not be reported while the mount's tokens still
+            # work.
             for mount_uuid in await self._barrier.list(UNMOUNTED_PREFIX):
                 await self._purge(mount_uuid, (AUTH_PATH if auth else "") + path)
-        except NotLeader:  # the next one does it
+        except NotLeader:  # The next leader finishes the unmount.
             raise
-        except (asyncio.CancelledError, StorageError):  # it took too long, or the disk is full
+        except (asyncio.CancelledError, StorageError):  # The request timed out, or the disk is full.
             self._interrupted()
             raise
 
     async def _disable_duplicates(self, entry: MountEntry) -> None:
-        """Remove other stored entries for the same path, which would take its place. 0.2.0 made them on databases."""
+        """Disable other stored entries for the same path, which would otherwise take over from `entry`.
+
+        Version 0.2.0 could create such duplicates on database storage.
+        """
         if entry.table != "auth" or self._barrier.steady:
             return
         for other in (await read_tables(self._barrier))[1]:
@@ -269,9 +291,10 @@ class MountTable:
                 await self._barrier.transaction({}, {UNMOUNTED_PREFIX + other.uuid: other.to_bytes()}, (other.key,))
 
     async def _mark_format(self, entry: MountEntry) -> dict[str, Version]:
-        """Mark the state as one with auth methods, and return the precondition for storing `entry`.
+        """Store the marker that says auth methods are in use, and return the precondition for storing `entry`.
 
-        The mark needs its own transaction: of one with two keys, a database does not return the entry's version.
+        The marker needs its own transaction, because a database does not return the entry's version from a transaction
+        that writes two keys.
         """
         if entry.table != "auth":
             return {}
@@ -281,22 +304,22 @@ class MountTable:
         return {MARK: version}
 
     async def _stands(self, key: str, version: Version) -> bool:
-        """Whether what was just stored at `key` counts for the table in memory; else a restore has replaced the state.
+        """Return whether the write at `key` is still current and may be applied to the in-memory table.
 
-        Nothing suspends between the last look and the answer.
+        It is not if a restore has replaced the state. There is no await between the last check and the return.
         """
         self.changes += 1
         while True:
-            table = self.mounts  # a new one whenever the state was read again
+            table = self.mounts  # This object is replaced whenever the state is reloaded.
             stands = await self._barrier.version(key) == version
             if self.mounts is table:
                 return stands
 
     async def _purge(self, mount_uuid: str, prefix: str = "") -> None:
-        """Delete the data of an unmounted mount and then its mark; ends when the mark is another or gone.
+        """Delete the data of a disabled mount, and then its unmount marker. Stop if the marker changes or disappears.
 
-        Every batch depends on the mark: a restore in the middle may have brought the mount back.
-        `prefix`: only if the mount was there.
+        Each batch is conditional on the marker, because a concurrent restore may bring the mount back. If `prefix` is
+        given, do nothing unless the mount was at that path.
         """
         mark = UNMOUNTED_PREFIX + mount_uuid
         item = await self._barrier.get(mark)
@@ -306,7 +329,8 @@ class MountTable:
         if prefix not in ("", entry.prefix) or self.now(entry) is not None:
             return
         try:
-            await self.running.over(mount_uuid)  # requests that had found the mount; a login among them leaves a token
+            # Wait for requests already routed to the mount. A login among them may still create a token.
+            await self.running.over(mount_uuid)
             await self._retire(entry)
             async for page in self._barrier.scan(entry.data):
                 for batch in batches(page):
@@ -317,10 +341,10 @@ class MountTable:
 
     @makes_room
     async def finish(self) -> None:
-        """What a new leader does: one layout, and the end of unmounts that were interrupted.
+        """Convert the table to the current layout and complete interrupted unmounts. A new leader calls this.
 
-        Only data that `disable` has marked is deleted. What belongs to no mount that we know is kept: the state may come
-        from another version or another software.
+        Only data that `disable` has marked is deleted. Data that belongs to no known mount is kept, because it may come
+        from another version or from other software.
         """
         async with self._lock:
             await self.convert()

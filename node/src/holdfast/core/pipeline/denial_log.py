@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Log lines of what was refused for the sake of security: tokens, shares, joins. Rationed by kind, and without secrets."""
+"""Logging of rejected tokens, denied requests, wrong unseal keys and rejected joins.
+
+Each category is rate-limited separately, and no secrets are logged.
+"""
 
 from __future__ import annotations
 
@@ -23,17 +26,17 @@ _BY_PATH = {
     "sys/storage/raft/bootstrap/answer": _JOIN,
 }
 _DENIED = denied(by_policy=True).errors
-_MAX_TEXT = 300  # characters
+_MAX_TEXT = 300  # Maximum characters in a logged field.
 
 
 class DenialLog:
-    """Of one server."""
+    """A rate-limited log of the requests that one server rejected for security reasons."""
 
     def __init__(self) -> None:
         self._lines = {kind: RateLimitedLog(_LOGGER) for kind in (_TOKEN, _NO_TOKEN, _POLICY, _SHARE, _JOIN)}
 
     def note(self, request: Request, error: Exception) -> None:
-        """Log how a request ended, if it is of these kinds."""
+        """Log a failed request if it was denied with 403, or if it was a rejected unseal or join."""
         if not isinstance(error, ApiError):
             return
         kind = ""

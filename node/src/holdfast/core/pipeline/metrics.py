@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The figures of the requests that a server has answered itself. Of a request only its operation, mount and status are kept."""
+"""Metrics about the requests that this server handled itself.
+
+Only a request's operation, mount, status and duration are recorded.
+"""
 
 from __future__ import annotations
 
@@ -11,41 +14,45 @@ from holdfast.core.request import AuthRequirement, Request, ServedBy
 from holdfast.logical.response import Operation
 from holdfast.telemetry.metrics import INTERVAL, Family, Kind, Tally, add, flat, interval_at
 
-MOST_ROUTES = 5000  # pairs of operation and mount with a summary of their own
-_LONGEST = 200  # characters of a mount's path in a name
-_IDLE = 86_400.0  # seconds without a request after which such a summary goes: its mount may be gone
+MOST_ROUTES = 5000  # Maximum number of (operation, mount) pairs that get their own summary.
+_LONGEST = 200  # Maximum characters of a mount path in a metric name.
+_IDLE = 86_400.0  # Seconds without a request after which a summary is dropped, since its mount may be gone.
 _LOOKS = (Operation.READ, Operation.HEADER)
-_USUAL = (200, 204, 400, 403, 404, 500, 503)  # there from the start: Prometheus sees no increase in a new series
+# Exported from the start, because Prometheus cannot see an increase in a series that has just appeared.
+_USUAL = (200, 204, 400, 403, 404, 500, 503)
 
 
 class AuditFailures(Protocol):
-    """How many requests and answers no audit device has recorded."""
+    """Counts of the requests and responses that no audit device could record."""
 
     request_failures: int
     response_failures: int
 
 
 class RequestMetrics:
-    """Of one pipeline."""
+    """The request counters and latency summaries of one pipeline."""
 
     def __init__(self, audit: AuditFailures) -> None:
         self._audit = audit
-        self._unaudited = Tally(), Tally()  # requests, answers
+        self._unaudited = Tally(), Tally()  # For requests and for responses.
         self._requests, self._logins = Tally(), Tally()
         self._statuses = {status: Tally() for status in _USUAL}
-        self._routes: dict[str, tuple[str, Tally]] = {}  # by Prometheus's name, which several mounts may share
-        self._known: dict[tuple[Operation | None, str, str], Tally] = {}  # a short way to these
+        # Keyed by the Prometheus metric name, which several mounts may share.
+        self._routes: dict[str, tuple[str, Tally]] = {}
+        self._known: dict[tuple[Operation | None, str, str], Tally] = {}  # A lookup cache for `_routes`.
 
     def note(self, request: Request, status: int, began: float | None = None) -> None:
-        """A request has ended. `began`: its `perf_counter`, None for one that was refused before its body was read, or cut off.
+        """Record a finished request.
 
-        What a server says of itself does not count: a load balancer is told 429 by every standby, all day.
+        `began` is the `perf_counter` value at its start. It is None if the request was interrupted, or rejected before
+        its body was read. Reads of the server's own status are not counted, because standbys return 429 to every health
+        check of a load balancer.
         """
         route, mount, operation = request.route, request.mount, request.operation
         if route is not None and route.served_by is ServedBy.HERE:
             if operation in _LOOKS:
                 return
-            began = None  # init and unseal are no measure of anything
+            began = None  # The duration of init or unseal would distort the latency metrics.
         now = perf_counter()
         try:
             answers = self._statuses[status]
@@ -87,7 +94,7 @@ class RequestMetrics:
                 add((tally,), now)
 
     def figures(self, _cluster: str = "") -> Iterator[Family]:
-        """All of them, one by one: requests may come in between."""
+        """Yield the request metrics one at a time. Other requests may be handled between two of them."""
         now = perf_counter()
         self._note_audit(now)
         for name, tally in zip(("request", "response"), self._unaudited, strict=True):

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A request as its mount sees it, and as the policies judge it."""
+"""Helpers that adapt a request for the backend of its mount and for the policy check."""
 
 from __future__ import annotations
 
@@ -12,7 +12,10 @@ from holdfast.framework.routes import MountRequest, MountRoute
 
 
 def to_mount_request(request: Request, mount: Mount, client: Client | None) -> MountRequest:
-    """What the handlers of `mount` get: secret engines learn nothing of the caller but what tells one from another."""
+    """Build the request that the handlers of `mount` receive.
+
+    Auth methods get the caller's details. Secrets engines get only an opaque ID that distinguishes callers.
+    """
     operation, path, owner = request.operation, request.path[mount.start :], client.entry.cubbyhole_id if client else ""
     assert operation is not None
     if mount.entry.table != "auth":
@@ -37,7 +40,7 @@ def to_mount_request(request: Request, mount: Mount, client: Client | None) -> M
 
 
 async def existence_check(request: Request, client: Client) -> bool | None:
-    """Whether an update meets something; None where its row does not tell a creation from it."""
+    """Return whether the target of the request exists, or None if the route has no existence check."""
     mount, mount_route = request.mount, request.mount_route
     if mount is None or mount_route is None or mount_route.exists is None:
         return None
@@ -45,7 +48,10 @@ async def existence_check(request: Request, client: Client) -> bool | None:
 
 
 def normalize_for_acl(acl: Acl, path: str, mount: Mount | None, mount_route: MountRoute | None) -> tuple[Acl, str]:
-    """Rules and path without case where the mount knows none: else "role/ADMIN" would pass a rule that denies "role/admin"."""
+    """Return the ACL and the path with the route's case-insensitive segment, if any, converted to lower case.
+
+    Otherwise a request for "role/ADMIN" would bypass a rule that denies "role/admin".
+    """
     segment = mount_route.caseless_segment() if mount_route is not None else None
     if mount is None or segment is None:
         return acl, path

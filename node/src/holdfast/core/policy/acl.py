@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What a set of policies allows: OpenBao's matching and priority rules, pure (reference/api.md: Tokens and policies, Mounts)."""
+"""Evaluation of ACL policies with OpenBao's matching and priority rules, without I/O (reference/api.md: Tokens and
+policies, Mounts).
+"""
 
 from __future__ import annotations
 
@@ -23,9 +25,12 @@ N = TypeVar("N", int, float)
 
 @dataclass(slots=True)
 class Permission:
-    """What one path rule grants; parameter names are lower case. `page`: the most keys of a listing, 0 for no limit;
-    `shown`: a template of the path that decides whether a key is listed (core/policy/list_filter.py). `least_wrap`, `most_wrap`:
-    seconds; with either, an answer has to be wrapped."""
+    """The permissions that one path rule grants. Parameter names are in lower case.
+
+    - `page`: the maximum number of keys in a list response, or 0 for no limit.
+    - `shown`: a path template that decides which keys a list response includes (core/policy/list_filter.py).
+    - `least_wrap`, `most_wrap`: bounds on the wrapping TTL in seconds. If either is set, the response must be wrapped.
+    """
 
     capabilities: frozenset[str]
     allowed: Rules = field(default_factory=dict)
@@ -37,7 +42,7 @@ class Permission:
     most_wrap: float = 0.0
 
     def merged(self, other: Permission) -> Permission:
-        """Two policies that name the same path: capabilities add up, "deny" beats everything."""
+        """Combine two rules for the same path. Capabilities add up, and "deny" overrides all others."""
         if "deny" in self.capabilities or "deny" in other.capabilities:
             return Permission(frozenset({"deny"}))
         return Permission(
@@ -52,9 +57,10 @@ class Permission:
         )
 
     def permits_data(self, data: Mapping[str, Any], parameters: Sequence[Parameter] = ()) -> bool:
-        """Return whether a request passes required_, denied_ and allowed_parameters. Raises as `parameter_rules.permits`.
+        """Return whether a request satisfies required_parameters, denied_parameters and allowed_parameters.
 
-        `parameters` are those that its route declares. A required one counts only as the handlers read it: in lower case.
+        `parameters` are those that its route declares. A required parameter must be sent in lower case, because that is
+        how handlers read it. Raises ApiError 400 for a value that is too long to compare.
         """
         if self.required and any(name not in data for name in self.required):
             return False
@@ -62,7 +68,7 @@ class Permission:
 
 
 def _lower(one: N, two: N) -> N:
-    """Of two limits, where 0 is none."""
+    """Return the stricter of two limits, where 0 means no limit."""
     return min(one or two, two or one)
 
 
@@ -72,15 +78,18 @@ def merged_parameters(one: Rules, two: Rules) -> Rules:
         known = merged.get(name)
         if known is None:
             merged[name] = values
-        else:  # an empty list stands for every value
-            # Both whole: as an element of a list True equals 1, but a rule about the one says nothing of the other.
+        else:  # An empty list matches every value.
+            # Do not remove duplicates: Python treats True and 1 as equal, but a rule for one does not cover the other.
             merged[name] = [*known, *values] if known and values else []
     return merged
 
 
 @dataclass(frozen=True, slots=True)
 class Rule:
-    """A path block. `path` is canonical and, for prefix rules, without the final "*"; `expires` in Unix seconds."""
+    """One path block of a policy.
+
+    `path` is canonical and lacks the final "*" of a prefix rule. `expires` is a Unix time.
+    """
 
     path: str
     prefix: bool
@@ -90,8 +99,11 @@ class Rule:
 
 
 class Acl:
-    """The compiled rules of all policies of a token. `root` allows everything. Good `since` the last one expired,
-    `until` the next one does: clocks are set back, too."""
+    """The compiled rules of all policies of a token. With `root`, everything is allowed.
+
+    Rules can expire, so an instance is valid only from `since` (the latest past expiry) to `until` (the next expiry).
+    The lower bound matters if the clock is set back.
+    """
 
     def __init__(self, policies: Iterable[list[Rule]], paths: Paths, *, root: bool = False) -> None:
         self.root = root
@@ -122,7 +134,7 @@ class Acl:
         table[rule.path] = known.merged(rule.permission) if known else rule.permission
 
     def without_case(self, path: str, segment: int) -> tuple[Acl, str]:
-        """These rules and `path`, each with that segment in lower case."""
+        """Return this ACL and `path`, both with the path segment at index `segment` converted to lower case."""
         if segment not in self._caseless:
             rules = [
                 *(Rule(text, False, False, permission) for text, permission in self._exact.items()),
@@ -134,7 +146,10 @@ class Acl:
         return self._caseless[segment], _lowered(path, segment)
 
     def find(self, path: str, *, listing: bool = False) -> Permission | None:
-        """The one rule that decides about a canonical `path`; a listing also matches it without its final slash."""
+        """Return the permission of the rule that best matches the canonical `path`, or None.
+
+        For a list request, the path is also tried without its trailing slash.
+        """
         bare = path[:-1] if listing and path.endswith("/") else None
         found = self._exact.get(path)
         if found is None and bare is not None:
@@ -146,7 +161,7 @@ class Acl:
         return found
 
     def _wild(self, path: str) -> Permission | None:
-        """The best of the rules with "*" and "+"."""
+        """Return the permission of the highest-priority wildcard rule ("*" or "+") that matches `path`, or None."""
         best: tuple[tuple[int, bool, int, int, str], Permission] | None = None
         for length in self._lengths:
             if length <= len(path) and (found := self._prefix.get(path[:length])) is not None:
@@ -159,12 +174,13 @@ class Acl:
                 if caseless is not None:
                     segments[caseless:] = [segment.lower() for segment in segments[caseless:]]
                 if _segments_match(segments, prefix, parts):
-                    # Later first wildcard wins, then no "*", then fewer "+", then longer, then the greater text.
+                    # Priority: the later first wildcard, then no "*", then fewer "+", then the longer pattern, then the
+                    # lexically greater one.
                     first = 0 if pattern.startswith("+") else pattern.index("/+") + 1
                     rank = (first, not prefix, -segments.count("+"), len(pattern) + prefix, "/".join(segments))
                     if best is None or rank > best[0]:
                         best = (rank, permission)
-                    elif rank == best[0]:  # two spellings of one rule
+                    elif rank == best[0]:  # The two patterns differ only in case.
                         best = (rank, best[1].merged(permission))
         return best[1] if best else None
 
@@ -179,7 +195,11 @@ class Acl:
         wrap_ttl: float = 0.0,
         parameters: Sequence[Parameter] = (),
     ) -> bool:
-        """Whether the operation may run. `exists` False makes an update a "create"; see `asks`. May set the `limit` of a listing."""
+        """Return whether the operation is allowed on `path`.
+
+        If `exists` is False, an update counts as a "create" (see `asks`). For a list request, this may set `limit` in
+        `data`.
+        """
         if self.root:
             return True
         permission = self.find(path, listing=operation in (Operation.LIST, Operation.SCAN))
@@ -199,33 +219,34 @@ class Acl:
         return operation not in _WITH_DATA or permission.permits_data(data, parameters)
 
     def asks(self, operation: Operation, path: str) -> bool:
-        """Whether it matters to `allows` if there is something at `path` already."""
+        """Return whether the result of `allows` depends on whether `path` already exists."""
         if self.root or operation is not Operation.UPDATE:
             return False
         permission = self.find(path)
         return permission is not None and ("create" in permission.capabilities) != ("update" in permission.capabilities)
 
     def shown(self, path: str) -> str:
-        """The template by which the keys of a listing of `path` are picked, "" for all."""
+        """Return the template that filters the keys in a listing of `path`, or "" if all keys are shown."""
         permission = None if self.root else self.find(path, listing=True)
         return permission.shown if permission is not None else ""
 
     def has_sudo(self, path: str) -> bool:
-        """Whether the path's rule carries the sudo capability."""
+        """Return whether the rule for `path` grants the sudo capability."""
         if self.root:
             return True
         permission = self.find(path)
         return permission is not None and "sudo" in permission.capabilities
 
     def capabilities(self, path: str) -> list[str]:
-        """The sorted answer of sys/capabilities: ["root"], ["deny"] or what is granted."""
+        """Return the sorted capabilities on `path` for sys/capabilities: ["root"], ["deny"] or those that are granted.
+        """
         if self.root:
             return ["root"]
         permission = self.find(self._paths.canonical(path, final_slash=True), listing=True)
         return sorted(permission.capabilities) if permission and permission.capabilities else ["deny"]
 
     def touches(self, mount: str) -> bool:
-        """Whether any rule grants something at or below `mount` (which ends in "/")."""
+        """Return whether any rule grants a capability at or below `mount`, which ends in "/"."""
         if self.root:
             return True
         for path, permission in self._exact.items():

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Policy texts (HCL or JSON, possibly base64) to plain dictionaries. The core's only door to HCL."""
+"""Conversion of a policy (HCL or JSON, optionally base64-encoded) to dictionaries. No other module in core uses HCL."""
 
 from __future__ import annotations
 
@@ -15,11 +15,11 @@ from holdfast.hcl.syntax import parse as parse_items
 
 
 class PolicySyntaxError(ValueError):
-    """The text is neither HCL nor JSON. One sentence with the place, where known."""
+    """An invalid policy. The message is one sentence and includes the position if it is known."""
 
 
 def decode(text: str) -> str:
-    """The policy text itself when `text` is its base64 form, else `text`."""
+    """Decode `text` if it is base64, and otherwise return it unchanged."""
     try:
         return base64.b64decode(text.replace("\r", "").replace("\n", ""), validate=True).decode() or text
     except (binascii.Error, ValueError):
@@ -27,7 +27,10 @@ def decode(text: str) -> str:
 
 
 def parse(text: str) -> tuple[dict[str, Any], list[tuple[str, dict[str, Any]]]]:
-    """Top-level attributes, and (path, attributes) of every path block in order. Raises PolicySyntaxError."""
+    """Return a policy's top-level attributes, and (path, attributes) for each path block in order.
+
+    Raises PolicySyntaxError.
+    """
     if not text.lstrip().startswith("{"):
         return _parse_hcl(text)
     document = _parse_json(text)
@@ -58,7 +61,7 @@ def _parse_json(text: str) -> dict[str, Any]:
 
 def _unique(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
     found = dict(pairs)
-    if len(found) < len(pairs):  # one of them would be lost, and it may be the one that denies
+    if len(found) < len(pairs):  # One of the duplicates would be dropped, and it might be a deny rule.
         name = next(name for name, count in Counter(name for name, _ in pairs).items() if count > 1)
         raise PolicySyntaxError(f'the key "{name}" is there twice in one block')
     return found
@@ -82,7 +85,10 @@ def _parse_hcl(text: str) -> tuple[dict[str, Any], list[tuple[str, dict[str, Any
 
 
 def _plain(items: Object) -> dict[str, Any]:
-    """As OpenBao counts what is written twice: lists and blocks add up, of anything else the last one stays."""
+    """Convert an HCL object to a dictionary.
+
+    As in OpenBao, repeated lists and blocks are merged, and otherwise the last value wins.
+    """
     found: dict[str, Any] = {}
     for keys, value, line in items:
         if len(keys) > 1:
@@ -92,7 +98,7 @@ def _plain(items: Object) -> dict[str, Any]:
 
 
 def _both(here: Any, value: Any) -> Any:
-    """What stands twice, together; `here` grows, for a copy each time would take for ever where a list stands a thousand times."""
+    """Merge two values of a repeated key. `here` is changed in place, because copying would take quadratic time."""
     if isinstance(here, list) and isinstance(value, list):
         here += value
         return here

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What a policy says of listings: the size of a page, and which keys its tokens see."""
+"""Policy restrictions on list requests: the maximum page size, and which keys a token may see."""
 
 from __future__ import annotations
 
@@ -12,23 +12,23 @@ from typing import Any
 from holdfast.eventloop.time_slice import TimeSlicer
 from holdfast.logical.response import ApiError, Response
 
-# A minus next to a brace, with white space behind it, takes the white space of the text beside the field away, as in Go.
+# As in Go templates, "{{- " and " -}}" trim the white space next to the field.
 _SPACE = " \t\r\n"
 _OPEN = re.compile(r"\{\{(-(?=[ \t\r\n]))?[ \t\r\n]*+\.(path|key)")
-_TEXT = r'"([^"\\\n]*+(?:\\["\\][^"\\\n]*+)*)"'  # of Go's other escapes none is known here
+_TEXT = r'"([^"\\\n]*+(?:\\["\\][^"\\\n]*+)*)"'  # Go's other escape sequences are not supported.
 _FUNCTION = re.compile(
     rf"[ \t\r\n]*+\|[ \t\r\n]*+(?:(lowercase|uppercase)|replace[ \t\r\n]++{_TEXT}[ \t\r\n]++{_TEXT})"
 )
 _CLOSE = re.compile(r"[ \t\r\n]*+((?<=[ \t\r\n])-)?\}\}")
 _ESCAPED = re.compile(r"\\(.)")
-_LONGEST = 65_536  # characters of a path, which functions can make longer
+_LONGEST = 65_536  # Maximum characters in a rendered path. Template functions can make a path longer.
 
 Step = Callable[[str], str]
 
 
 @dataclass(frozen=True, slots=True)
 class Field:
-    """`{{ .key | … }}` or `{{ .path | … }}`."""
+    """A template field with its functions: `{{ .key | … }}` or `{{ .path | … }}`."""
 
     name: str
     steps: tuple[Step, ...]
@@ -36,14 +36,17 @@ class Field:
 
 @lru_cache(maxsize=256)
 def parse(template: str) -> tuple[str | Field, ...]:
-    """The parts of a `list_scan_response_keys_filter_path`. Raises ValueError for what is no such template.
+    """Parse a `list_scan_response_keys_filter_path` template into strings and fields.
 
-    `{{ .path }}` is that of the listing; `| replace "a" "b"`, `| lowercase` and `| uppercase` may follow. `{{- .key -}}` takes
-    the white space on both sides away. The time that it takes is proportional to the length: it runs on the event loop.
+    Raises ValueError if it is invalid.
+
+    `{{ .path }}` is the path being listed. A field may be followed by `| replace "a" "b"`, `| lowercase` and `|
+    uppercase`. `{{- .key -}}` trims the white space on both sides. Parsing takes linear time, because it runs on the
+    event loop.
     """
     parts: list[str | Field] = []
     position = 0
-    trimmed = ""  # what goes from the beginning of the next text
+    trimmed = ""  # Characters to strip from the start of the next literal.
     while (begin := template.find("{{", position)) >= 0:
         text = template[position:begin].lstrip(trimmed)
         field = _OPEN.match(template, begin)
@@ -78,7 +81,10 @@ def _step(case: str | None, old: str, new: str) -> Step:
 
 
 def keys_path(template: str, path: str, key: str) -> str:
-    """The path that a template names for a key; "" for one that is longer than any path. Raises ValueError as `parse`."""
+    """Render the template for one key.
+
+    Return "" if the result would be too long. Raises ValueError for an invalid template.
+    """
     found = []
     try:
         for part in parse(template):
@@ -95,13 +101,17 @@ def keys_path(template: str, path: str, key: str) -> str:
 
 
 def check_filter(template: str) -> None:
-    """Raises ValueError when `template` cannot tell keys from each other, or cannot be read."""
+    """Raise ValueError if `template` is invalid or renders the same path for different keys."""
     if keys_path(template, "a/", "one") == keys_path(template, "a/", "two"):
         raise ValueError("it has no {{ .key }}")
 
 
 def fits_page(data: MutableMapping[str, Any], longest: int, *, required: bool) -> bool:
-    """Whether a listing keeps to `pagination_limit`. Its `limit` is put to `longest` where it is left out, zero or "max"."""
+    """Return whether a list request respects `pagination_limit`.
+
+    If the `limit` in `data` is missing, zero or "max", set it to `longest`. With `required`, a missing limit is
+    rejected.
+    """
     limit = data.get("limit")
     if limit is None:
         if required:
@@ -116,18 +126,18 @@ def fits_page(data: MutableMapping[str, Any], longest: int, *, required: bool) -
 
 
 async def filtered(answer: Response | None, template: str, path: str, sees: Callable[[str], bool]) -> Response | None:
-    """`answer` of a listing with only those keys whose path `sees` allows."""
+    """Filter a list response, keeping only the keys whose rendered path `sees` accepts."""
     data = answer.data if answer is not None else None
     if not isinstance(data, dict) or not isinstance(data.get("keys"), list):
         return answer
     kept = []
     with TimeSlicer() as rest:
         for key in data["keys"]:
-            await rest()  # a policy may have thousands of rules
+            await rest()  # Yield to the event loop: a policy may have thousands of rules.
             if sees(keys_path(template, path, key)):
                 kept.append(key)
     if not kept and data["keys"]:
-        raise ApiError(404)  # as for a directory that has nothing
+        raise ApiError(404)  # The same response as for an empty directory.
     data["keys"] = kept
     if isinstance(about := data.get("key_info"), dict):
         data["key_info"] = {key: about[key] for key in kept if key in about}

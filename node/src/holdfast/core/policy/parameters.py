@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Compares the parameters of a request with `allowed_parameters` and `denied_parameters`. Pure.
+"""Checks of request parameters against a policy's `allowed_parameters` and `denied_parameters`, without I/O.
 
-Both sides are read as the handler reads that parameter, so no other spelling of a value gets past a rule.
+The request's value and the rule's values are both parsed the way the handler parses that parameter. A different
+spelling of the same value therefore cannot bypass a rule.
 """
 
 from __future__ import annotations
@@ -16,8 +17,9 @@ from holdfast.logical.response import ApiError
 Rules = dict[str, list[Any]]
 """The values that a rule names, by lower-case parameter name. An empty list stands for every value."""
 
-_COMPARED = 20_000_000  # characters of a value, times the texts of a rule that it is compared with: some milliseconds
-_PER_ITEM = 1000  # what one more item of a list costs, in such characters
+# Limit on a value's length times the number of rule values it is compared with. That takes a few milliseconds.
+_COMPARED = 20_000_000
+_PER_ITEM = 1000  # The cost of each additional list item, in the same unit.
 _READERS: dict[str, Callable[[Mapping[str, Any], str], Any]] = {
     "bool": fields.boolean,
     "int": fields.integer,
@@ -56,7 +58,10 @@ def permits(allowed: Rules, denied: Rules, data: Mapping[str, Any], parameters: 
 
 
 def _rule_for(rules: Rules, name: str, declared: Mapping[str, Parameter]) -> list[Any] | None:
-    """Return the rule of a parameter, or else that of its other name. To ban an alias altogether does not ban the main name."""
+    """Return the rule for a parameter, falling back to the rule for its alias or main name.
+
+    A rule that bans every value of an alias does not apply to the main name.
+    """
     if name in rules or name not in declared:
         return rules.get(name)
     if main := declared[name].same_as:
@@ -65,7 +70,10 @@ def _rule_for(rules: Rules, name: str, declared: Mapping[str, Parameter]) -> lis
 
 
 def _matches(value: Any, values: list[Any], parameter: Parameter | None, *, denies: bool) -> bool:
-    """Return whether a rule names the value. One item of a list is enough to deny it, and all have to be allowed."""
+    """Return whether `value` matches a rule's `values`.
+
+    A list matches a deny rule if any item matches. It matches an allow rule only if all items match.
+    """
     if not values:
         return True
     _check_size([value], len(values))
@@ -87,13 +95,14 @@ def _matches(value: Any, values: list[Any], parameter: Parameter | None, *, deni
             or (isinstance(one, str) and _is(text, one, denies))
             for one in values
         )
-    if isinstance(value, list) and value:  # Data of a secret: nothing is split or converted.
+    if isinstance(value, list) and value:  # This is the data of a secret, so nothing is split or converted.
         return _matches_items(value, [[one] for one in values], denies)
     return False
 
 
 def _matches_items(items: list[Any], named: list[list[Any]], denies: bool) -> bool:
-    """Compare the items of a list. An entry of the rule that has several items names just that combination."""
+    """Return whether the items of a list match a rule. A rule entry with several items matches only that combination.
+    """
     _check_size(items, sum(not _is_literal(one) for combination in named for one in combination))
     texts = {item for item in items if isinstance(item, str)}
 
@@ -124,9 +133,10 @@ def _is_literal(named: Any) -> bool:
 
 
 def _items(value: Any, parameter: Parameter, denies: bool) -> list[Any]:
-    """Return the items of a list or of a comma-separated text. An empty list is the one item "".
+    """Return the items of a list or of a comma-separated string. An empty list yields the single item "".
 
-    A denial splits at every comma. A permission splits only where the handler does.
+    For a deny rule, values are split at every comma. For an allow rule, they are split only where the handler splits
+    them.
     """
     splits = denies or (parameter.commas and not isinstance(value, list))
     given = value if isinstance(value, list) else [] if value is None else [value]
@@ -168,14 +178,18 @@ def _check_size(items: list[Any], count: int) -> None:
 
 
 def _is(value: Any, named: Any, wide: bool) -> bool:
-    """Return whether `named` stands for the value. As in OpenBao a "*" counts at either end of a longer text; `wide`: anywhere."""
+    """Return whether `value` matches the rule value `named`.
+
+    As in OpenBao, "*" is a wildcard only at the start or end of a longer string. With `wide`, it is a wildcard
+    anywhere.
+    """
     if isinstance(named, str) and isinstance(value, str) and "*" in named and (wide or named != "*"):
         return _fits(value, _pieces(named, wide))
     return bool(named == value) and isinstance(named, bool) == isinstance(value, bool)
 
 
 def _pieces(pattern: str, wide: bool) -> list[str]:
-    """What stands between the "*" that count."""
+    """Split `pattern` into the literal parts between its wildcards."""
     if wide:
         return pattern.split("*")
     before, after = pattern.startswith("*"), pattern.endswith("*")
@@ -183,7 +197,10 @@ def _pieces(pattern: str, wide: bool) -> list[str]:
 
 
 def _fits(value: str, pieces: list[str]) -> bool:
-    """Whether `value` is the pieces in their order, with anything between. A regular expression takes a hundred times as long."""
+    """Return whether `value` consists of `pieces` in order, with any characters between them.
+
+    A regular expression would be about a hundred times slower.
+    """
     first, last = pieces[0], pieces[-1]
     if len(pieces) == 1:
         return value == first

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A policy text to its rules, or to a sentence for its author. Pure."""
+"""A parser that turns the text of a policy into rules, or into an error message for its author. It does no I/O."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from holdfast.core.policy.list_filter import check_filter
 from holdfast.core.policy.parameters import Rules
 
 CAPABILITIES = frozenset({"create", "read", "update", "patch", "delete", "list", "scan", "sudo", "deny"})
-_LEGACY = {  # from before patch and scan existed: OpenBao does not grant them either
+_LEGACY = {  # These shorthands predate the patch and scan capabilities. OpenBao does not grant those either.
     "deny": ["deny"],
     "read": ["read", "list"],
     "write": ["create", "read", "update", "delete", "list"],
@@ -33,14 +33,14 @@ _MISSING = {
 
 
 def parse_policy(text: str, paths: Paths) -> list[Rule]:
-    """The rules of a policy text that apply. Raises PolicySyntaxError with a sentence for the author."""
+    """Return the effective rules of a policy. Raises PolicySyntaxError with a message for the policy's author."""
     return read_policy(text, paths)[0]
 
 
 def read_policy(text: str, paths: Paths) -> tuple[list[Rule], list[str]]:
-    """Return the rules that apply, and a warning for each other one. Raises as `parse_policy`.
+    """Return the effective rules of a policy, and a warning for each rule that is ignored. Raises PolicySyntaxError.
 
-    Rules whose path holds an identity template never apply, as for OpenBao's tokens without an entity.
+    Rules with an identity template in their path are ignored, as OpenBao ignores them for tokens without an entity.
     """
     attributes, blocks = parse(text)
     unknown = set(attributes) - {"name", "comment"}
@@ -99,7 +99,7 @@ def _rule(path: str, body: dict[str, Any], paths: Paths) -> Rule:
     if "+*" in path:
         raise PolicySyntaxError(f"{where}: invalid use of wildcards ('+*' is forbidden)")
     prefix = path.endswith("*")
-    if path.startswith("//"):  # one slash may be there; no request's path begins with another
+    if path.startswith("//"):  # One leading slash is allowed. With two, the rule can never match a request.
         return Rule(path, prefix, False, permission, _expires(where, body))
     path = paths.canonical(path.removesuffix("*") if prefix else path, final_slash=prefix)
     segments = path.startswith("+/") or "/+" in path or path == "+"
@@ -107,7 +107,10 @@ def _rule(path: str, body: dict[str, Any], paths: Paths) -> Rule:
 
 
 def _balanced(path: str) -> bool:
-    """Whether every "{{" has its "}}", as OpenBao counts them: half a template is a mistake, and the rule may be one that denies."""
+    """Return whether every "{{" has a matching "}}", counted as OpenBao does.
+
+    An incomplete template must be rejected, because the mistake could silently disable a deny rule.
+    """
     before, *templates = path.split("{{")
     return "}}" not in before and all(part.count("}}") == 1 for part in templates)
 
@@ -147,7 +150,10 @@ def _shown(where: str, body: dict[str, Any], capabilities: list[str]) -> str:
 
 
 def _expires(where: str, body: dict[str, Any]) -> float:
-    """When the rule ends, as a date of RFC 3339 or in Unix seconds."""
+    """Return the rule's expiry as a Unix time, or infinity if it has none.
+
+    The policy gives an RFC 3339 date or a Unix time.
+    """
     value = body.get("expiration")
     if value in (None, ""):
         return math.inf
@@ -167,9 +173,10 @@ def _expires(where: str, body: dict[str, Any]) -> float:
 def _parameters(where: str, body: dict[str, Any], name: str) -> Rules:
     value = body.get(name) or {}
     found: Rules = {}
-    for part in value if isinstance(value, list) else [value]:  # JSON may have a list of blocks
+    for part in value if isinstance(value, list) else [value]:  # A JSON policy may contain a list of blocks.
         if not isinstance(part, dict) or any(not isinstance(values, list) for values in part.values()):
             raise PolicySyntaxError(f"{where}: {name} must map names to lists of values")
-        for key, values in part.items():  # two spellings of one name add up, as in two policies
+        # Names that differ only in case are merged, as they would be across two policies.
+        for key, values in part.items():
             found = merged_parameters(found, {key.lower(): values})
     return found

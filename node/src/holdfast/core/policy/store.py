@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The policy store: sys/policy/<name> in the barrier, compiled once and kept until a change (reference/api.md: Mounts)."""
+"""The policy store, which keeps policies at sys/policy/<name> in the barrier and caches their compiled rules
+(reference/api.md: Mounts).
+"""
 
 from __future__ import annotations
 
@@ -25,11 +27,12 @@ from holdfast.storage.space_freeing import makes_room
 from holdfast.storage.types import ABSENT, EntryTooLarge, Item, PreconditionFailed, RaftMembership, Version
 
 PREFIX = "sys/policy/"
-_MAX_LOGGED = 100  # policies that get a log line of their own
+_MAX_LOGGED = 100  # Maximum number of unreadable policies that are logged.
 _MAX_COMPILED = 10_000
 _ATTEMPTS = 5
 _NO_EXPIRATION = ("", "0001-01-01T00:00:00Z")
-# Fields of a policy. One with an expiration cannot be used here; whoever writes it anew ends that.
+# The known fields of a stored policy. A policy with an expiration is unusable here. Writing it again removes the
+# expiration.
 _STORED = frozenset(("DataVersion", "CASRequired", "Raw", "Type", "Templated", "Modified", "Expiration"))
 DEFAULT_POLICY = """
 # Allow tokens to look up their own properties
@@ -84,17 +87,17 @@ _DEFAULT_RAW = json.dumps(DEFAULT_POLICY).encode()
 
 @dataclass(frozen=True, slots=True)
 class Policy:
-    """A stored policy; `modified` is RFC 3339."""
+    """A stored policy. `modified` is an RFC 3339 time."""
 
     name: str
     text: str
     version: int
     modified: str
     cas_required: bool = False
-    more: dict[str, Any] = field(default_factory=dict)  # what a later version has stored beside; it is kept
+    more: dict[str, Any] = field(default_factory=dict)  # Unknown fields written by a later version. They are preserved.
 
     def to_bytes(self) -> bytes:
-        """OpenBao's stored form."""
+        """Serialise the policy in OpenBao's storage format."""
         fields = {
             **self.more,
             "DataVersion": self.version,
@@ -108,7 +111,7 @@ class Policy:
 
     @classmethod
     def from_bytes(cls, name: str, value: bytes) -> Policy:
-        """The inverse of `to_bytes`."""
+        """Parse a policy that `to_bytes` has serialised."""
         fields = json.loads(value)
         return cls(
             name,
@@ -131,13 +134,13 @@ def _now() -> str:
 
 
 def built_in() -> dict[str, bytes]:
-    """What init stores: the default policy (root needs no text)."""
+    """Return the storage entries that init writes: only the default policy, since the root policy is not stored."""
     return {PREFIX + "default": Policy("default", DEFAULT_POLICY, 1, _now()).to_bytes()}
 
 
 @dataclass(frozen=True, slots=True)
 class _Compiled:
-    """A policy as of a version; `rules` None: it cannot be read, because of `reason`."""
+    """One compiled version of a policy. If the policy is unreadable, `rules` is None and `reason` says why."""
 
     version: Version
     rules: list[Rule] | None
@@ -145,7 +148,10 @@ class _Compiled:
 
 
 def _compile(version: Version, name: str, stored: bytes, paths: Paths) -> _Compiled:
-    """Never raises: whatever other software has stored, a restore or a downgrade can bring it here."""
+    """Compile a stored policy.
+
+    This never raises, because a restore or a downgrade can bring in data from other software.
+    """
     try:
         policy = Policy.from_bytes(name, stored)
         if str(json.loads(stored).get("Expiration") or "") not in _NO_EXPIRATION:
@@ -160,37 +166,37 @@ def _compile(version: Version, name: str, stored: bytes, paths: Paths) -> _Compi
 
 
 class PolicyStore:
-    """Policies by lower-case name. Writes go through the leader's barrier.
+    """The policies, by lower-case name. Writes go through the leader's barrier.
 
-    What is compiled counts only while the stored policies have the versions it was made from, so no change can be
-    missed, not even one whose commit was cut off and took effect later.
+    A cached result is used only while the stored policies still have the versions it was compiled from. No change can
+    be missed that way, not even a write that was interrupted and committed later.
     """
 
     def __init__(self, barrier: Barrier, paths: Paths, cluster: RaftMembership | None = None) -> None:
         self._barrier = barrier
         self._cluster = cluster
         self._paths = paths
-        self._queues = KeyedLock()  # of those who write a policy, by name
+        self._queues = KeyedLock()  # Serialises the writes to each policy.
         self._rules: dict[str, _Compiled] = {}
         self._parsing: dict[tuple[str, Version], asyncio.Task[_Compiled]] = {}
         self._logged: set[tuple[str, Version]] = set()
         self._acls: dict[tuple[str, ...], tuple[list[Version], Acl]] = {}
 
     def forget(self) -> None:
-        """Drop everything compiled: the state below has changed."""
+        """Clear the cache of compiled policies. Call this when the stored state has changed."""
         self._rules.clear()
         self._acls.clear()
 
     async def names(self) -> list[str]:
-        """Every policy, "root" included, sorted."""
+        """Return the sorted names of all policies, including "root"."""
         return sorted({*await self._stored(), "root"} - {WRAPPING})
 
     async def _stored(self) -> list[str]:
-        """A name may hold slashes."""
+        """Return the names of the stored policies. This scans recursively, because a name may contain slashes."""
         return [key[len(PREFIX) :] async for page in self._barrier.scan(PREFIX) for key in page]
 
     async def get(self, name: str) -> Policy | None:
-        """A policy, or None; "root" has an empty text."""
+        """Return the named policy, or None if it does not exist. The text of "root" is empty."""
         name = name.lower()
         if name == "root":
             return Policy("root", "", 0, "")
@@ -202,7 +208,8 @@ class PolicyStore:
     async def put(self, name: str, text: str, cas: int | None = None, cas_required: bool = False) -> list[str]:
         """Store a policy, and return warnings for its author.
 
-        Raises ApiError 400 on bad text, a reserved name and on a wrong `cas` (-1: must not exist), and EntryTooLarge.
+        `cas` is the version that the policy must have now, or -1 if it must not exist. Raises ApiError 400 for an
+        invalid policy, a reserved name or a `cas` mismatch, and EntryTooLarge if the policy does not fit into storage.
         """
         name = name.lower()
         if name in ("root", WRAPPING):
@@ -210,7 +217,7 @@ class PolicyStore:
         if not text:
             raise ApiError(400, "'policy' parameter not supplied or empty")
         try:
-            text, rules, warnings = await asyncio.to_thread(self._read, text)  # a long text takes seconds
+            text, rules, warnings = await asyncio.to_thread(self._read, text)  # Parsing a long policy takes seconds.
         except PolicySyntaxError as error:
             raise ApiError(400, f"failed to parse policy: {error}") from None
         if any(rule.permission.least_wrap or rule.permission.most_wrap for rule in rules):
@@ -237,7 +244,10 @@ class PolicyStore:
         raise ApiError(409, "the policy kept changing while it was being written; try again")
 
     def _read(self, text: str) -> tuple[str, list[Rule], list[str]]:
-        """The plain text, its rules and warnings. Raises PolicySyntaxError, and EntryTooLarge before the parser begins."""
+        """Return the decoded text of a policy, its rules and its warnings.
+
+        Raises PolicySyntaxError, or EntryTooLarge before any parsing if the text is too long.
+        """
         text, limit = decode(text), self._barrier.value_limit
         if limit and len(text) > limit:
             raise EntryTooLarge(
@@ -247,7 +257,7 @@ class PolicyStore:
 
     @makes_room
     async def delete(self, name: str) -> None:
-        """Remove a policy; absent is fine. Raises ApiError 400 on the built-in ones."""
+        """Delete a policy if it exists. Raises ApiError 400 for a built-in policy."""
         name = name.lower()
         if name in ("root", "default", WRAPPING):
             raise ApiError(
@@ -258,7 +268,7 @@ class PolicyStore:
             await self._barrier.transaction({}, {}, (PREFIX + name,))
 
     async def acl(self, names: Iterable[str]) -> Acl:
-        """The compiled permissions of a token with these policies; unknown names grant nothing."""
+        """Return the compiled ACL for a token with the named policies. Unknown policies grant nothing."""
         key = tuple(names)
         if "root" in key:
             return _ROOT
@@ -268,7 +278,8 @@ class PolicyStore:
         items = [await stored(PREFIX + name) for name in key]
         versions = [ABSENT if item is None else item.version for item in items]
         known = self._acls.get(key)
-        # Equal versions were there all the time, so together; only of an absent policy nothing says so.
+        # An unchanged version proves that the policy did not change in between, so the policies form a consistent set.
+        # An absent policy gives no such proof: it may have been created and deleted again.
         good = known is not None and known[0] == versions and (len(key) == 1 or ABSENT not in versions)
         if known is not None and good and known[1].since <= time.time() < known[1].until:
             return known[1]
@@ -280,7 +291,7 @@ class PolicyStore:
                 break
         else:
             raise ApiError(503, "the policies of the token kept changing while they were being read; try again")
-        # What cannot be read may deny something: it denies everything, whatever the other policies allow.
+        # An unreadable policy might contain deny rules, so deny everything, regardless of the other policies.
         readable = [policy.rules for policy in compiled if policy.rules is not None]
         acl = Acl(readable, self._paths) if len(readable) == len(compiled) else _NOTHING
         if len(self._acls) > 10_000:
@@ -289,7 +300,7 @@ class PolicyStore:
         return acl
 
     async def _compiled(self, name: str, version: Version) -> _Compiled:
-        """A policy that had this version a moment ago; a later one, if it has changed since."""
+        """Return the compiled policy at `version`, or at a later version if it has just changed."""
         known = self._rules.get(name)
         if known is None or known.version != version:
             item = await self._barrier.get(PREFIX + name)
@@ -297,7 +308,10 @@ class PolicyStore:
         return known
 
     async def _parsed(self, name: str, item: Item) -> _Compiled:
-        """Parsed in a thread, once for all who wait: it can take seconds, and after a change of leader everybody asks."""
+        """Compile a policy in a thread, and share the result among concurrent callers.
+
+        Compiling can take seconds, and after a leader change all requests need their policies at once.
+        """
         key = name, item.version
         task = self._parsing.get(key)
         if task is None:
@@ -317,13 +331,16 @@ class PolicyStore:
         return compiled
 
     async def unreadable(self, *, pause: float = 0.0) -> list[str]:
-        """A sentence for each stored policy that cannot be read; new ones are logged. `pause`: rest, as a multiple of work."""
+        """Return a message for each stored policy that is unreadable, and log those that are not logged yet.
+
+        After compiling a policy, sleep for `pause` times as long as the compilation took.
+        """
         found: list[str] = []
         loop = asyncio.get_running_loop()
         for name in await self._stored():
             item = await self._barrier.get(PREFIX + name)
             known = self._rules.get(name)
-            if item is None or _DEFAULT_RAW in item.value:  # this one needs no look
+            if item is None or _DEFAULT_RAW in item.value:  # The unmodified default policy is known to be valid.
                 continue
             if known is None or known.version != item.version:
                 begin = loop.time()

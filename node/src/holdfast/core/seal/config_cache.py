@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What the status endpoints show of the stored state. It is kept in memory: they never wait for storage."""
+"""An in-memory copy of the seal configuration, so that the status endpoints never wait for storage."""
 
 from __future__ import annotations
 
@@ -12,27 +12,29 @@ from holdfast.seals.registry import SHAMIR
 from holdfast.seals.types import RECOVERY_CONFIG_KEY, SEAL_CONFIG_KEY, SealConfig, SealError
 from holdfast.storage.types import Item, Storage, StorageError
 
-_POLL = 0.1  # seconds between two looks for a state that is on its way, or for storage that does not answer
+_POLL = 0.1  # Seconds between reads while the state has not arrived yet or the storage is failing.
 
 
 class SealConfigCache:
-    """The seal configuration as it was last read. `stored`: there is one, readable or not; `config`: None for neither.
+    """The seal configuration as it was last read from storage.
 
-    `holders`: how many shares its keepers have, and need: those that unseal or, with auto-unseal, the recovery shares.
+    - `stored`: whether a configuration exists, even an unreadable one.
+    - `config`: the configuration, or None if it is missing or unreadable.
+    - `holders`: the number and threshold of the unseal keys or, with auto-unseal, of the recovery keys.
     """
 
     def __init__(self, storage: Storage, logger: logging.Logger) -> None:
         self._storage = storage
         self._logger = logger
-        self._states = 0  # how often the state was replaced
+        self._states = 0  # Number of times that the state was replaced.
         self._task: asyncio.Task[None] | None = None
         self.stored = False
         self.config: SealConfig | None = None
         self.holders: SealConfig | None = None
-        self._unreadable = b""  # what has been complained of
+        self._unreadable = b""  # The last unreadable value that was logged.
 
     async def load(self) -> None:
-        """Read it. Raises StorageError; what is known stays known then."""
+        """Read the configuration from storage. Raises StorageError, and the cache is then unchanged."""
         while True:
             states = self._states
             item = await self._storage.get(SEAL_CONFIG_KEY)
@@ -56,7 +58,10 @@ class SealConfigCache:
             return None
 
     async def look(self) -> None:
-        """It may have been changed, by another server too: read it now where that does not wait, else in the background."""
+        """Refresh the cache, since any server may have changed the configuration.
+
+        Read immediately if the storage can respond without waiting, and otherwise in the background.
+        """
         if self._storage.steady:
             with contextlib.suppress(StorageError):
                 await self.load()
@@ -64,12 +69,12 @@ class SealConfigCache:
             self._follow(lambda: True)
 
     def replaced(self) -> None:
-        """The state has been replaced: read again, until storage answers."""
+        """Reload in the background after the state was replaced, retrying until the read succeeds."""
         self._states += 1
         self._follow(lambda: True)
 
     def expect(self) -> None:
-        """The state of a cluster is on its way here: read until there is one."""
+        """Poll in the background until a seal configuration appears in storage."""
         self._follow(lambda: self.stored)
 
     def _follow(self, enough: Callable[[], bool]) -> None:
@@ -85,7 +90,7 @@ class SealConfigCache:
         self._task = asyncio.get_running_loop().create_task(follow())
 
     def stop(self) -> None:
-        """End background work."""
+        """Stop the background polling."""
         if self._task is not None:
             self._task.cancel()
             self._task = None

@@ -8,9 +8,10 @@ from holdfast.seals.types import AutoSeal, Seal, SealError
 
 
 class ConfiguredSeals:
-    """The seal that the cluster is to have, and the old one that it may still have (`disabled`); None for unseal shares.
+    """The auto-unseal seals in this server's configuration. Each is opened on first use.
 
-    Each is opened when it is first needed.
+    - `wanted`: the seal that the cluster should use, or None for a Shamir seal.
+    - `old`: the seal marked `disabled`, which the cluster may still use until it is migrated.
     """
 
     def __init__(self, wanted: AutoSeal | None = None, old: AutoSeal | None = None) -> None:
@@ -21,16 +22,22 @@ class ConfiguredSeals:
 
     @property
     def keys(self) -> tuple[str, ...]:
-        """What this server can open, for the others (`ServerHealth.seals`); first what it would seal with."""
+        """Return the IDs of the seal keys that this server can use, starting with the one that it would encrypt with.
+
+        They are reported to the other servers in `ServerHealth.seals`.
+        """
         auto = [key for seal in (self.wanted, self.old) if seal is not None for key in seal.keys]
         return (SHAMIR, *auto) if self.wanted is None else tuple(auto)
 
     def changes_from(self, kind: str) -> bool:
-        """Whether a cluster whose seal is of `kind` is to get another one, and this server can open both."""
+        """Return whether this configuration asks for a seal migration away from `kind` and can open both seals."""
         return kind != self.kind and (kind == SHAMIR or kind in self._configured)
 
     async def usable(self, kind: str) -> Seal:
-        """The auto-unseal seal of this kind. Raises SealError where there is none, and SealAway."""
+        """Return the auto-unseal seal of type `kind`, opening it if necessary.
+
+        Raises SealError if it is not configured, and SealUnavailable if it cannot be opened now.
+        """
         if kind not in self._opened:
             if kind not in self._configured:
                 raise SealError(
@@ -40,11 +47,11 @@ class ConfiguredSeals:
         return self._opened[kind]
 
     async def check_files(self, kind: str) -> None:
-        """Raise SealAway if a restart could not open this seal, for example because its key file is gone."""
+        """Raise SealUnavailable if a restart could not open this seal, for example because its key file is gone."""
         await (await self._configured[kind].open()).close()
 
     async def close(self) -> None:
-        """The server is stopping."""
+        """Close all open seals when the server shuts down."""
         for seal in self._opened.values():
             await seal.close()
         self._opened.clear()

@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Another root token for who has enough unseal shares, or recovery shares (OpenBao's API documentation: sys/generate-root-token)."""
+"""Generation of a new root token from a quorum of unseal or recovery keys (OpenBao's API documentation:
+sys/generate-root-token).
+"""
 
 from __future__ import annotations
 
@@ -17,13 +19,13 @@ from holdfast.logical.response import ApiError
 from holdfast.seals import pgp
 from holdfast.seals.types import SealError
 
-OTP_LENGTH = 26  # characters, as many as a token has
+OTP_LENGTH = 26  # The same number of characters as a token.
 _ABORTED = "root generation aborted"
 
 
 @dataclass(slots=True)
 class Attempt:
-    """What has been asked for: a token that is encoded with `otp`, or else encrypted for `pgp_key` (base64)."""
+    """A root generation in progress. The new token is either encoded with `otp` or encrypted for `pgp_key` (base64)."""
 
     otp: str = field(repr=False)
     pgp_key: str
@@ -34,7 +36,10 @@ class Attempt:
 
 @dataclass(frozen=True, slots=True)
 class Progress:
-    """How far an attempt is. `encoded_token` is "" until the last share has come; `attempt` None: there is none."""
+    """The progress of a root generation.
+
+    `attempt` is None if none is in progress. `encoded_token` is "" until the last key share is submitted.
+    """
 
     attempt: Attempt | None
     shares: int
@@ -43,7 +48,10 @@ class Progress:
 
 
 class RootGeneration:
-    """At most one attempt at a time. It is in the leader's memory only, and ends with its term."""
+    """The state of root token generation, with at most one attempt at a time.
+
+    The attempt exists only in the leader's memory and is lost when its term ends.
+    """
 
     def __init__(self, keyholders: KeyHolders, tokens: TokenStore) -> None:
         self._keyholders = keyholders
@@ -52,11 +60,14 @@ class RootGeneration:
         self._one_at_a_time = asyncio.Lock()
 
     async def progress(self) -> Progress:
-        """The attempt that is under way. Raises ApiError 400 where the seal has no shares."""
+        """Return the progress of the current attempt. Raises ApiError 400 if the cluster has no key shares."""
         return self._now(await self._keyholders.threshold())
 
     async def begin(self, otp: str, pgp_key: str) -> Progress:
-        """Begin an attempt: exactly one of the two is given. Raises ApiError 400."""
+        """Start an attempt with either `otp` or `pgp_key`.
+
+        Raises ApiError 400 for invalid input or if one is already in progress.
+        """
         required = await self._keyholders.threshold()
         if otp and pgp_key:
             raise ApiError(400, "give otp or pgp_key, not both")
@@ -70,20 +81,20 @@ class RootGeneration:
             return self._now(required)
 
     async def cancel(self) -> None:
-        """Forget the attempt and its shares. A token that is being made with the last of them is made before that."""
+        """Cancel the attempt and discard its shares. If the token is already being created, wait for that to finish."""
         async with self._one_at_a_time:
             self.forget()
 
     def forget(self) -> None:
-        """This server leads no more."""
+        """Discard the attempt immediately, for example when this server loses leadership."""
         attempt, self._attempt = self._attempt, None
         if attempt is not None:
             attempt.shares.reset()
 
     async def add(self, share: Key, nonce: str) -> Progress:
-        """Take one share; with the last one the token is made, and the attempt is over.
+        """Submit one key share. The last required share creates the token and ends the attempt.
 
-        Raises ApiError 400 for another attempt's nonce and a wrong share, and StorageError.
+        Raises ApiError 400 for a wrong nonce or share, and StorageError.
         """
         check_length(share)
         required = await self._keyholders.threshold()
@@ -123,7 +134,7 @@ class RootGeneration:
 
 
 def decode(encoded: str, otp: str) -> str:
-    """The token in an answer that was encoded with `otp`. Raises ApiError 400."""
+    """Decode a root token that was encoded with the one-time password `otp`. Raises ApiError 400 if that fails."""
     if not encoded or not otp:
         raise ApiError(400, "provided 'encoded_token' or 'otp' is empty")
     try:
@@ -144,7 +155,7 @@ def _encode(token: str, attempt: Attempt) -> str:
 
 
 def _fingerprint(pgp_key: str) -> str:
-    _encrypt("", pgp_key)  # a key that cannot encrypt is refused before anybody gives a share
+    _encrypt("", pgp_key)  # Reject an unusable PGP key before anyone submits a share.
     return pgp.fingerprint(pgp_key)
 
 

@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Tests the seal of an unsealed server regularly. Otherwise only its next restart would show that the seal is dead."""
+"""A periodic health check of the seal on an unsealed server.
+
+Without it, a broken seal would be noticed only at the next restart.
+"""
 
 from __future__ import annotations
 
@@ -13,11 +16,11 @@ from holdfast.seals.registry import SHAMIR
 from holdfast.seals.types import SEAL_CONFIG_KEY, UNSEAL_KEYS_KEY, SealConfig, SealError
 from holdfast.storage.types import Storage, StorageError
 
-_HEALTHY, _FAILING = 30.0, 5.0  # seconds between two tests
+_HEALTHY, _FAILING = 30.0, 5.0  # Seconds between checks while the seal is healthy, and while it is failing.
 
 
 class SealHealth:
-    """Runs from `start` to `stop`, on leaders and standbys alike."""
+    """A background task that checks the seal from `start` until `stop`, on both leaders and standbys."""
 
     def __init__(self, storage: Storage, seals: ConfiguredSeals, logger: logging.Logger) -> None:
         self._storage = storage
@@ -33,12 +36,14 @@ class SealHealth:
         return None if self._since is None else time.monotonic() - self._since
 
     def start(self) -> None:
-        """Begin to test, also without a seal block: another server may migrate the cluster to one."""
+        """Start the checks. They run even without a seal block, because another server may migrate the cluster to
+        auto-unseal.
+        """
         self.stop()
         self._task = asyncio.get_running_loop().create_task(self._run())
 
     def stop(self) -> None:
-        """End the tests and forget their result."""
+        """Stop the checks and clear their result."""
         if self._task is not None:
             self._task.cancel()
         self._task, self._since, self._reason = None, None, ""
@@ -58,7 +63,7 @@ class SealHealth:
                 self._since, self._reason = None, ""
 
     async def _test(self) -> None:
-        """Do what a restart and a snapshot need. Raises SealError and StorageError."""
+        """Try the seal operations that a restart and a snapshot need. Raises SealError and StorageError."""
         config, root_key = await self._storage.get(SEAL_CONFIG_KEY), await self._storage.get(UNSEAL_KEYS_KEY)
         if config is None or root_key is None or (kind := SealConfig.from_bytes(config.value).type) == SHAMIR:
             return

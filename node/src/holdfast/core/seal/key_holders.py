@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Who may decide about the cluster together: the holders of the unseal shares or, with auto-unseal, of the recovery shares."""
+"""Verification of a quorum of key holders, who hold the unseal keys or, with auto-unseal, the recovery keys."""
 
 from __future__ import annotations
 
@@ -26,30 +26,39 @@ _NOBODY = "this cluster has no recovery shares, so nobody can prove to hold enou
 
 
 class KeyHolders:
-    """Of the cluster in `storage`; `seal` is its current seal. What is asked is read anew, for a rekey or a restore may have been."""
+    """Access to the key share configuration of the cluster in `storage`. `seal` returns the cluster's current seal.
+
+    Nothing is cached, because a rekey or a restore can change the configuration at any time.
+    """
 
     def __init__(self, storage: Storage, seal: Callable[[], Awaitable[Seal]]) -> None:
         self._storage = storage
         self._seal = seal
 
     async def unseal(self) -> bool:
-        """Whether the shares are those that unseal; recovery shares do not."""
+        """Return True if the key shares are unseal keys, and False if they are recovery keys."""
         item = await self._storage.get(SEAL_CONFIG_KEY)
         return item is not None and _config(item.value).type == SHAMIR
 
     async def config(self) -> SealConfig:
-        """How many shares there are, and how many are needed. Raises ApiError 400 where there are none, and StorageError."""
+        """Return the number of key shares and their threshold.
+
+        Raises ApiError 400 if there are no shares, and StorageError.
+        """
         item = await self._storage.get(SEAL_CONFIG_KEY if await self.unseal() else RECOVERY_CONFIG_KEY)
         if item is None or not (found := _config(item.value)).shares:
             raise ApiError(400, _NOBODY)
         return found
 
     async def threshold(self) -> int:
-        """How many shares are needed. Raises as `config`."""
+        """Return the number of key shares required. Raises the same errors as `config`."""
         return (await self.config()).threshold
 
     async def prove(self, key: Key) -> None:
-        """Raises ApiError 400 unless `key`, combined of enough shares, is the one that was split, and StorageError."""
+        """Check that `key`, combined from shares, is the cluster's unseal or recovery key.
+
+        Raises ApiError 400 if not, and StorageError.
+        """
         if not (await self._proved(key)):
             raise ApiError(400, _WRONG)
 
@@ -64,7 +73,10 @@ class KeyHolders:
         return True
 
     async def recovery_key(self) -> Key:
-        """Return the key of the recovery shares. Raises ApiError 400 for none, 500 for another seal, and SealAway."""
+        """Return the stored recovery key, decrypted with the seal.
+
+        Raises ApiError 400 if there is none, ApiError 500 if the seal cannot decrypt it, and SealUnavailable.
+        """
         stored = await self._storage.get(RECOVERY_KEY_KEY)
         if stored is None:
             raise ApiError(400, _NOBODY)

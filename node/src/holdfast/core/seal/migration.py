@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The leader's part in another seal, or another key of the same one: what the seal protects is sealed anew.
+"""Seal migration and seal key rotation, in which the leader re-encrypts everything that the seal protects.
 
-One transaction does it, so every server finds the old form or the new one, wherever a change is interrupted. It waits until every
-server has said that it can open the new form: none is shut out that is restarted with its old configuration. The root key and
-the data key are replaced too, since an old snapshot gives both to whoever has the old seal.
+The change is one transaction, so an interruption leaves either the old form or the new one. The leader waits until
+every server has reported that it can open the new seal, so that a restart cannot lock any of them out. The root key and
+the data key are replaced too, because the old seal could recover both from an old snapshot.
 """
 
 from __future__ import annotations
@@ -33,12 +33,12 @@ from holdfast.seals.types import (
 )
 from holdfast.storage.types import ABSENT, Item, PreconditionFailed, RaftMembership, Storage
 
-_PAUSE = 1.0  # seconds between two looks whether what it waits for has come
+_PAUSE = 1.0  # Seconds between attempts while the migration is blocked.
 _READ = (SEAL_CONFIG_KEY, UNSEAL_KEYS_KEY, RECOVERY_CONFIG_KEY, RECOVERY_KEY_KEY, SEAL_KEY_KEY)
 
 
 class _NotReady(Exception):
-    """What has to happen first."""
+    """A signal that the migration cannot start yet. The message says what has to happen first."""
 
 
 class _NewSeal(NamedTuple):
@@ -50,7 +50,10 @@ class _NewSeal(NamedTuple):
 
 
 class SealMigration:
-    """Of an unsealed server. `agreed`: its operators have unsealed it for a change to another kind of seal (`migrate`)."""
+    """The leader's task that migrates the stored keys to the configured seal.
+
+    `agreed` is True if operators unsealed this server with `migrate`, which a change of seal type requires.
+    """
 
     def __init__(
         self,
@@ -72,7 +75,10 @@ class SealMigration:
         self._agreed = agreed
 
     async def run(self) -> None:
-        """Return when what is stored has the seal of this server's configuration, with its present key. Raises StorageError."""
+        """Migrate to the configured seal and its current key, if needed and allowed.
+
+        Retry until that succeeds. Raises StorageError.
+        """
         told = ""
         while True:
             try:
@@ -81,7 +87,7 @@ class SealMigration:
                 if str(error) != told:
                     told = str(error)
                     self._logger.warning("the seal is not changed yet: %s", told)
-            except PreconditionFailed:  # a rekey, for one, was quicker
+            except PreconditionFailed:  # A concurrent change, such as a rekey, committed first.
                 continue
             await asyncio.sleep(_PAUSE)
 
@@ -126,7 +132,7 @@ class SealMigration:
         return next(iter(self._seals.keys), "")
 
     def _wait_for_the_others(self) -> None:
-        """Raises _NotYet while a server would be shut out."""
+        """Raise _NotReady if an upgrade is unfinished or some server could not open the new seal."""
         if self._cluster is None:
             return
         if self._cluster.format < OTHER_KEYS:
@@ -141,7 +147,10 @@ class SealMigration:
             )
 
     async def _to_auto(self, stored: Mapping[str, Item], config: SealConfig) -> _NewSeal:
-        """The keepers of the unseal shares keep recovery shares then, and those of recovery shares keep them."""
+        """Prepare a migration to auto-unseal.
+
+        Existing unseal keys become recovery keys, and existing recovery keys stay valid.
+        """
         seal = await self._seals.usable(self._seals.kind)
         if config.type == SHAMIR:
             holders, key = config, await self._barrier.secret(SEAL_KEY_KEY)
@@ -155,7 +164,7 @@ class SealMigration:
         return _NewSeal(seal, values, None)
 
     async def _to_shares(self, stored: Mapping[str, Item]) -> _NewSeal:
-        """The recovery shares unseal then."""
+        """Prepare a migration to a Shamir seal, in which the recovery keys become the unseal keys."""
         old = SealConfig.from_bytes(stored[SEAL_CONFIG_KEY].value)
         key = await self._recovery_key(stored, await self._seals.usable(old.type))
         if key is None:

@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Other shares, and a new root key (OpenBao's API documentation: sys/rotate/root, sys/rotate/recovery, sys/rekey).
+"""Rekeying, which replaces the key shares and the root key (OpenBao's API documentation: sys/rotate/root,
+sys/rotate/recovery, sys/rekey).
 
-One transaction stores all that changes: until it the old shares are valid, from it on only the new ones. It
-includes a new data key. The other servers follow by themselves (barrier/key_upgrades.py), so nobody enters a share for it.
+One transaction stores all changes, including a new data key. The old shares are valid before it, and only the new ones
+after it. The other servers pick up the new keys automatically (barrier/key_upgrades.py) and need not be unsealed again.
 """
 
 from __future__ import annotations
@@ -43,14 +44,19 @@ from holdfast.storage.types import OutcomeUnknown, Storage, StorageError
 
 _AGAIN = "begin again with the first share"
 _UNSUPPORTED = "recovery keys not supported"
-_PATIENCE = 10.0  # seconds in which a write whose outcome is unknown may still turn up
+_PATIENCE = 10.0  # Seconds to wait for a write with an unknown outcome to appear in storage.
 _POLL = 0.1
-_KEPT = ("shares", "nonce", "fingerprints", "backup", "digest")  # the fields of Made that are stored
+_KEPT = ("shares", "nonce", "fingerprints", "backup", "digest")  # The fields of RekeyResult that are stored.
 
 
 @dataclass(frozen=True, slots=True)
 class RekeyConfig:
-    """The new shares: how many, for whom (`pgp_keys`, base64), and whether they are shown before they count (`verify`)."""
+    """The requested new key shares.
+
+    - `pgp_keys`: base64 public keys, one to encrypt each share.
+    - `backup`: whether to store a copy of the encrypted shares.
+    - `verify`: whether the new shares must be submitted back before they take effect.
+    """
 
     shares: int
     threshold: int
@@ -59,7 +65,7 @@ class RekeyConfig:
     verify: bool = False
 
     def check(self) -> None:
-        """Raises ApiError 400 for what cannot be."""
+        """Raise ApiError 400 if the settings are invalid."""
         problem = ""
         if self.shares < 1:
             problem = "shares must be at least one"
@@ -81,9 +87,13 @@ class RekeyConfig:
 
 @dataclass(slots=True)
 class Attempt:
-    """`unseal`: the seal has shares. `key`: the one that was split, while its shares wait to be shown (`verification`).
+    """A rekey in progress.
 
-    `backup` is stored only when those shares become valid.
+    - `unseal`: whether the cluster has a Shamir seal.
+    - `given`, `shown`: the old shares and the new shares submitted so far.
+    - `key`: the new key, held while its shares await verification.
+    - `verification`: the nonce for that verification.
+    - `backup`: the encrypted new shares, which are stored only when they take effect.
     """
 
     wanted: RekeyConfig
@@ -99,10 +109,12 @@ class Attempt:
 
 @dataclass(frozen=True, slots=True)
 class RekeyResult:
-    """The result of an attempt: its new shares in hex, encrypted if that was asked for. There are none for a new root key.
+    """The result of a rekey.
 
-    `verification`: the nonce with which they have to be shown. `certain`: they are valid, or will be once they were shown.
-    `digest`: SHA-256 of the key that they make.
+    - `shares`: the new shares in hex, PGP-encrypted if requested. Empty if only the root key was replaced.
+    - `digest`: the SHA-256 hash of the key that the shares combine to.
+    - `verification`: the nonce with which the shares must be verified, if that is required.
+    - `certain`: False if it is unknown whether the transaction that stores the new key was committed.
     """
 
     shares: list[str] = field(repr=False)
@@ -129,10 +141,11 @@ async def made_before(storage: Storage, share: Key, nonce: str) -> RekeyResult |
 
 
 class Rekey:
-    """At most one attempt at a time, for the unseal shares or (`recovery`) the recovery shares. It is in the leader's
-    memory only, and ends with its term.
+    """The state of a rekey of the unseal keys or, with `recovery`, of the recovery keys.
 
-    With auto-unseal the seal has no shares: the holders of the recovery shares get a new root key, and keep theirs.
+    At most one attempt runs at a time. It exists only in the leader's memory and is lost when its term ends. With
+    auto-unseal there are no unseal keys: a rekey without `recovery` then replaces the root key, and the recovery keys
+    that authorise it stay valid.
     """
 
     def __init__(
@@ -156,7 +169,10 @@ class Rekey:
         self.attempt: Attempt | None = None
 
     async def required(self) -> int:
-        """How many shares an attempt needs, 0 where nobody has any. Raises ApiError 400 where there can be none."""
+        """Return the number of shares required to authorise a rekey, or 0 if the cluster has none.
+
+        Raises ApiError 400 for a rekey of recovery keys under a Shamir seal.
+        """
         if self._recovery and await self._keyholders.unseal():
             raise ApiError(400, _UNSUPPORTED)
         try:
@@ -167,9 +183,10 @@ class Rekey:
             raise
 
     async def begin(self, wanted: RekeyConfig, gone: Callable[[], bool], *, known: bool = False) -> RekeyResult | None:
-        """Begin an attempt. `known`: a token permits it; the first recovery shares need no others then, and are returned.
+        """Start a rekey. Raises ApiError 400 if the request is invalid or a rekey is already in progress.
 
-        Raises ApiError 400.
+        `known` is True if a token authorised the request. A cluster without recovery keys then gets its first ones at
+        once, and they are returned. Otherwise the result is None.
         """
         self._data_keys.check("a rekey")
         unseal = await self._keyholders.unseal()
@@ -189,23 +206,24 @@ class Rekey:
                 raise ApiError(400, "rotation already in progress")
             first = self._recovery and not await self.required()
             if not (first and known):
-                await self._keyholders.threshold()  # somebody has to be able to go on with it
+                # Raises if there are no shares with which the rekey could be continued.
+                await self._keyholders.threshold()
             attempt = self.attempt = Attempt(wanted, unseal, fingerprints)
             if not first:
                 return None
             try:
                 return await self._make(attempt, None, gone)
             except Exception:
-                self.forget()  # Nobody has a share with which it could go on.
+                self.forget()  # No shares exist with which the attempt could be continued.
                 raise
 
     async def cancel(self) -> None:
-        """Forget the attempt. New shares that are just being stored are valid before that."""
+        """Cancel the rekey. If the new shares are already being stored, wait for that, and they take effect."""
         async with self._one_at_a_time:
             self.forget()
 
     def forget(self) -> None:
-        """This server leads no more."""
+        """Discard the attempt immediately, for example when this server loses leadership."""
         attempt, self.attempt = self.attempt, None
         if attempt is not None:
             attempt.given.reset()
@@ -213,17 +231,19 @@ class Rekey:
             attempt.key = None
 
     async def add(self, share: Key, nonce: str, gone: Callable[[], bool]) -> RekeyResult | None:
-        """Take one of the present shares; with the last one that is needed the new ones are made.
+        """Submit one of the current shares. Return the new shares once the threshold is reached, and None before that.
 
-        A repeat of that last request returns the same shares. `gone` tells whether the client has closed its connection.
-        Raises ApiError 400 for another attempt's nonce and a wrong share, and StorageError: nothing has changed then.
+        Repeating the last request returns the same shares. `gone()` returns whether the client has disconnected. Raises
+        ApiError 400 for a wrong nonce or share, and StorageError. Nothing has changed in either case.
         """
         check_length(share)
         required = await self._keyholders.threshold()
         async with self._one_at_a_time:
             made = await made_before(self._storage, share, nonce)
-            if made is not None and made.digest == _digest(await self._present_key()):  # 0.2.0 leaves a stale one
-                if self.attempt is not None and self.attempt.nonce == nonce:  # Its request was cut off.
+            # Version 0.2.0 can leave a stale response behind.
+            if made is not None and made.digest == _digest(await self._present_key()):
+                # The request that completed the attempt was interrupted.
+                if self.attempt is not None and self.attempt.nonce == nonce:
                     self.forget()
                 return made
             attempt = self._under_way()
@@ -242,7 +262,10 @@ class Rekey:
             return await self._make(attempt, share, gone)
 
     async def verify(self, share: Key, nonce: str) -> bool:
-        """Take one of the new shares; True when the last one that is needed has made them valid. Raises as `add`."""
+        """Submit one of the new shares for verification, and return whether the new shares have now taken effect.
+
+        Raises the same errors as `add`.
+        """
         check_length(share)
         async with self._one_at_a_time:
             attempt = self._under_way()
@@ -262,14 +285,17 @@ class Rekey:
             return True
 
     async def verify_again(self) -> None:
-        """Forget the new shares that were shown."""
+        """Restart verification with a new nonce, discarding the new shares submitted so far."""
         async with self._one_at_a_time:
             if self.attempt is not None:
                 self.attempt.shown.reset()
                 self.attempt.verification = str(uuid.uuid4())
 
     async def new_root_key(self) -> None:
-        """Another root key and data key under the same seal, and the same shares. Raises ApiError 400 and StorageError."""
+        """Replace the root key and the data key, keeping the seal and the key shares.
+
+        Raises ApiError 400 and StorageError.
+        """
         self._data_keys.check("a new root key")
         seal = await self._seal()
 
@@ -280,9 +306,11 @@ class Rekey:
         await self._data_keys.change(Keyring.renewed, values, expected, why="the root key was replaced")
 
     async def backup(self) -> tuple[str, dict[str, list[str]]]:
-        """Return the nonce and the encrypted shares (hex) by fingerprint. Raises ApiError 400 for none.
+        """Return the rekey nonce and the backed-up encrypted shares (hex) by PGP fingerprint.
 
-        While new shares wait for verification, it returns those: their key holders may have to look them up.
+        Raises ApiError 400 if there is no backup.
+
+        While new shares await verification, those are returned, because their key holders may need to look them up.
         """
         value = self.attempt.backup if self.attempt is not None and self.attempt.key is not None else b""
         if not value and (item := await self._barrier.get(self._backup)) is not None:
@@ -310,7 +338,10 @@ class Rekey:
         return self.attempt
 
     async def _make(self, attempt: Attempt, last: Key | None, gone: Callable[[], bool]) -> RekeyResult:
-        """Make the new shares. `last` is the share that has completed the attempt."""
+        """Generate the new shares, and store the new key unless verification is required.
+
+        `last` is the share that met the threshold.
+        """
         wanted = attempt.wanted
         if not (attempt.unseal or self._recovery):
             await self._store(attempt, None)
@@ -332,14 +363,14 @@ class Rekey:
         response = rekey_response.encrypt(fields, last, attempt.nonce) if last is not None else b""
         try:
             await self._store(attempt, key, response, gone)
-        except OutcomeUnknown:  # should they be valid, nobody else has them
+        except OutcomeUnknown:  # Return the shares anyway: if the write did commit, this is their only copy.
             return replace(made, certain=False)
         return made
 
     async def _store(
         self, attempt: Attempt, key: Key | None, response: bytes = b"", gone: Callable[[], bool] = lambda: False
     ) -> None:
-        """Commit the attempt. `key` is the one that was split, None where only the root key changes."""
+        """Commit the rekey. `key` is the new unseal or recovery key, or None if only the root key changes."""
         if self.attempt is not attempt:
             raise ApiError(400, "the rotation was cancelled meanwhile")
         before = await self._barrier.version(SEAL_CONFIG_KEY)
@@ -361,13 +392,13 @@ class Rekey:
                 stored[UNSEAL_KEYS_KEY] = await seal_root_key(seal, keyring.root_key)
                 if key is not None:
                     stored[SEAL_CONFIG_KEY] = config
-            if gone():  # Nobody would get the new shares.
+            if gone():  # The client has disconnected, so the new shares would be lost.
                 raise client_gone()
-            # With the new data key: under the old one, the new unseal key would be open to the old shares.
+            # Encrypt with the new data key. Otherwise the old shares would give access to the new unseal key.
             encrypted = {name: keyring.encrypt(name, value) for name, value in inside.items()}
             return stored | encrypted | ({rekey_response.RESPONSE_KEY: response} if response else {})
 
-        # Recovery shares do not open the root key, so it stays.
+        # Recovery keys cannot decrypt the root key, so it need not be replaced.
         make = Keyring.rotated if self._recovery else Keyring.renewed
         outdated = [rekey_response.RESPONSE_KEY] if key is not None and not response else []
         try:
@@ -378,12 +409,12 @@ class Rekey:
         await self._data_keys.settle()
         if key is not None and not self._recovery:
             with contextlib.suppress(StorageError, BarrierError):
-                await self._seal()  # The old unseal key leaves the memory.
+                await self._seal()  # Drops the old unseal key from memory.
         if self.attempt is attempt:
             self.forget()
 
     async def _arrives(self, name: str, value: bytes) -> bool:
-        """Whether a write whose outcome is unknown turns out to have been made."""
+        """Poll the storage, and return whether a write with an unknown outcome was committed."""
         with contextlib.suppress(TimeoutError):
             async with asyncio.timeout(_PATIENCE):
                 while True:
@@ -400,7 +431,10 @@ def _digest(key: Key | None) -> str:
 
 
 def _collect(shares: ShareCollector, share: Key, required: int, what: str) -> Key | None:
-    """The key, as soon as there are enough shares. Raises ApiError 400 for wrong ones, and one that was given before."""
+    """Add a share, and return the combined key once there are enough.
+
+    Raises ApiError 400 for invalid or duplicate shares.
+    """
     before = shares.progress
     try:
         key = shares.add(share, required)
@@ -412,7 +446,7 @@ def _collect(shares: ShareCollector, share: Key, required: int, what: str) -> Ke
 
 
 def _fingerprints(keys: Sequence[str]) -> list[str]:
-    _encrypt([b""] * len(keys), keys)  # a key that cannot encrypt is refused before anybody gives a share
+    _encrypt([b""] * len(keys), keys)  # Reject an unusable PGP key before anyone submits a share.
     return [pgp.fingerprint(key) for key in keys]
 
 

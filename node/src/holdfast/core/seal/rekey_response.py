@@ -1,7 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The response to the last share of a rekey, kept for a day in case it is lost on its way (docs/decisions/0023).
+"""The final response of a rekey, which is stored for a day in case the client does not receive it
+(docs/decisions/0023).
 
-It is encrypted under that share and the nonce, neither of which is stored. So a sealed server can return it too.
+It is encrypted with the last key share and the rekey nonce, neither of which is stored. It does not depend on the
+barrier, so a sealed server can return it too.
 """
 
 from __future__ import annotations
@@ -22,18 +24,21 @@ from holdfast.storage.types import PreconditionFailed, Storage
 
 RESPONSE_KEY: Final = "core/rekey-response"
 LIFETIME: Final = 86_400  # seconds
-_HEAD = struct.Struct(">Q12s")  # when it expires, in Unix seconds, and the nonce of the cipher
+_HEAD = struct.Struct(">Q12s")  # The expiry as a Unix time, and the cipher's nonce.
 
 
 def encrypt(response: dict[str, Any], share: Key, nonce: str) -> bytes:
-    """Return the value to store at RESPONSE_KEY."""
+    """Encrypt a rekey response, and return the value to store at RESPONSE_KEY."""
     iv = os.urandom(12)
     head = _HEAD.pack(int(time.time()) + LIFETIME, iv)
     return head + _cipher(share, nonce).encrypt(iv, json.dumps(response).encode(), head)
 
 
 async def read(storage: Storage, share: Key, nonce: str) -> dict[str, Any] | None:
-    """Return the response that this share and nonce got, or None. Raises StorageError."""
+    """Return the stored response if it is unexpired and was encrypted for this share and nonce, or else None.
+
+    Raises StorageError.
+    """
     item = await storage.get(RESPONSE_KEY)
     if item is None or _expired(item.value):
         return None

@@ -1,8 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The leader's care for the data keys (OpenBao's API documentation: sys/rotate); the others have `Barrier.follow`.
+"""Data key rotation on the leader (OpenBao's API documentation: sys/rotate).
 
-The uses of the active key are stored ahead, in blocks: a crash counts too many, never too few. What a block covers is
-written after it, so nothing waits for it. All that changes the keyring passes through `change`, one after the other.
+Standbys pick up new keys with `Barrier.follow`.
+
+The leader reserves uses of the active key in blocks and stores the count in advance, so a crash can overcount but never
+undercount. The writes that a block covers are ordered after it, so they need not wait for it. All keyring changes go
+through `change`, one at a time.
 """
 
 from __future__ import annotations
@@ -20,15 +23,19 @@ from holdfast.barrier.keyring import KEYRING_KEY, BarrierError, Keyring, Rotatio
 from holdfast.core.upgrade_guard import OTHER_KEYS, needs_format
 from holdfast.storage.types import PreconditionFailed, RaftMembership, Storage, StorageError, Version
 
-_FIRST, _LARGEST = 1024, 4_194_304  # uses in a block: each is twice as large as the one before
-_LOOK = 10.0  # seconds between two looks at the age of the key, and at who has followed
-_UPGRADING = 1.0  # ... and at an upgrade that is not finished
-_GRACE = 120.0  # seconds for which all servers must have been here since a rotation, before its trace is removed
-_LONGEST = 86_400.0  # seconds after a rotation when it is removed in any case
+_FIRST, _LARGEST = 1024, 4_194_304  # Smallest and largest block of reserved key uses. The size doubles each time.
+_LOOK = 10.0  # Seconds between checks of the key's age and of the followers' progress.
+_UPGRADING = 1.0  # Seconds between checks while an upgrade is unfinished.
+# Seconds that all servers must stay in contact after a rotation before its key upgrade record is deleted.
+_GRACE = 120.0
+_LONGEST = 86_400.0  # Seconds after a rotation at which the record is deleted regardless.
 
 
 class KeyRotation:
-    """`cluster`: the servers that have to follow, where they are known."""
+    """The leader's manager of the keyring.
+
+    `cluster` lists the servers that must pick up new keys, or is None if they are unknown.
+    """
 
     def __init__(
         self, storage: Storage, barrier: Barrier, cluster: RaftMembership | None, logger: logging.Logger
@@ -41,21 +48,27 @@ class KeyRotation:
         self._wake = asyncio.Event()
         self._block = _FIRST
         self._went_back = False
-        self._rotated_at = 0  # the log index
-        self._behind = 0.0  # when a server was last known to be away or behind
-        self._changed = 0.0  # when this server began to lead, or last rotated
+        self._rotated_at = 0  # The log index of the last rotation.
+        self._behind = 0.0  # When a server was last seen to be unreachable or lagging.
+        self._changed = 0.0  # When this server became leader or last rotated the key.
         barrier.low = self._wake.set
 
     def went_back(self) -> None:
-        """The storage shows an earlier state again."""
+        """Record that the storage has reverted to an earlier state, so the stored count of key uses may be too low."""
         self._went_back = True
 
     def check(self, what: str) -> None:
-        """Raises ApiError 400 before the end of an upgrade, when not every server could follow."""
+        """Raise ApiError 400 if an upgrade is unfinished, because some servers could not pick up a new key.
+
+        `what` names the action.
+        """
         needs_format(self._cluster, OTHER_KEYS, what)
 
     async def run(self) -> None:
-        """As long as this server leads: count, and rotate when it is time. Raises StorageError."""
+        """Reserve key uses and rotate the data key when it is due, for as long as this server is the leader.
+
+        Raises StorageError.
+        """
         self._block = _FIRST
         self._behind = self._changed = time.monotonic()
         self._rotated_at = self._cluster.commit_index if self._cluster is not None else 0
@@ -63,7 +76,8 @@ class KeyRotation:
             self._wake.clear()
             waiting = self._cluster is not None and self._cluster.format < OTHER_KEYS
             if not waiting:
-                with contextlib.suppress(PreconditionFailed):  # another leader was quicker: this one will hear of it
+                # Another leader wrote first, and this server will soon learn that it was replaced.
+                with contextlib.suppress(PreconditionFailed):
                     await self._catch_up()
                     if why := await self._due():
                         await self.rotate(why)
@@ -75,13 +89,13 @@ class KeyRotation:
                     await self._wake.wait()
 
     async def _catch_up(self) -> None:
-        """Take up a keyring whose transaction was cut off here and was committed later."""
+        """Load the stored keyring, in case a write of it was interrupted here but committed later."""
         async with self._one_at_a_time:
             with contextlib.suppress(BarrierError):  # The state was replaced, and the loader deals with that.
                 await self._barrier.follow()
 
     async def _due(self) -> str:
-        """Why the active key has to be replaced now, "" while it has not."""
+        """Return the reason why the active key must be rotated now, or "" if it need not be."""
         keyring, uses = self._barrier.keyring, self._barrier.encryptions
         rotation, stored = keyring.rotation, keyring.active.encryptions
         if not stored:
@@ -97,22 +111,23 @@ class KeyRotation:
         return ""
 
     async def _restored(self, stored: int) -> bool:
-        """Whether the keyring is from a snapshot, or from a copy of the storage that was put back.
+        """Return whether the keyring comes from a restored snapshot or a restored copy of the storage.
 
-        A restore gives one version to all values. Otherwise only init writes the keyring and the salt together, and it
-        stores fewer uses than a leader.
+        A restore gives all values the same version. The only other operation that writes the keyring and the salt
+        together is init, and it stores a lower use count than a leader does.
         """
         if self._cluster is None or not self._storage.steady:
             return self._went_back
         return stored >= _FIRST and self._barrier.opened == await self._barrier.version(SALT_KEY)
 
     async def rotate(self, why: str = "asked for") -> None:
-        """Encrypt with a new key from now on. Raises ApiError 400 before the end of an upgrade, and StorageError."""
+        """Add a new data key and encrypt with it from now on. Raises ApiError 400 during an upgrade, and StorageError.
+        """
         self.check("a new data key")
         await self.change(Keyring.rotated, why=why)
 
     async def configure(self, rotation: RotationConfig) -> None:
-        """Use other settings from now on. Raises as `rotate`."""
+        """Store new settings for automatic key rotation. Raises the same errors as `rotate`."""
         self.check("a change of when the data key is replaced")
         await self.change(lambda keyring: keyring.configured(rotation))
         self._wake.set()
@@ -126,11 +141,16 @@ class KeyRotation:
         *,
         why: str = "",
     ) -> None:
-        """Store what `make` makes of the keyring, and the values that `more` has for it, and remove `gone`, as one
-        transaction; then use it. `why` is the reason that the log gives for a new data key.
+        """Store a changed keyring in one transaction, and then start to use it.
 
-        Raises StorageError, but nothing once the transaction is known to be committed. After OutcomeUnknown this server uses
-        what is stored, as soon as it knows.
+        - `make`: returns the new keyring, given the current one.
+        - `more`: returns additional values to store, given the new keyring.
+        - `expected`: additional preconditions for the transaction.
+        - `gone`: storage keys to delete.
+        - `why`: the reason to log for a new data key.
+
+        Raises StorageError, but never once the transaction is known to be committed. After OutcomeUnknown, this server
+        switches to the stored keyring as soon as it can read it.
         """
         barrier = self._barrier
         async with self._one_at_a_time:
@@ -158,16 +178,22 @@ class KeyRotation:
                 self._logger.info("new values are encrypted with a new data key", extra={"fields": fields})
 
     async def settle(self) -> None:
-        """Return when a majority knows on disk that the last change is valid: after any crash sealed servers do too."""
+        """Wait until a quorum has durably recorded that the last change is committed.
+
+        Servers that restart sealed after a crash then see the change too. Storage errors are ignored.
+        """
         with contextlib.suppress(StorageError):
             await self._catch_up()
         if self._cluster is not None and self._storage.steady:
             with contextlib.suppress(StorageError):
-                await self._storage.transaction({}, {}, [f"{UPGRADES}0"])  # any entry that comes after it tells that
+                # Any later log entry carries the commit index to the followers.
+                await self._storage.transaction({}, {}, [f"{UPGRADES}0"])
                 await self._cluster.flush()
 
     async def _forget_upgrades(self) -> None:
-        """Remove what leads from one data key to the next, once every server has taken it or a day has passed."""
+        """Delete the key upgrade records, which lead from one data key to the next, once all servers have them or after
+        a day.
+        """
         now = time.monotonic()
         state = self._cluster.autopilot_state() if self._cluster is not None else None
         for server in state.servers if state is not None else ():
@@ -179,7 +205,10 @@ class KeyRotation:
                 await self._storage.transaction({}, {}, due)
 
     def _age(self, name: str) -> float:
-        """Return the age of an upgrade record in seconds. The monotonic clock covers a wall clock that was set back."""
+        """Return the age of a key upgrade record in seconds.
+
+        The monotonic clock guards against a wall clock that was set back.
+        """
         term = name.removeprefix(UPGRADES)
         key = self._barrier.keyring.keys.get(int(term) + 1) if term.isdecimal() else None
         return max(key.age() if key is not None else 0.0, time.monotonic() - self._changed)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Collecting unseal shares (reference/api.md: Status)."""
+"""Parsing and collection of unseal key shares (reference/api.md: Status)."""
 
 from __future__ import annotations
 
@@ -15,12 +15,16 @@ from holdfast.logical.response import ApiError
 from holdfast.seals.types import KEY_SIZE, SealError
 
 MIN_SHARE, MAX_SHARE = 16, KEY_SIZE + shamir.SHARE_OVERHEAD
-_HEX = re.compile(rf"(?:[0-9A-Fa-f]{{2}}){{{MIN_SHARE},{MAX_SHARE}}}")  # longer text may look like hex, and be base64
+# A longer string may look like hex but be base64.
+_HEX = re.compile(rf"(?:[0-9A-Fa-f]{{2}}){{{MIN_SHARE},{MAX_SHARE}}}")
 _NO_KEY = "'key' must be specified in request body as JSON, or 'reset' set to true"
 
 
 def parse_share(params: dict[str, Any]) -> Key:
-    """The share of an unseal request, hex or base64. Raises ApiError 400 (the share is never repeated)."""
+    """Decode the hex or base64 key share in a request.
+
+    Raises ApiError 400, with a message that never includes the share.
+    """
     text = params.get("key")
     if not text:
         raise ApiError(400, _NO_KEY)
@@ -33,11 +37,11 @@ def parse_share(params: dict[str, Any]) -> Key:
         size = len(base64.b64decode(text, validate=True))
     except (binascii.Error, ValueError):
         raise ApiError(400, "'key' must be a valid hex or base64 string") from None
-    return Key(min(size, MAX_SHARE + 1))  # no share, and nothing secret: `check_length` refuses it
+    return Key(min(size, MAX_SHARE + 1))  # A blank placeholder of an invalid length, which `check_length` rejects.
 
 
 def check_length(share: Key) -> None:
-    """Raises ApiError 400 for bytes that cannot be a share."""
+    """Raise ApiError 400 if `share` is too short or too long to be a key share."""
     if len(share) < MIN_SHARE:
         raise ApiError(400, f"invalid key: key is shorter than minimum {MIN_SHARE} bytes")
     if len(share) > MAX_SHARE:
@@ -45,7 +49,7 @@ def check_length(share: Key) -> None:
 
 
 class ShareCollector:
-    """The shares given so far; `nonce` names the attempt."""
+    """The key shares submitted so far in one attempt, which `nonce` identifies."""
 
     def __init__(self) -> None:
         self._shares: list[Key] = []
@@ -53,18 +57,20 @@ class ShareCollector:
 
     @property
     def progress(self) -> int:
-        """How many different shares there are."""
+        """Return the number of distinct shares submitted so far."""
         return len(self._shares)
 
     def reset(self) -> None:
-        """Forget them."""
+        """Discard the submitted shares and the nonce."""
         self._shares.clear()
         self.nonce = ""
 
     def add(self, share: Key, threshold: int) -> Key | None:
-        """Add a share; at the threshold return the KEK and start over. A share given before changes nothing.
+        """Add a share, ignoring duplicates.
 
-        Raises SealError when the shares cannot belong together.
+        At the threshold, reset the collector and return the combined key. Otherwise return None.
+
+        Raises SealError if the shares cannot be combined.
         """
         if share in self._shares:
             return None

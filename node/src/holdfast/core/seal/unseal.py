@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What an unseal takes: a usable seal, the keyring behind it, and a leader before it answers."""
+"""The steps of unsealing: obtaining a usable seal, opening the keyring with it, and waiting for a leader."""
 
 from __future__ import annotations
 
@@ -33,17 +33,17 @@ _NO_CHANGE = (
     "this cluster has no recovery shares, and who holds them has to agree to another seal: restore the seal block of before, restart "
     "this server, and make recovery shares first"
 )
-_RETRY = 1.0  # seconds before a seal that could not be used is tried again
-_SETTLE = 2.0  # seconds that an unseal waits for leadership, or for a join, before it answers
-_CONNECTS = 0.3  # ... and for the other servers, without which there is none: they may all have just been started
-_STANDS = 10.0  # seconds without anything new after which the data of a cluster that was joined count as complete
+_RETRY = 1.0  # Seconds before an unavailable seal is tried again.
+_SETTLE = 2.0  # Seconds that an unseal request waits for a leader, or for a join, before it responds.
+_CONNECTS = 0.3  # Seconds that it waits for enough peers to hold an election. They may all have just started.
+_STANDS = 10.0  # Seconds without new log entries after which the data of a joined cluster is considered complete.
 POLL = 0.05
 
 
 class Unsealer:
-    """How a sealed server comes to the seal that opens its data: by itself with auto-unseal, or with the shares that are entered.
+    """The source of the seal that opens a sealed server's data: either auto-unseal or submitted key shares.
 
-    `trouble`: why it stays sealed although nobody has to enter anything, "" else.
+    `trouble` is the reason why auto-unseal is failing, or "".
     """
 
     def __init__(
@@ -58,12 +58,16 @@ class Unsealer:
 
     @property
     def changing(self) -> bool:
-        """Whether the cluster has another seal than the one that this server's configuration wants, and can get that."""
+        """Return whether a seal migration is pending: the configured seal differs from the cluster's, and both are
+        available.
+        """
         config = self._known.config
         return config is not None and self._seals.changes_from(config.type)
 
     def check_migration(self, cluster: RaftMembership | None, migrate: bool) -> None:
-        """Raises ApiError 400 where shares are entered for a change of the seal that is not under way, or not for one that is."""
+        """Raise ApiError 400 if `migrate` is set without a pending seal migration, or is missing although one is
+        pending.
+        """
         if migrate and not self.changing:
             raise ApiError(400, "no seal migration is in progress; leave migrate out")
         if migrate:
@@ -76,7 +80,7 @@ class Unsealer:
             )
 
     async def keep_trying(self, attempt: Callable[[], Awaitable[bool]]) -> None:
-        """Until `attempt` has unsealed the server. It raises ApiError and SealError."""
+        """Call `attempt` until it has unsealed the server. Log any ApiError or SealError that it raises, and retry."""
         told = ""
         while True:
             await self._known.look()
@@ -87,7 +91,7 @@ class Unsealer:
                 reason = self.trouble
             except (
                 SealUnavailable
-            ) as error:  # it may name files and addresses, which are not for everybody who asks for the status
+            ) as error:  # The message may name files and addresses, which the unauthenticated status must not reveal.
                 reason, self.trouble = str(error), f"its seal {self._seals.kind} cannot be used now; its log says why"
             except (ApiError, SealError) as error:
                 reason = self.trouble = str(error)
@@ -98,16 +102,19 @@ class Unsealer:
         self.trouble = ""
 
     async def by_itself(self) -> Seal | None:
-        """The seal, None where operators have to enter shares. Raises SealError."""
+        """Return the seal for auto-unseal, or None if operators have to submit key shares. Raises SealError."""
         config = self._known.config
         if config is None or config.type == SHAMIR or self.changing:
             return None
         return await self._seals.usable(config.type)
 
     async def add(self, share: Key, config: SealConfig) -> Seal | None:
-        """Take one share for a cluster with the seal `config`; with the last one the seal. Raises ApiError 400 for wrong ones.
+        """Submit one key share, and return the seal once the threshold is reached.
 
-        Recovery shares open nothing: they have the seal asked again, which an operator has closed or is about to change.
+        Raises ApiError 400 for wrong shares.
+
+        `config` is the cluster's seal configuration. Recovery keys decrypt nothing. They only authorise use of the
+        auto-unseal seal, after an operator has sealed the server or before a seal migration.
         """
         shared = config.type == SHAMIR
         holders = config if shared else self._known.holders
@@ -132,8 +139,10 @@ class Unsealer:
 
 
 async def open_keyring(storage: Backend, used: Seal) -> Keyring:
-    """What is stored, opened with a usable seal. Raises ApiError: 503 when it is not here yet, 400 for another cluster's seal; and
-    SealAway."""
+    """Decrypt the stored keyring with the seal `used`.
+
+    Raises ApiError 503 if the data has not arrived yet, ApiError 400 if the seal is the wrong one, and SealUnavailable.
+    """
     try:
         stored, keyring = await storage.get(UNSEAL_KEYS_KEY), await storage.get(KEYRING_KEY)
     except StorageError as error:
@@ -155,7 +164,10 @@ async def open_keyring(storage: Backend, used: Seal) -> Keyring:
 async def open_arriving(
     storage: Backend, cluster: RaftMembership | None, sealed: Callable[[], bool], unseal: Callable[[], Awaitable[None]]
 ) -> None:
-    """`unseal` a server that joined a cluster, whose data arrives bit by bit. Raises ApiError when all of it does not open."""
+    """Call `unseal` repeatedly on a server that has just joined a cluster and is still receiving its data.
+
+    Raises the last error if unsealing still fails after the data has stopped arriving.
+    """
     while not await _has_keyring(storage):
         await asyncio.sleep(POLL)
     seen, since = -1, time.monotonic()
@@ -165,7 +177,7 @@ async def open_arriving(
         except (
             ApiError,
             SealUnavailable,
-        ):  # the seal is right: what is here is from before a restore, which the log has further on
+        ):  # The seal is correct, so the data so far must predate a restore that comes later in the log.
             applied = cluster.applied_index if cluster is not None else seen
             if applied != seen:
                 seen, since = applied, time.monotonic()
@@ -182,7 +194,7 @@ async def _has_keyring(storage: Backend) -> bool:
 
 
 async def leader_known(ha: HighAvailability, changed: asyncio.Event, unsealed: Callable[[], bool]) -> None:
-    """Wait a bounded time until an unsealed node has a leader, so that the caller's next request works."""
+    """Wait briefly until a newly unsealed server knows a leader, so that the client's next request succeeds."""
     began = time.monotonic()
     while unsealed():
         waited = time.monotonic() - began
@@ -192,5 +204,5 @@ async def leader_known(ha: HighAvailability, changed: asyncio.Event, unsealed: C
         if ha.is_leader() or (leader is not None and leader.node_id != ha.node_id):
             return
         changed.clear()
-        with contextlib.suppress(TimeoutError):  # a leader elsewhere is no event of ours, so look now and then
+        with contextlib.suppress(TimeoutError):  # No event fires when another server becomes leader, so poll.
             await asyncio.wait_for(changed.wait(), POLL)
