@@ -91,7 +91,7 @@ def test_what_runbooks_have(cli: Any, tmp_path: Path) -> None:
     for share in keys["unseal_keys_b64"][1:]:
         assert cli("operator", "unseal", read(share)).returncode == 0
     token = read(keys["root_token"])
-    assert "List the mounted secret engines." in cli("path-help", "sys/mounts", BAO_TOKEN=token).stdout
+    assert "List the mounted secrets engines." in cli("path-help", "sys/mounts", BAO_TOKEN=token).stdout
     assert cli("token", "lookup", "-header=X-Trace=1", BAO_TOKEN=token).returncode == 0
     assert "-header takes NAME=VALUE" in cli("token", "lookup", "-header=X-Vault-Token=s.1", BAO_TOKEN=token).stderr
     peer = cli("operator", "raft", "remove-peer", "-format=json", "nobody", BAO_TOKEN=token)

@@ -47,7 +47,7 @@ def audited(cluster: LocalCluster) -> tuple[Server, list[Server]]:
     standbys = [server for server in cluster.running() if server is not leader]
     for server in standbys:
         configure(server, {"main": log_of(server)})
-        reload(server, "are not those of the cluster")
+        reload(server, "differ from the leader's")
     configure(leader, {"main": log_of(leader)})
     reload(leader, "audit device in use")
     assert leader.post("secret/data/a", {"data": {"word": "hush"}}).status == 200

@@ -70,7 +70,7 @@ async def _read_header(core: HoldfastCore, request: Request) -> Response:
 async def _write_header(core: HoldfastCore, request: Request) -> None:
     name = request.params["header"]
     if not _HEADER.fullmatch(name):
-        raise ApiError(400, "that is no name of a header; give one such as User-Agent")
+        raise ApiError(400, "invalid header name; use a name such as User-Agent")
     await core.unsealed().audit.set_header(name.lower(), fields.boolean(request.data, "hmac"))
 
 
@@ -79,38 +79,40 @@ async def _delete_header(core: HoldfastCore, request: Request) -> None:
 
 
 ROUTES = (
-    Route("sys/audit", {_READ: _list}, "The audit devices.", sudo=frozenset({_READ}), namespaces=Namespaces.ROOT_ONLY),
+    Route(
+        "sys/audit", {_READ: _list}, "List the audit devices.", sudo=frozenset({_READ}), namespaces=Namespaces.ROOT_ONLY
+    ),
     Route(
         "sys/audit/*path",
         {_UPDATE: _enable, _DELETE: _disable},
-        "Enable an audit device, where the configuration allows that, or disable one that was enabled so.",
+        "Enable an audit device, if the configuration allows it, or disable one that was enabled through the API.",
         sudo=frozenset({_UPDATE, _DELETE}),
         namespaces=Namespaces.ROOT_ONLY,
         parameters=(
-            Parameter("type", help="Its kind: file."),
-            Parameter("description", help="What it is for."),
-            Parameter("options", "map", "What the device is told, such as file_path."),
-            Parameter("local", "bool", "Without effect: there is no replication to other clusters."),
+            Parameter("type", help="The device type: file."),
+            Parameter("description", help="A human-readable description."),
+            Parameter("options", "map", "Options of the device, such as file_path."),
+            Parameter("local", "bool", "Has no effect, because there is no replication to other clusters."),
         ),
     ),
     Route(
         "sys/audit-hash/*path",
         {_UPDATE: _hash},
-        "What stands for a text in the log of an audit device.",
+        "Hash a string the way an audit device does, so that you can search its log.",
         namespaces=Namespaces.ROOT_ONLY,
-        parameters=(Parameter("input", help="The text.", longest=_LONGEST),),
+        parameters=(Parameter("input", help="The string to hash.", longest=_LONGEST),),
     ),
     Route(
         "sys/config/auditing/request-headers",
         {_READ: _headers},
-        "The headers of requests that audit devices write down.",
+        "List the request headers that are audited.",
         sudo=frozenset({_READ}),
         namespaces=Namespaces.ROOT_ONLY,
     ),
     Route(
         "sys/config/auditing/request-headers/*header",
         {_READ: _read_header, _UPDATE: _write_header, _DELETE: _delete_header},
-        "Have audit devices write down a header of requests.",
+        "Start or stop auditing a request header, or read its setting.",
         sudo=frozenset({_READ, _UPDATE, _DELETE}),
         namespaces=Namespaces.ROOT_ONLY,
         parameters=(Parameter("hmac", "bool", "Whether its value is hashed."),),

@@ -63,14 +63,17 @@ ROUTES = (
     Route(
         "sys/health",
         {Operation.READ: _health, Operation.HEADER: _health},
-        "The state of this server, as an HTTP status.",
+        "Read the state of this server as an HTTP status.",
         served_by=ServedBy.HERE,
         token=AuthRequirement.NONE,
         namespaces=Namespaces.ROOT_ONLY,
         form=BodyFormat.BARE,
         parameters=(
             Parameter("standbyok", "bool", "A standby counts as active."),
-            *(Parameter(name, "int", f"Status instead of {status}.") for name, status in _DEFAULTS.items()),
+            *(
+                Parameter(name, "int", f"The status code to return instead of {status}.")
+                for name, status in _DEFAULTS.items()
+            ),
         ),
     ),
 )

@@ -53,33 +53,31 @@ ROUTES = (
     Route(
         "sys/storage/raft/join",
         {_UPDATE: _join},
-        "Have this server join a cluster.",
+        "Join this server to a cluster.",
         served_by=ServedBy.HERE,
         token=AuthRequirement.NONE,
         namespaces=Namespaces.ROOT_ONLY,
         form=BodyFormat.BARE,
         struct="JoinRequest",
         parameters=(
-            Parameter(
-                "leader_api_addr", help="API address of a server of the cluster; auto_join may be given beside it."
-            ),
+            Parameter("leader_api_addr", help="API address of a server of the cluster; auto_join may be given too."),
             Parameter("auto_join", help="How to find servers of the cluster: provider=name key=value."),
             Parameter("auto_join_scheme", help="http or https."),
-            Parameter("auto_join_port", "uint", "Port of the servers that are found, where the search names none."),
+            Parameter("auto_join_port", "uint", "Port to use for discovered servers whose address has none."),
             Parameter(
                 "leader_ca_cert", help="PEM of the CA that signed the leader's certificate.", longest=MAX_PEM_CHARS
             ),
             Parameter("leader_client_cert", help="PEM of a client certificate.", longest=MAX_PEM_CHARS),
             Parameter("leader_client_key", help="PEM of its key.", longest=MAX_PEM_CHARS),
             Parameter("leader_tls_servername", help="The name that the leader's certificate must have."),
-            Parameter("retry", "bool", "Answer at once, and go on trying in the background until it works."),
+            Parameter("retry", "bool", "Respond immediately, and retry in the background until the join succeeds."),
             Parameter("non_voter", "bool", "Join as a permanent non-voter."),
         ),
     ),
     Route(
         "sys/storage/raft/join-status",
         {_READ: _status},
-        "How far the join of this server is, in classes that tell nothing of the network.",
+        "Read the progress of this server's join. No network details are revealed.",
         served_by=ServedBy.HERE,
         token=AuthRequirement.NONE,
         namespaces=Namespaces.ROOT_ONLY,
@@ -88,7 +86,7 @@ ROUTES = (
     Route(
         "sys/storage/raft/bootstrap",
         {_UPDATE: _bootstrap, **{op: _no_bootstrap for op in Operation if op not in (_UPDATE, Operation.HELP)}},
-        "Form the cluster of servers whose data is in another storage (ha_storage).",
+        "Form a Raft cluster that is used only as ha_storage.",
         served_by=ServedBy.HERE,
         token=AuthRequirement.NONE,
         namespaces=Namespaces.ROOT_ONLY,
@@ -97,7 +95,7 @@ ROUTES = (
     Route(
         "sys/storage/raft/bootstrap/challenge",
         {_UPDATE: _challenge},
-        "Phase one of a join: a challenge that only the unseal key opens, for one server and its key.",
+        "Phase one of a join: get a challenge, bound to the joining server, that only the cluster's seal can decrypt.",
         token=AuthRequirement.NONE,
         namespaces=Namespaces.ROOT_ONLY,
         limit=SMALL,
@@ -106,17 +104,17 @@ ROUTES = (
     Route(
         "sys/storage/raft/bootstrap/answer",
         {_UPDATE: _answer},
-        "Phase two of a join: the answer, for membership and a certificate.",
+        "Phase two of a join: answer the challenge to become a member and get a certificate.",
         token=AuthRequirement.NONE,
         namespaces=Namespaces.ROOT_ONLY,
         limit=SMALL,
         parameters=(
             _SERVER_ID,
             _CLUSTER_ADDR,
-            Parameter("answer", help="Proof that the challenge was opened, in base64."),
-            Parameter("ticket", help="What phase one has answered as ticket."),
+            Parameter("answer", help="Proof that the challenge was decrypted, in base64."),
+            Parameter("ticket", help="The ticket that phase one returned."),
             Parameter("non_voter", "bool", "Join as a permanent non-voter."),
-            Parameter("format", "int", "The highest format of data that the server reads."),
+            Parameter("format", "int", "The highest data format that the server can read."),
             _CSR,
         ),
     ),

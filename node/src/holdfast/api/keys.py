@@ -52,22 +52,27 @@ async def _write_config(core: HoldfastCore, request: Request) -> None:
 
 
 _CONFIG = (
-    Parameter("enabled", "bool", "Whether the key is replaced by itself."),
+    Parameter("enabled", "bool", "Whether the data key is rotated automatically."),
     Parameter("max_operations", "int", "How many values one key may encrypt."),
-    Parameter("interval", "duration", "How old it may become, 0 for any age."),
+    Parameter("interval", "duration", "The maximum age of a key, or 0 for no limit."),
 )
 
 ROUTES = (
-    Route("sys/key-status", {_READ: _status}, "The active key of the barrier."),
+    Route("sys/key-status", {_READ: _status}, "Read the status of the active data key."),
     *(
-        Route(path, {_UPDATE: _rotate}, "Encrypt with a new key from now on.", sudo=frozenset({_UPDATE}))
+        Route(
+            path,
+            {_UPDATE: _rotate},
+            "Rotate the data key. New values are encrypted with the new key.",
+            sudo=frozenset({_UPDATE}),
+        )
         for path in ("sys/rotate", "sys/rotate/keyring")
     ),
     *(
         Route(
             path,
             {_READ: _read_config, _UPDATE: _write_config},
-            "When the key is replaced by itself.",
+            "Read or change the settings for automatic key rotation.",
             parameters=_CONFIG,
         )
         for path in ("sys/rotate/config", "sys/rotate/keyring/config")

@@ -1,6 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Handlers for `sys/locked-users`, which list and unlock the users locked out by failed logins (docs/auth-methods.md).
-"""
+"""Handlers for `sys/locked-users`, which list and unlock the users locked out by failed logins (docs/auth-methods.md)."""
 
 from __future__ import annotations
 
@@ -36,12 +35,12 @@ ROUTES = (
     Route(
         "sys/locked-users",
         {Operation.READ: _list},
-        "Who is locked out after failed logins.",
-        parameters=(Parameter("mount_accessor", help="Of this auth method only."),),
+        "List the users who are locked out after failed logins.",
+        parameters=(Parameter("mount_accessor", help="List only the auth method with this accessor."),),
     ),
     Route(
         "sys/locked-users/:mount_accessor/unlock/*alias_identifier",
         {Operation.UPDATE: _unlock},
-        "End the lockout of a user, whose name is in lower case, or of the role with this id.",
+        "Unlock a user by lower-case username, or an AppRole role by role ID.",
     ),
 )

@@ -54,11 +54,11 @@ ROUTES = (
     Route(
         "sys/metrics",
         {Operation.READ: _metrics},
-        "The figures of this server, as JSON or for Prometheus.",
+        "Read this server's metrics, as JSON or in Prometheus format.",
         served_by=ServedBy.HERE,
         namespaces=Namespaces.ROOT_ONLY,
         form=BodyFormat.BARE,
-        parameters=(Parameter("format", help='"prometheus" for the text that Prometheus reads.'),),
+        parameters=(Parameter("format", help='"prometheus" for the Prometheus text format.'),),
         disabled_by="disallow_metrics",
         closed=(403, "metrics endpoint is disabled for this listener"),
         unauthenticated_by="unauthenticated_metrics_access",

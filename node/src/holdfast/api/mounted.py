@@ -52,8 +52,7 @@ def _nothing_there(request: Request, mount: Mount | None) -> ApiError:
 
 
 def _follows(core: HoldfastCore, request: Request) -> bool:
-    """Return whether a standby may serve this read. Local mounts, such as the cubbyhole, are served only by the leader.
-    """
+    """Return whether a standby may serve this read. Local mounts, such as the cubbyhole, are served only by the leader."""
     mount = core.unsealed().mounts.match(request.path)
     return mount is None or not mount.entry.local
 
@@ -79,7 +78,7 @@ def _row(path: str, summary: str) -> Route:
 
 ROUTES = (
     # This mount always exists and has no login path, so a standby can check the token itself.
-    _row("auth/token/*path", "A path of the mount of tokens."),
+    _row("auth/token/*path", "A path of the token auth method."),
     replace(_row("auth/*path", "A path of a mounted auth method."), open=_is_login, open_limit=SMALL),
 )
-MOUNTS = replace(_row("*path", "A path of a mounted secret engine."), commits=True, standby_readable=_follows)
+MOUNTS = replace(_row("*path", "A path of a mounted secrets engine."), commits=True, standby_readable=_follows)

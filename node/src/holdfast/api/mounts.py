@@ -125,20 +125,20 @@ async def _ui_read(core: HoldfastCore, request: Request) -> Response:
 
 
 _MOUNT = (
-    Parameter("type", help="The kind: of an engine kv, kv-v1 or kv-v2, of an auth method approle or userpass."),
-    Parameter("description", help="A text for people."),
-    Parameter("config", "map", "Its settings, as for tune."),
-    Parameter("options", "map", "Options of the engine: version of kv, 1 or 2."),
+    Parameter("type", help="kv, kv-v1 or kv-v2 for a secrets engine; approle or userpass for an auth method."),
+    Parameter("description", help="A human-readable description."),
+    Parameter("config", "map", "The mount's settings, the same as for tune."),
+    Parameter("options", "map", "Options of the engine. For kv, version is 1 or 2."),
     Parameter("local", "bool", "Not replicated to other clusters."),
-    Parameter("seal_wrap", "bool", "Stored, without effect."),
+    Parameter("seal_wrap", "bool", "Stored, but has no effect."),
 )
 
 ROUTES = (
-    Route("sys/mounts", {_READ: _list}, "List the mounted secret engines."),
+    Route("sys/mounts", {_READ: _list}, "List the mounted secrets engines."),
     Route(
         "sys/mounts/*path",
         {_READ: _read, _UPDATE: _enable, _DELETE: _disable},
-        "Mount a secret engine, read its entry, or remove it with its data.",
+        "Mount a secrets engine, read its entry, or remove it with its data.",
         parameters=_MOUNT,
     ),
     Route("sys/auth", {_READ: _list}, "List the auth methods."),
@@ -152,10 +152,13 @@ ROUTES = (
     Route(
         "sys/internal/ui/mounts",
         {_READ: _ui_list},
-        "The mounts that the token has any right in; without a token those that are visible to all.",
+        "List the mounts that the token has any permission on. Without a token, list the publicly visible ones.",
         token=AuthRequirement.OPTIONAL,
     ),
     Route(
-        "sys/internal/ui/mounts/*path", {_READ: _ui_read}, "The mount that a path lies in.", token=AuthRequirement.VALID
+        "sys/internal/ui/mounts/*path",
+        {_READ: _ui_read},
+        "Read the mount that contains a path.",
+        token=AuthRequirement.VALID,
     ),
 )

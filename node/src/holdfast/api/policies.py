@@ -118,12 +118,14 @@ async def _judged(core: HoldfastCore, acl: Acl, data: dict[str, Any]) -> Respons
 
 _POLICY = (
     Parameter("policy", help="The rules, in HCL or JSON, plain or in base64.", longest=STORAGE_LIMIT, normalize=decode),
-    Parameter("cas", "int", "Store only if this is the current version; -1: only if there is none."),
-    Parameter("cas_required", "bool", "Whether every later write must name cas."),
+    Parameter(
+        "cas", "int", "Write only if this is the current version. With -1, write only if the policy does not exist."
+    ),
+    Parameter("cas_required", "bool", "Whether every later write must include cas."),
 )
 _PATHS = (
-    Parameter("paths", "[]string", "The paths to judge."),
-    Parameter("path", "[]string", "The same, by its older name.", same_as="paths"),
+    Parameter("paths", "[]string", "The paths to check."),
+    Parameter("path", "[]string", "A legacy alias of paths.", same_as="paths"),
 )
 _NAME = frozenset({"name"})
 
@@ -136,16 +138,16 @@ ROUTES = (
         parameters=_POLICY,
         caseless=_NAME,
     ),
-    Route("sys/policy", {_READ: _list_legacy, _LIST: _list_legacy}, "List the policies (older form)."),
+    Route("sys/policy", {_READ: _list_legacy, _LIST: _list_legacy}, "List the policies (legacy endpoint)."),
     Route(
         "sys/policy/*name",
         {_READ: _read_legacy, _UPDATE: _write_legacy, _DELETE: _delete_policy},
-        "Read, write or delete a policy (older form).",
+        "Read, write or delete a policy (legacy endpoint).",
         parameters=(
             *_POLICY,
             Parameter(
                 "rules",
-                help="The same as policy, by its older name.",
+                help="A legacy alias of policy.",
                 longest=STORAGE_LIMIT,
                 normalize=decode,
                 same_as="policy",
@@ -156,19 +158,19 @@ ROUTES = (
     Route(
         "sys/capabilities",
         {_UPDATE: _capabilities},
-        "What a token may do on paths.",
-        parameters=(Parameter("token", help="The token to judge."), *_PATHS),
+        "Read a token's capabilities on the given paths.",
+        parameters=(Parameter("token", help="The token to check."), *_PATHS),
     ),
     Route(
         "sys/capabilities-self",
         {_UPDATE: _capabilities_self},
-        "What the token of the request may do on paths.",
-        parameters=(Parameter("token", help="Not looked at."), *_PATHS),
+        "Read the calling token's capabilities on the given paths.",
+        parameters=(Parameter("token", help="Ignored."), *_PATHS),
     ),
     Route(
         "sys/capabilities-accessor",
         {_UPDATE: _capabilities_accessor},
-        "What the token behind an accessor may do on paths.",
-        parameters=(Parameter("accessor", help="Accessor of the token to judge."), *_PATHS),
+        "Read a token's capabilities on the given paths, by its accessor.",
+        parameters=(Parameter("accessor", help="Accessor of the token to check."), *_PATHS),
     ),
 )

@@ -20,7 +20,7 @@ from holdfast.logical.response import ApiError, Operation, Response, unsupported
 from holdfast.storage.types import ABSENT, RaftMembership, Server
 
 _READ, _UPDATE = Operation.READ, Operation.UPDATE
-_NO_DR = "dr_operation_token was ignored: this cluster is not a DR secondary, and the request was judged by its X-Vault-Token"
+_NO_DR = "dr_operation_token was ignored: this cluster is not a DR secondary, and the request was authorised by its X-Vault-Token"
 
 
 def _cluster(core: HoldfastCore) -> RaftMembership:
@@ -199,13 +199,20 @@ async def _write_autopilot(core: HoldfastCore, request: Request) -> None:
 
 
 _SERVER = (Parameter("server_id", help="node_id of the server."),)
-_REMOVE = (*_SERVER, Parameter("dr_operation_token", help="Without effect but a warning: there are no DR secondaries."))
+_REMOVE = (
+    *_SERVER,
+    Parameter("dr_operation_token", help="Ignored with a warning, because there are no DR secondaries."),
+)
 _AUTOPILOT = (
     Parameter("cleanup_dead_servers", "bool", "Remove servers that are dead; min_quorum must be set."),
-    Parameter("last_contact_threshold", "duration", "A server counts as healthy for this long after its last answer."),
-    Parameter("dead_server_last_contact_threshold", "duration", "A silent server counts as dead after this time."),
+    Parameter(
+        "last_contact_threshold", "duration", "A server counts as healthy for this long after its last response."
+    ),
+    Parameter(
+        "dead_server_last_contact_threshold", "duration", "An unreachable server counts as dead after this time."
+    ),
     Parameter("max_trailing_logs", "int", "How many entries a healthy server may lag behind."),
-    Parameter("min_quorum", "int", "So many voters are never gone below by a clean-up."),
+    Parameter("min_quorum", "int", "Dead server clean-up never leaves fewer voters than this."),
     Parameter("server_stabilization_time", "duration", "A new server must be healthy for this long to become a voter."),
 )
 
@@ -216,22 +223,22 @@ def _row(path: str, handlers: Mapping[Operation, Handler], summary: str, *parame
 
 
 ROUTES = (
-    _row("configuration", {_READ: _configuration}, "The servers of the cluster."),
+    _row("configuration", {_READ: _configuration}, "List the servers of the cluster."),
     _row("remove-peer", {_UPDATE: _remove}, "Remove a server from the cluster.", *_REMOVE),
     _row("promote", {_UPDATE: _promote}, "Make a permanent non-voter a voter.", *_SERVER),
     _row("demote", {_UPDATE: _demote}, "Make a voter a permanent non-voter.", *_SERVER),
     _row(
         "upgrade",
         {_READ: _read_upgrade, _UPDATE: _finish_upgrade},
-        "The format of the data and what each server reads; a write finishes an upgrade: there is no way back to versions that do "
-        "not read the next format.",
+        "Read the data format and the highest format that each server supports. A write finishes an upgrade, after which "
+        "rollback to versions without the new format is impossible.",
     ),
     _row(
         "tls",
         {_READ: _read_tls, _UPDATE: _rotate_tls},
-        "The certificate authorities of the cluster port; a write makes a new one, and all servers get certificates of it.",
+        "Read the cluster port's certificate authorities. A write rotates the CA and all server certificates.",
     ),
-    _row("autopilot/state", {_READ: _state}, "The health of the servers, as the leader sees it."),
+    _row("autopilot/state", {_READ: _state}, "Read the health of the servers, as the leader sees it."),
     _row(
         "autopilot/configuration",
         {_READ: _read_autopilot, _UPDATE: _write_autopilot},

@@ -22,7 +22,7 @@ from holdfast.logical.response import ApiError, Operation, Response
 _READ, _UPDATE, _DELETE = Operation.READ, Operation.UPDATE, Operation.DELETE
 _OPEN = "disable_unauthed_rekey_endpoints"
 _DOUBT = (
-    "leadership moved while the new shares were stored, and nobody knows yet whether they are valid: keep the old ones "
+    "leadership moved while the new shares were stored, so it is not yet known whether they are valid: keep the old ones "
     "too until a server has been unsealed with the new ones"
 )
 _REPEAT = (
@@ -45,8 +45,7 @@ _STATE: dict[str, Any] = {
 
 
 class _RekeyHandlers:
-    """The rekey handlers for either unseal keys or recovery keys. `bare` selects the legacy, unauthenticated endpoints.
-    """
+    """The rekey handlers for either unseal keys or recovery keys. `bare` selects the legacy, unauthenticated endpoints."""
 
     def __init__(self, *, recovery: bool, bare: bool = False) -> None:
         self._recovery = recovery
@@ -180,15 +179,15 @@ async def _new_root_key(core: HoldfastCore, _: Request) -> None:
 
 
 _WANTED = (
-    Parameter("secret_shares", "int", "How many shares there are to be."),
-    Parameter("secret_threshold", "int", "How many of them are needed."),
+    Parameter("secret_shares", "int", "Number of key shares to generate."),
+    Parameter("secret_threshold", "int", "Number of key shares required to reconstruct the key."),
     Parameter("pgp_keys", "[]string", "A public PGP key (base64) for each share.", MAX_PEM_CHARS),
-    Parameter("backup", "bool", "Keep the encrypted shares."),
-    Parameter("require_verification", "bool", "The new shares are valid when enough of them have been shown."),
+    Parameter("backup", "bool", "Store a backup of the PGP-encrypted shares."),
+    Parameter("require_verification", "bool", "The new shares take effect only after enough of them are verified."),
 )
 _SHARE = (
-    Parameter("key", help="One share, in hex or base64."),
-    Parameter("nonce", help="The attempt that it is for."),
+    Parameter("key", help="One key share, in hex or base64."),
+    Parameter("nonce", help="The nonce of the attempt."),
 )
 
 
@@ -197,14 +196,19 @@ def _routes(path: str, shares: str, *, recovery: bool, bare: bool) -> list[Route
     rows: tuple[tuple[str, str, dict[Operation, Handler], tuple[Parameter, ...]], ...] = (
         (
             "init",
-            f"Begin to make other {shares}, see how far that is, or give it up.",
+            f"Start a rekey of the {shares}, read its progress, or cancel it.",
             {_READ: of.read, _UPDATE: of.begin, _DELETE: of.cancel},
             _WANTED,
         ),
-        ("update", f"Give one of the present {shares}; the last one returns the new ones.", {_UPDATE: of.give}, _SHARE),
+        (
+            "update",
+            f"Submit one of the current {shares}. The last one returns the new keys.",
+            {_UPDATE: of.give},
+            _SHARE,
+        ),
         (
             "verify",
-            f"Show the new {shares}, see how far that is, or begin again.",
+            f"Submit one of the new {shares} for verification, read the progress, or restart verification.",
             {_READ: of.read_verification, _UPDATE: of.show, _DELETE: of.show_again},
             _SHARE,
         ),
@@ -220,7 +224,7 @@ def _routes(path: str, shares: str, *, recovery: bool, bare: bool) -> list[Route
         Route(
             f"{path}/{name}",
             handlers,
-            f"{summary} Without a token, where the listener allows it.",
+            f"{summary} Needs no token, but the listener must enable it.",
             token=AuthRequirement.NONE,
             namespaces=Namespaces.ROOT_ONLY,
             form=BodyFormat.BARE,
@@ -239,7 +243,7 @@ def _backup(path: str, *, recovery: bool) -> Route:
     return Route(
         path,
         {_READ: handlers.read_backup, _DELETE: handlers.remove_backup},
-        "The encrypted shares that were kept; delete them.",
+        "Read or delete the backup of the PGP-encrypted key shares.",
     )
 
 
@@ -247,17 +251,17 @@ ROUTES = (
     Route(
         "sys/rotate/root",
         {_UPDATE: _new_root_key},
-        "A new root key and data key; the shares stay.",
+        "Rotate the root key and the data key. The key shares stay valid.",
         sudo=frozenset({_UPDATE}),
     ),
-    *_routes("sys/rotate/root", "unseal shares", recovery=False, bare=False),
-    *_routes("sys/rotate/recovery", "recovery shares", recovery=True, bare=False),
-    *_routes("sys/rekey", "unseal shares", recovery=False, bare=True),
-    *_routes("sys/rekey-recovery-key", "recovery shares", recovery=True, bare=True),
+    *_routes("sys/rotate/root", "unseal keys", recovery=False, bare=False),
+    *_routes("sys/rotate/recovery", "recovery keys", recovery=True, bare=False),
+    *_routes("sys/rekey", "unseal keys", recovery=False, bare=True),
+    *_routes("sys/rekey-recovery-key", "recovery keys", recovery=True, bare=True),
     Route(
         "sys/rotate/last-response",
         {_UPDATE: _RekeyHandlers(recovery=False, bare=True).give_again},
-        "Ask a sealed server for the lost response to the last share of a rekey.",
+        "Retrieve the lost final response of a rekey from a sealed server.",
         served_by=ServedBy.HERE,
         token=AuthRequirement.NONE,
         namespaces=Namespaces.ROOT_ONLY,

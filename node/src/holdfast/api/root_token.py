@@ -105,31 +105,33 @@ async def _give_bare(core: HoldfastCore, request: Request) -> Response:
 
 
 _ATTEMPT = (
-    Parameter("pgp_key", help="A public PGP key (base64) that the token is encrypted for.", longest=MAX_PEM_CHARS),
-    Parameter("otp", help="What the token is encoded with; one is made and returned when neither is given."),
+    Parameter("pgp_key", help="A PGP public key (base64) to encrypt the token with.", longest=MAX_PEM_CHARS),
+    Parameter(
+        "otp", help="The one-time password that encodes the token. Generated if neither otp nor pgp_key is given."
+    ),
 )
 _SHARE = (
-    Parameter("key", help="One unseal share, in hex or base64."),
-    Parameter("nonce", help="The attempt that it is for."),
+    Parameter("key", help="One unseal or recovery key, in hex or base64."),
+    Parameter("nonce", help="The nonce of the attempt."),
 )
 
 ROUTES = (
     Route(
         "sys/generate-root-token/attempt",
         {_READ: _read, _UPDATE: _start, _DELETE: _cancel},
-        "Begin to make another root token, see how far that is, or give it up.",
+        "Start generating a root token, read the progress, or cancel.",
         parameters=_ATTEMPT,
     ),
     Route(
         "sys/generate-root-token/update",
         {_UPDATE: _give},
-        "Give one unseal share; the last one returns the token, encoded or encrypted.",
+        "Submit one unseal or recovery key. The last one returns the encoded or encrypted token.",
         parameters=_SHARE,
     ),
     Route(
         "sys/decode-token",
         {_UPDATE: _decode},
-        "The token in the answer to the last share, with the one-time password of its attempt.",
+        "Decode a generated root token with its one-time password.",
         token=AuthRequirement.NONE,
         limit=SMALL,
         parameters=(Parameter("encoded_token"), Parameter("otp")),
@@ -137,7 +139,7 @@ ROUTES = (
     Route(
         "sys/generate-root/attempt",
         {_READ: _read_bare, _UPDATE: _start_bare, _DELETE: _cancel},
-        "The same without a token, where the listener allows it.",
+        "Start, read or cancel a root token generation without a token, if the listener allows it.",
         token=AuthRequirement.NONE,
         namespaces=Namespaces.ROOT_ONLY,
         form=BodyFormat.BARE,
@@ -149,7 +151,7 @@ ROUTES = (
     Route(
         "sys/generate-root/update",
         {_UPDATE: _give_bare},
-        "The same without a token, where the listener allows it.",
+        "Submit one key for a root token generation without a token, if the listener allows it.",
         token=AuthRequirement.NONE,
         namespaces=Namespaces.ROOT_ONLY,
         form=BodyFormat.BARE,

@@ -152,14 +152,14 @@ ROUTES = (
     Route(
         "sys/storage/raft/snapshot-force",
         {_UPDATE: _restore_force},
-        "Restore a snapshot whatever key it was sealed with.",
+        "Restore a snapshot regardless of the key that it was sealed with.",
         namespaces=Namespaces.ROOT_ONLY,
         form=BodyFormat.STREAM,
     ),
     Route(
         "sys/storage/raft/snapshot-status",
         {_READ: _status},
-        "How the last restore on the leader is doing.",
+        "Read the status of the leader's last restore.",
         namespaces=Namespaces.ROOT_ONLY,
     ),
 )

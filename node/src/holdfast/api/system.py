@@ -26,18 +26,18 @@ async def _leader(core: HoldfastCore, _: Request) -> Response:
 
 
 ROUTES = (
-    Route("sys/ha-status", {_READ: _ha_status}, "The servers of the cluster, as the leader sees them."),
+    Route("sys/ha-status", {_READ: _ha_status}, "List the servers of the cluster, as the leader sees them."),
     Route(
         "sys/step-down",
         {_UPDATE: _step_down},
-        "Hand leadership over.",
+        "Make the leader step down.",
         sudo=frozenset({_UPDATE}),
         namespaces=Namespaces.ROOT_ONLY,
     ),
     Route(
         "sys/leader",
         {_READ: _leader},
-        "Which server leads, as far as this one knows.",
+        "Read which server is the leader, as far as this server knows.",
         served_by=ServedBy.HERE,
         token=AuthRequirement.NONE,
         namespaces=Namespaces.IGNORED,

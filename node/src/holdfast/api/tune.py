@@ -21,10 +21,10 @@ from holdfast.logical.response import ApiError, Operation, Response
 from holdfast.logical.ttl import TtlLimits
 
 _LISTS = {
-    "audit_non_hmac_request_keys": "Fields of requests that the audit log shows as they are.",
-    "audit_non_hmac_response_keys": "Fields of answers that the audit log shows as they are.",
-    "passthrough_request_headers": "Kept and shown, without effect.",
-    "allowed_response_headers": "Kept and shown, without effect.",
+    "audit_non_hmac_request_keys": "Request fields that the audit log does not hash.",
+    "audit_non_hmac_response_keys": "Response fields that the audit log does not hash.",
+    "passthrough_request_headers": "Stored and shown, but has no effect.",
+    "allowed_response_headers": "Stored and shown, but has no effect.",
 }
 
 
@@ -143,17 +143,17 @@ def _token_type(entry: MountEntry, name: str) -> str:
 
 
 _TUNE = (
-    Parameter("description", help="A text for people."),
+    Parameter("description", help="A human-readable description."),
     Parameter("default_lease_ttl", "duration", "Default time to live of leases and tokens."),
-    Parameter("max_lease_ttl", "duration", "Longest time to live of leases and tokens."),
+    Parameter("max_lease_ttl", "duration", "Maximum time to live of leases and tokens."),
     Parameter("listing_visibility", help="hidden or unauth."),
     *(Parameter(name, "[]string", text) for name, text in _LISTS.items()),
     Parameter("options", "map", "Options of the engine; the version of kv cannot be changed."),
-    Parameter("token_type", help="Of an auth method: service or default-service."),
+    Parameter("token_type", help="For auth methods: service or default-service."),
     Parameter(
         lockout.TUNED,
         "map",
-        "Of an auth method: lockout_threshold, lockout_duration, lockout_counter_reset_duration, lockout_disable.",
+        "For auth methods: lockout_threshold, lockout_duration, lockout_counter_reset_duration, lockout_disable.",
     ),
 )
 _ROW = Route(

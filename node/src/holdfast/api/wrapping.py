@@ -76,7 +76,7 @@ def _row(
     summary: str,
     decides: Callable[[HoldfastCore, Request], Awaitable[AuthRequirement]] | None = None,
 ) -> Route:
-    token = Parameter("token", help="The wrapping token, unless it is that of the request.")
+    token = Parameter("token", help="The wrapping token. Defaults to the request's own token.")
     return Route(
         "sys/wrapping/" + name,
         handlers,
@@ -96,9 +96,16 @@ ROUTES = (
         stores=True,
         any_fields=True,
     ),
-    _row("unwrap", {_UPDATE: _unwrap}, "The answer that a wrapping token stands for, once.", _its_own_right),
+    _row("unwrap", {_UPDATE: _unwrap}, "Return the wrapped response and revoke the wrapping token.", _its_own_right),
     _row(
-        "lookup", {Operation.READ: _lookup, _UPDATE: _lookup}, "When, where and for how long a wrapping token was made."
+        "lookup",
+        {Operation.READ: _lookup, _UPDATE: _lookup},
+        "Read the creation time, creation path and TTL of a wrapping token.",
     ),
-    _row("rewrap", {_UPDATE: _rewrap}, "A new wrapping token in the place of this one, for as long again.", _a_right),
+    _row(
+        "rewrap",
+        {_UPDATE: _rewrap},
+        "Replace a wrapping token with a new one that has the full original TTL.",
+        _a_right,
+    ),
 )

@@ -33,7 +33,7 @@ class FileTarget:
             self._opened()
         except OSError as error:
             if not self._lacks_reader(error):
-                raise self._unopened(error) from None
+                raise self._open_error(error) from None
 
     def write(self, lines: bytes) -> None:
         """Append lines to the file.
@@ -43,7 +43,7 @@ class FileTarget:
         try:
             descriptor = self._opened()
         except OSError as error:
-            raise self._unopened(error) from None
+            raise self._open_error(error) from None
         try:
             if self._torn:
                 self._append(descriptor, b"\n")
@@ -88,13 +88,13 @@ class FileTarget:
             if stat.S_ISREG(found.st_mode):
                 if self._mode and stat.S_IMODE(found.st_mode) != self._mode:
                     os.fchmod(descriptor, self._mode)
-                self._look_at_end(found.st_size)
+                self._check_last_line(found.st_size)
         except OSError:
             os.close(descriptor)
             raise
         return descriptor
 
-    def _look_at_end(self, size: int) -> None:
+    def _check_last_line(self, size: int) -> None:
         """Check whether the file ends in an incomplete line.
 
         An earlier process may have left one, or the file may have been rotated.
@@ -110,7 +110,7 @@ class FileTarget:
             return error.errno == errno.ENXIO and stat.S_ISFIFO(os.stat(self._path).st_mode)
         return False
 
-    def _unopened(self, error: OSError) -> OSError:
+    def _open_error(self, error: OSError) -> OSError:
         why = "nobody reads this pipe" if self._lacks_reader(error) else error.strerror
         return OSError(f'unable to open "{self._path}" for writing: {why}')
 
@@ -123,7 +123,7 @@ def _standard_output() -> int:
     The server redirects its output to the null device if writing to it fails at startup.
     """
     if sys.__stdout__ is None or os.path.samestat(os.fstat(1), os.stat(os.devnull)):
-        raise OSError(errno.EBADF, "the standard output of this server leads nowhere")
+        raise OSError(errno.EBADF, "the standard output of this server is closed or discarded")
     return os.dup(1)
 
 
@@ -135,7 +135,7 @@ def _sink(options: Mapping[str, str]) -> Writer:
         raise ValueError("file_path cannot contain a null character")
     mode = options.get("mode", "0600")
     if not re.fullmatch("0*[0-7]{1,3}", mode):
-        raise ValueError('mode must be the rights of a file in octal, such as "0640"')
+        raise ValueError('mode must be file permissions in octal, such as "0640"')
     place = {_STDOUT: _STDOUT, _DISCARD: os.devnull}.get(path.lower(), path)
     return Writer(
         FileTarget(place, int(mode, 8) & ~0o111)

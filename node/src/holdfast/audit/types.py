@@ -9,7 +9,7 @@ from dataclasses import dataclass, field
 from typing import Protocol
 
 PendingWrite = asyncio.Future[str]
-"""Ends with "" when an entry has been written, else with why not; in a bounded time, and never with an exception."""
+"""A future that resolves in bounded time to "" on success, or to an error message. It never raises."""
 
 _TRUE = ("1", "t", "T", "TRUE", "true", "True")
 _FALSE = ("0", "f", "F", "FALSE", "false", "False")

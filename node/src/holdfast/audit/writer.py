@@ -75,7 +75,7 @@ class Writer:
         loop = asyncio.get_running_loop()
         written: PendingWrite = loop.create_future()
         if step is not _Step.CLOSE and (self._stuck or self._bytes > BACKLOG):
-            written.set_result(self._stuck or "it does not keep up with the requests")
+            written.set_result(self._stuck or "the device cannot keep up with the requests")
             return written
         self._waiting.append((step, line, written))
         self._bytes += min(sum(map(len, line)), _ONE_LINE)
@@ -92,7 +92,7 @@ class Writer:
             try:
                 threading.Thread(target=self._work, args=(loop, batches), name="audit", daemon=True).start()
             except RuntimeError:
-                self._done(loop, batch, ["there is no thread to write with"] * len(batch))
+                self._done(loop, batch, ["the writer thread could not be started"] * len(batch))
                 return
         self._batches = None if batch[-1][0] is _Step.CLOSE else batches
         self._timer = loop.call_later(PATIENCE, self._overdue, batch)
@@ -100,7 +100,7 @@ class Writer:
 
     def _overdue(self, batch: list[_Job]) -> None:
         """Fail all pending writes after a timeout, and reject new ones until the thread finishes its batch."""
-        self._stuck = f"a write has not ended within {PATIENCE:g} s"
+        self._stuck = f"a write has not finished within {PATIENCE:g} s"
         for _, _, written in (*batch, *self._waiting):
             if not written.done():
                 written.set_result(self._stuck)
@@ -118,10 +118,10 @@ class Writer:
             self._send(loop)
 
     def _work(self, loop: asyncio.AbstractEventLoop, batches: SimpleQueue[list[_Job]]) -> None:
-        while self._carry_out(loop, batches.get()):
+        while self._process_batch(loop, batches.get()):
             pass
 
-    def _carry_out(self, loop: asyncio.AbstractEventLoop, batch: list[_Job]) -> bool:
+    def _process_batch(self, loop: asyncio.AbstractEventLoop, batch: list[_Job]) -> bool:
         """Process one batch in the writer thread. Return False if the thread should exit."""
         failures: list[str] = []
         for step, group in groupby(batch, key=lambda job: job[0]):

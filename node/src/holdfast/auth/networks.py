@@ -54,7 +54,7 @@ def checked(texts: list[str], name: str, *, masked: bool) -> list[str]:
     one.
     """
     if len(texts) > MOST:
-        raise ApiError(400, f"{name} has more than {MOST} networks; name fewer and wider ones")
+        raise ApiError(400, f"{name} has more than {MOST} networks; use fewer, larger CIDR blocks")
     found = []
     for text in texts:
         network = _network(text) if len(text) <= 100 else None

@@ -22,17 +22,17 @@ PARAMETERS = (
     Parameter(
         "token_bound_cidrs",
         "[]string",
-        "Networks from which alone the tokens can be used.",
+        "CIDR blocks from which the tokens can be used.",
         normalize=networks.canonical,
     ),
-    Parameter("token_explicit_max_ttl", "duration", "Longest life of a token, also of one with a period."),
-    Parameter("token_max_ttl", "duration", "Longest life of a token without a period; 0: the mount's."),
-    Parameter("token_no_default_policy", "bool", "Leave the policy default out."),
-    Parameter("token_num_uses", "int", "How often a token may be used; 0: without limit."),
-    Parameter("token_period", "duration", "Each renewal gives this much time again."),
+    Parameter("token_explicit_max_ttl", "duration", "Maximum lifetime of a token, even a periodic one."),
+    Parameter("token_max_ttl", "duration", "Maximum lifetime of a non-periodic token, or 0 for the mount's."),
+    Parameter("token_no_default_policy", "bool", "Do not add the default policy."),
+    Parameter("token_num_uses", "int", "How often a token may be used, or 0 for no limit."),
+    Parameter("token_period", "duration", "Make the tokens periodic: each renewal resets their TTL to this."),
     Parameter("token_policies", "[]string", "Policies of the tokens.", normalize=str.lower),
     Parameter("token_type", help="service or default.", normalize=lambda text: text or "default"),
-    Parameter("token_ttl", "duration", "Time to live of a token; 0: the mount's."),
+    Parameter("token_ttl", "duration", "Time to live of a token, or 0 for the mount's."),
     Parameter("token_strictly_bind_ip", "bool", "A token can be used only from the address of its login."),
 )
 TTL_ABOVE_MAX = "'token_ttl' cannot be greater than 'token_max_ttl'"
@@ -52,7 +52,7 @@ class TokenSettings:
         self.parameters = (
             *PARAMETERS,
             *(
-                replace(item, name=name, help=f"The same as {item.name}, by its older name.", same_as=item.name)
+                replace(item, name=name, help=f"A legacy alias of {item.name}.", same_as=item.name)
                 for name in older
                 for item in PARAMETERS
                 if item.name == "token_" + name

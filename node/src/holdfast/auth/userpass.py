@@ -40,7 +40,7 @@ _NAME = frozenset({"username"})
 _POLICIES = ("token_policies", "policies")
 _PASSWORD = (
     Parameter("password", help="The password, of at most 72 bytes."),
-    Parameter("password_hash", help="In its place a hash that bcrypt has made of it, with a cost of 5 to 12."),
+    Parameter("password_hash", help="A bcrypt hash to use instead of password, with a cost of 5 to 12."),
 )
 
 
@@ -54,7 +54,7 @@ class Userpass(AuthMethod):
         self._writers = KeyedLock()  # Serialises the writes to each user.
         self._clients = (
             KeyedLock()
-        # Serialises logins by address, so that a client sending many at once delays others by only one password check.
+            # Serialises logins by address, so that a client sending many at once delays others by only one password check.
         )
 
     async def _user(self, name: str) -> Record | None:

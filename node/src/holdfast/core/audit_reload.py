@@ -1,6 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Validation of `audit` blocks at startup and on reload. A broken block that took effect could make every request fail.
-"""
+"""Validation of `audit` blocks at startup and on reload. A broken block that took effect could make every request fail."""
 
 from __future__ import annotations
 
@@ -21,7 +20,7 @@ async def check_start(settings: AuditSettings) -> str:
     """Return the reason why the server cannot start, or "" if it has no `audit` blocks or at least one device opens."""
     faults = await _unusable(settings, settings.declared)
     if faults and len(faults) == len(settings.declared):
-        return f"{faults[0]}; correct its block, or let the server write there"
+        return f"{faults[0]}; correct its block, or give the server permission to write there"
     for fault in faults:
         _LOGGER.error("the server starts without one of its audit devices", extra={"fields": {"error": fault}})
     return ""

@@ -87,7 +87,13 @@ class HoldfastCore(ServingState):
         if cluster is not None:
             entered = lambda: self.opener.shares.progress > 0  # noqa: E731
             self._joiner = Joiner(
-                cluster, self.seals.kind, self.may_join, self._challenged, self._arrive, entered, logger
+                cluster,
+                self.seals.kind,
+                self.may_join,
+                self._seal_for_challenge,
+                self._unseal_after_join,
+                entered,
+                logger,
             )
         storage.on_replaced(lambda: self._on_event(Event.STATE_REPLACED))
         if self.ha is not None:
@@ -105,7 +111,7 @@ class HoldfastCore(ServingState):
             self.known.expect()
         if self.cluster is not None and not self.cluster.has_state():
             remote_client.prepare()
-        self._keep_unsealing()
+        self._start_auto_unseal()
 
     # -- requests
 
@@ -134,7 +140,9 @@ class HoldfastCore(ServingState):
             return ApiError(503, "the data was replaced by a restore while the request was under way; try again")
         if self._loader is not None and isinstance(error, KeysReplaced):
             self._loader.demand()
-            return ApiError(503, "the keys of the cluster were replaced while this server was away; try again")
+            return ApiError(
+                503, "the keys of the cluster were replaced and this server has not loaded them yet; try again"
+            )
         self._logger.error("stored data cannot be decrypted: %s", error)
         return ApiError(500, f"stored data cannot be decrypted: {error}")
 
@@ -144,11 +152,10 @@ class HoldfastCore(ServingState):
         """Return whether this server holds a cluster's data or is joining a cluster."""
         if self.joining() or self.known.stored:
             return True
-        return self.cluster is not None and self.cluster.has_state() and not self._unfinished()
+        return self.cluster is not None and self.cluster.has_state() and not self._init_interrupted()
 
-    def _unfinished(self) -> bool:
-        """Return whether init was interrupted after it formed the Raft cluster but before it stored the initial state.
-        """
+    def _init_interrupted(self) -> bool:
+        """Return whether init was interrupted after it formed the Raft cluster but before it stored the initial state."""
         cluster = self.cluster
         if cluster is None or not cluster.has_state() or self._removed:
             return False
@@ -180,7 +187,7 @@ class HoldfastCore(ServingState):
             await self.known.load()
             if self.initialized():
                 raise ApiError(400, "Vault is already initialized")
-            if self._unfinished():
+            if self._init_interrupted():
                 raise await initialize.cut_off(self.storage)
             if self._joiner is not None:
                 self._joiner.drop()
@@ -209,7 +216,7 @@ class HoldfastCore(ServingState):
 
     # -- unseal and seal
 
-    def _keep_unsealing(self) -> None:
+    def _start_auto_unseal(self) -> None:
         """Start the auto-unseal task, if a seal is configured.
 
         It retries until there is data to unseal and the seal is available.
@@ -273,8 +280,7 @@ class HoldfastCore(ServingState):
             await self._open(used, migrate=migrate)
 
     async def _open(self, used: Seal, *, migrate: bool = False) -> None:
-        """Unseal the server with the seal `used`. Raises ApiError or SealUnavailable, and the server then stays sealed.
-        """
+        """Unseal the server with the seal `used`. Raises ApiError or SealUnavailable, and the server then stays sealed."""
         self._trouble = ""
         check_format(self.cluster, self.audit.settings)
         keyring = await open_keyring(self.storage, used)
@@ -295,7 +301,7 @@ class HoldfastCore(ServingState):
         )
         state.ca, self._kept_ca = self._kept_ca, None
         self._unsealed_state = state
-        self._loader = loader = Loader(state, self.ha, self._not_loaded)
+        self._loader = loader = Loader(state, self.ha, self._on_load_failed)
         loader.demand()
         loaded = await loader.wait(TAKEOVER)
         if self._unsealed_state is not state:
@@ -332,12 +338,12 @@ class HoldfastCore(ServingState):
         wipe = initialize.wipe(self.storage, "join again")
         if self._removed:
             raise ApiError(400, f"this server has been removed from its cluster: {wipe}")
-        if cluster.has_state() and not self._unfinished():
+        if cluster.has_state() and not self._init_interrupted():
             return {"joined": True}
         # Storage may be slow, so read it outside the lock, which a seal request would wait for.
         await self.known.load()
         async with self._one_at_a_time:
-            if self._unfinished():
+            if self._init_interrupted():
                 raise ApiError(400, f"an initialisation of this server was cut off: {wipe}")
             if cluster.has_state() or (self.known.stored and not self.ha_only):
                 return {"joined": True}
@@ -364,12 +370,11 @@ class HoldfastCore(ServingState):
         return self._joiner.status() if self._joiner is not None else NOT_PENDING
 
     def keep_joining(self, candidates: Sequence[JoinParams]) -> None:
-        """Keep trying in the background to join one of `candidates` (`retry_join`). Call this when the process starts.
-        """
+        """Keep trying in the background to join one of `candidates` (`retry_join`). Call this when the process starts."""
         if self._joiner is not None and candidates:
             self._joiner.keep_trying(candidates)
 
-    async def _challenged(self) -> Seal | None:
+    async def _seal_for_challenge(self) -> Seal | None:
         """Return the seal that can decrypt a join challenge now, or None if unseal keys are needed first.
 
         Raises SealError.
@@ -381,27 +386,27 @@ class HoldfastCore(ServingState):
                 raise SealError(str(error)) from None
         return None if self.seals.wanted is None else await self.seals.usable(self.seals.kind)
 
-    async def _arrive(self, used: Seal) -> None:
+    async def _unseal_after_join(self, used: Seal) -> None:
         """Wait for the cluster's data after a successful join, and then unseal."""
         self.known.expect()
         while not self.known.stored:  # Applying log entries fires no event, so poll.
             await asyncio.sleep(POLL)
         await open_arriving(self.storage, self.cluster, lambda: self._unsealed_state is None, lambda: self._open(used))
 
-    def _not_loaded(self, reason: str, replaced: bool) -> None:
+    def _on_load_failed(self, reason: str, replaced: bool) -> None:
         state = self._unsealed_state
         self._trouble = reason
         if replaced:
             self._logger.warning(
-                "the stored state has other keys (%s): sealing; %s",
+                "the stored state is encrypted with different keys (%s): sealing; %s",
                 reason,
                 "unseal with the snapshot's keys after a restore, or with the new ones after a rekey"
                 if self.seals.wanted is None
-                else "what it was sealed with opens it",
+                else "auto-unseal needs the seal that the new state was sealed with",
             )
             if state is not None:
                 self._kept_ca = state.ca  # The restored state holds another cluster's CA, so keep ours.
-            self._keep_unsealing()
+            self._start_auto_unseal()
         else:
             self._logger.error("cannot load the cluster's state, sealing: %s", reason)
         self._close()

@@ -44,7 +44,7 @@ async def check(route: PathSpec[Any], data: dict[str, Any], value_limit: int) ->
     if others and await exceeds(others, MAX_COLLECTION_CHARS):
         raise ApiError(
             400,
-            f"the fields that this endpoint does not know are too long: they may have {MAX_COLLECTION_CHARS} characters together",
+            f"the unrecognised fields are too long: they may have {MAX_COLLECTION_CHARS} characters in total",
         )
 
 

@@ -95,7 +95,7 @@ class Metrics:
                 await self._core.unsealed().barrier.transaction({}, {SAVED_KEY: record})
         except (ApiError, BarrierError, StorageError, TimeoutError) as error:
             reason = str(error) or "the storage did not answer in time"
-            self._logger.warning("a snapshot was saved, and metrics may not show it: %s", reason)
+            self._logger.warning("a snapshot was saved, but metrics may not show it: %s", reason)
 
     async def scrape(self) -> Scrape:
         """Collect all metrics. A sealed server reports only the facts that `sys/health` shows without a token."""
@@ -112,21 +112,21 @@ class Metrics:
     def _health(self, cluster: str) -> Iterator[Family]:
         core = self._core
         yield gauge("vault.core.unsealed", "1 when this server is unsealed.", not core.sealed(), cluster=cluster)
-        yield gauge("vault.core.active", "1 when this server leads.", core.is_active(), cluster=cluster)
+        yield gauge("vault.core.active", "1 when this server is the active node.", core.is_active(), cluster=cluster)
         yield gauge("holdfast.initialized", "1 when this server is initialised.", self._initialized())
         yield gauge("holdfast.build_info", "The version of this server.", 1, version=self._version)
 
     def _seal(self) -> Iterator[Family]:
         seconds = self._seal_health.failing_for
-        text = "Milliseconds for which the automatic seal has failed its tests; otherwise 0."
+        text = "Milliseconds since the auto-unseal seal began to fail its health check, or 0."
         yield gauge("vault.seal.unreachable.time", text, 0 if seconds is None else math.ceil(1000 * seconds))
 
     def _leadership(self) -> Iterator[Family]:
         core = self._core
         known = core.ha is None or (core.ha.leader() is not None and not core.removed())
-        yield gauge("holdfast.leader_known", "1 when this server knows which one leads.", known)
+        yield gauge("holdfast.leader_known", "1 when this server knows the leader.", known)
         if core.ha is not None:
-            text = "Milliseconds for which this server had led when that ended."
+            text = "Milliseconds that this server had been the leader when it lost leadership."
             yield Family("vault.core.leadership_lost", Kind.SUMMARY, text, [({}, self._lost)])
         if core.cluster is not None:
             text = "How often this server has become the leader."
@@ -140,11 +140,11 @@ class Metrics:
                 led = time.perf_counter() - (self._since or time.perf_counter())
                 yield from _autopilot(state, raft.applied_index, led)
         if isinstance(storage, _InMemory) and (size := storage.figures()):
-            yield gauge("holdfast.storage.keys", "Keys that are stored.", size["keys"])
+            yield gauge("holdfast.storage.keys", "Number of stored keys.", size["keys"])
             yield gauge("holdfast.storage.size_bytes", "Size of keys and values, all in memory.", size["state_bytes"])
         if storage.snapshots is not None:
             with contextlib.suppress(OSError, StorageError):
-                text = "Room on the disk of the data, less its reserve."
+                text = "Free bytes on the data disk, minus the reserve."
                 yield gauge("holdfast.storage.free_bytes", text, max(storage.snapshots.spare(), 0))
 
     async def _stored(self, opened: UnsealedState) -> AsyncIterator[Family]:
@@ -153,7 +153,7 @@ class Metrics:
             with contextlib.suppress(BarrierError, StorageError, ValueError, LookupError, TypeError):
                 item = await opened.barrier.get(SAVED_KEY)
                 taken = float(json.loads(item.value)["time"]) if item else 0
-                text = "When the last snapshot was taken that a client has saved; 0: never."
+                text = "Unix time of the last snapshot that a client downloaded completely, or 0."
                 yield gauge("holdfast.snapshot.saved_timestamp_seconds", text, taken)
         period = self.settings.usage_gauge_period
         if period and self._core.is_active():
@@ -162,7 +162,7 @@ class Metrics:
                 self._counting = asyncio.create_task(self._count_tokens())
                 await asyncio.wait([self._counting], timeout=_COUNT)
             if self._tokens is not None:
-                text = "Tokens that are stored."
+                text = "Number of stored tokens."
                 yield gauge("vault.token.count", text, self._tokens, cluster=opened.name, namespace="root")
 
     async def _count_tokens(self) -> None:
@@ -175,15 +175,17 @@ class Metrics:
 def _raft(raft: RaftMembership, term: int, cluster: str) -> Iterator[Family]:
     committed, applied = raft.commit_index, raft.applied_index
     for name, text, value in (
-        ("term", "The term of Raft.", term),
-        ("commit_index", "The last entry that is known here to be committed.", committed),
-        ("applied_index", "The last entry that is applied here.", applied),
-        ("fsm_pending", "Entries that are committed and not applied here.", max(committed - applied, 0)),
+        ("term", "The current Raft term.", term),
+        ("commit_index", "Index of the last log entry that this server knows to be committed.", committed),
+        ("applied_index", "Index of the last log entry that this server has applied.", applied),
+        ("fsm_pending", "Committed log entries that this server has not applied yet.", max(committed - applied, 0)),
     ):
         yield gauge(f"vault.raft_storage.stats.{name}", text, value, cluster=cluster, peer_id=raft.node_id)
     yield gauge("vault.raft.peers", "Members of the cluster.", len(raft.servers()))
     if (end := end_of(raft.ca_pem().encode())) is not None:
-        yield gauge("holdfast.cluster_ca.expiry_timestamp_seconds", "When the CA of the cluster port ends.", end)
+        yield gauge(
+            "holdfast.cluster_ca.expiry_timestamp_seconds", "Unix time when the cluster port's CA expires.", end
+        )
 
 
 def _autopilot(state: AutopilotState, applied: int, led: float) -> Iterator[Family]:
@@ -193,7 +195,11 @@ def _autopilot(state: AutopilotState, applied: int, led: float) -> Iterator[Fami
     that has never made contact.
     """
     yield gauge("vault.autopilot.healthy", "1 when all members are healthy.", state.healthy)
-    yield gauge("vault.autopilot.failure_tolerance", "How many more voters may fail.", state.failure_tolerance)
+    yield gauge(
+        "vault.autopilot.failure_tolerance",
+        "Number of voters that can fail without quorum loss.",
+        state.failure_tolerance,
+    )
     healthy = [({"node_id": server.node_id}, server.healthy) for server in state.servers]
     yield Family("vault.autopilot.node.healthy", Kind.GAUGE, "1 when the member is healthy.", healthy)
     others = [({"peer_id": server.node_id}, server) for server in state.servers if server.node_id != state.leader]
@@ -207,7 +213,7 @@ def _autopilot(state: AutopilotState, applied: int, led: float) -> Iterator[Fami
         yield Family(
             "vault.raft_storage.follower.last_heartbeat_ms",
             Kind.GAUGE,
-            "Milliseconds since the leader has heard the follower.",
+            "Milliseconds since the leader last heard from the follower.",
             [(labels, round(1000 * (led if s.last_contact is None else s.last_contact))) for labels, s in others],
         )
 

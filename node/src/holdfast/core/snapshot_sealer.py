@@ -30,11 +30,11 @@ _UNKNOWN = (
     "those that were valid when it was saved"
 )
 _MISSING_SEAL_KEY = (
-    "another key of the seal protects the snapshot: no server can be unsealed until it has that key (for the static seal, "
+    "a different seal key protects the snapshot: no server can be unsealed until it has that key (for the static seal, "
     "as previous_key)"
 )
 _EARLIER_SEAL_KEY = (
-    "an earlier key of the seal protects the snapshot: it opens new data again until the leader has replaced it, which needs "
+    "an earlier key of the seal protects the snapshot: that key can decrypt new data until the leader has replaced it, which needs "
     'every member. Look for "the root key is protected by its new key" in the log'
 )
 _FAILURES = (ApiError, BarrierError, SealError, StorageError)

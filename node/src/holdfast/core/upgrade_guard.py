@@ -28,6 +28,6 @@ def needs_format(cluster: RaftMembership | None, wanted: int, what: str) -> None
     if cluster is not None and cluster.format < wanted:
         raise ApiError(
             400,
-            f"{what} has to wait until the upgrade is finished, since an earlier version could not follow: when every server runs "
+            f"{what} has to wait until the upgrade is finished, because earlier versions do not support it: when every server runs "
             "the new version, run 'holdfast operator raft finish-upgrade'",
         )

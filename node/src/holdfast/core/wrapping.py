@@ -39,7 +39,7 @@ class Wrapping:
     async def wrap(self, answer: Response, request: Request) -> Response:
         """Store `answer` under a new wrapping token, and return a response that carries only `wrap_info`."""
         most = self._barrier.value_limit or _MOST
-        too_large = EntryTooLarge(f"the answer is too large to be wrapped: as a text in JSON it may have {most} bytes")
+        too_large = EntryTooLarge(f"the response is too large to be wrapped: the limit is {most} bytes of JSON")
         if await exceeds(answer.data, most):
             raise too_large
         text = numbers.encode(answer.envelope(request.request_id)).decode()

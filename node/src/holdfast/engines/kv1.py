@@ -68,7 +68,7 @@ class Kv1(BackendType):
         MountRoute(
             "*path",
             {READ: _read, UPDATE: _write, DELETE: _delete, LIST: _list, SCAN: _scan},
-            "A secret: any JSON object.",
+            "Read, write, list or delete secrets. A secret is any JSON object.",
             exists=_exists,
             stores=True,
             any_fields=True,

@@ -47,13 +47,15 @@ _INVALID_PATH = (
 )
 _ROOT = "Non-listing operations on the root of a K/V v2 mount are not supported."
 _COMMANDS = {UPDATE: "put", READ: "get", LIST: "list", SCAN: "list", DELETE: "delete", PATCH: "patch"}
-_VERSION = Parameter("version", "int", "The version to read; 0: the latest.")
+_VERSION = Parameter("version", "int", "The version to read, or 0 for the latest.")
 _VERSIONS = (Parameter("versions", "[]int", "The numbers of the versions."),)
 _CONFIG = (
-    Parameter("max_versions", "int", "How many versions are kept; 0: ten."),
-    Parameter("cas_required", "bool", "Whether every write must name cas."),
-    Parameter("metadata_cas_required", "bool", "Whether every write of metadata must name metadata_cas."),
-    Parameter("delete_version_after", "duration", "When a version deletes itself; 0: never."),
+    Parameter("max_versions", "int", "How many versions are kept, or 0 for the default of ten."),
+    Parameter("cas_required", "bool", "Whether every write must include cas."),
+    Parameter("metadata_cas_required", "bool", "Whether every write of metadata must include metadata_cas."),
+    Parameter(
+        "delete_version_after", "duration", "Time after which a version is deleted automatically, or 0 for never."
+    ),
 )
 
 
@@ -386,7 +388,10 @@ class Kv2(BackendType):
 
     routes = Routes(
         MountRoute(
-            "config", {READ: _read_config, UPDATE: _write_config}, "Settings of all secrets.", parameters=_CONFIG
+            "config",
+            {READ: _read_config, UPDATE: _write_config},
+            "Read or change the settings that apply to all secrets.",
+            parameters=_CONFIG,
         ),
         MountRoute(
             "data/*path",
@@ -395,7 +400,9 @@ class Kv2(BackendType):
             parameters=(
                 Parameter("data", "map", "The secret."),
                 Parameter(
-                    "options", "map", "cas: store only if this is the current version; 0: only if there is none."
+                    "options",
+                    "map",
+                    "With cas, write only if that is the current version. 0 means that the secret must not exist.",
                 ),
                 _VERSION,
             ),
@@ -403,13 +410,18 @@ class Kv2(BackendType):
             stores=True,
         ),
         MountRoute("delete/*path", {UPDATE: makes_room(_delete)}, "Mark versions as deleted.", parameters=_VERSIONS),
-        MountRoute("undelete/*path", {UPDATE: _undelete}, "Bring deleted versions back.", parameters=_VERSIONS),
-        MountRoute("destroy/*path", {UPDATE: makes_room(_destroy)}, "Remove versions for good.", parameters=_VERSIONS),
+        MountRoute("undelete/*path", {UPDATE: _undelete}, "Restore deleted versions.", parameters=_VERSIONS),
+        MountRoute(
+            "destroy/*path",
+            {UPDATE: makes_room(_destroy)},
+            "Permanently remove the data of versions.",
+            parameters=_VERSIONS,
+        ),
         MountRoute(
             "subkeys/*path",
             {READ: _subkeys},
-            "The keys of a secret, without their values.",
-            parameters=(_VERSION, Parameter("depth", "int", "How many levels; 0: all.")),
+            "Read the keys of a secret, without their values.",
+            parameters=(_VERSION, Parameter("depth", "int", "How many levels to return, or 0 for all.")),
         ),
         MountRoute(
             "metadata/*path",
@@ -421,10 +433,10 @@ class Kv2(BackendType):
                 LIST: _list,
                 SCAN: _scan,
             },
-            "Versions and settings of a secret; delete removes it with all versions.",
+            "Read or change a secret's metadata. A delete removes the secret with all its versions.",
             parameters=(
                 *_CONFIG,
-                Parameter("custom_metadata", "map", "Texts that are shown with the secret."),
+                Parameter("custom_metadata", "map", "String metadata that is shown with the secret."),
                 Parameter("metadata_cas", "int", "Store only if this is the current version of the metadata."),
             ),
             exists=_exists,

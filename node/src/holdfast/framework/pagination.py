@@ -14,8 +14,8 @@ from holdfast.logical.path_spec import Parameter
 from holdfast.logical.response import ApiError, Response
 
 PAGE = (
-    Parameter("after", help="List what comes after this key."),
-    Parameter("limit", "int", "List no more than so many keys."),
+    Parameter("after", help="List only the keys after this one."),
+    Parameter("limit", "int", "Maximum number of keys to list."),
 )
 _AFTER_SLASH = "0"  # The character after "/". A name followed by it sorts after every key in the folder of that name.
 
@@ -46,8 +46,7 @@ async def scan_page(view: View, prefix: str, data: Mapping[str, Any]) -> Respons
 
 
 async def _by_folder(keys: list[str]) -> list[str]:
-    """Reorder sorted keys depth-first: a folder's own keys come first, followed by its subfolders from last to first.
-    """
+    """Reorder sorted keys depth-first: a folder's own keys come first, followed by its subfolders from last to first."""
     found: list[str] = []
     waiting = [(0, len(keys), 0)]  # Folders to visit, as (start index, end index, length of the folder's path).
     with TimeSlicer() as rest:

@@ -170,8 +170,7 @@ def plain_duration(data: Mapping[str, Any], name: str) -> float:
 
 
 def check_length(parts: Sequence[Any], name: str) -> None:
-    """Raise ApiError 400 if a list has more than `MOST_PARTS` items, because processing it would block the event loop.
-    """
+    """Raise ApiError 400 if a list has more than `MOST_PARTS` items, because processing it would block the event loop."""
     if len(parts) > MOST_PARTS:
         raise invalid(name, f"'{name}' has more than {MOST_PARTS} parts")
 
@@ -234,6 +233,6 @@ def pairs(data: Mapping[str, Any], name: str) -> dict[str, str] | None:
     for part in value if isinstance(value, list) else [value]:
         key, equals, text = part.partition("=") if isinstance(part, str) else ("", "", "")
         if not equals:
-            raise invalid(name, f"'{name}' expected a map, or texts such as key=value")
+            raise invalid(name, f"'{name}' expected a map, or strings such as key=value")
         found[key] = text
     return found

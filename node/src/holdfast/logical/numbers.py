@@ -1,6 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""JSON encoding and decoding that preserves how numbers were written, and never accepts NaN or Infinity from clients.
-"""
+"""JSON encoding and decoding that preserves how numbers were written, and never accepts NaN or Infinity from clients."""
 
 from __future__ import annotations
 
@@ -99,13 +98,13 @@ def _reader(thorough: Callable[[str], Any]) -> Callable[[bytes], Any]:
 
 
 decode = _reader(_decode)
-"""The value of a JSON text from outside. Raises ValueError."""
+"""Decode JSON that a client sent. Raises ValueError."""
 
 decode_stored = _reader(_decode_stored)
-"""The value of a JSON text that was written here."""
+"""Decode JSON that this server stored."""
 
 Encoded = msgspec.Raw
-"""JSON that is already encoded: `encode` takes it as it is."""
+"""JSON that is already encoded. `encode` copies it unchanged."""
 
 
 def _default(value: Any) -> msgspec.Raw:

@@ -49,7 +49,7 @@ _ELSEWHERE = {
     "role_session_name": "set AWS_ROLE_SESSION_NAME in the environment",
     "role_arn": "name the role in a profile of AWS_CONFIG_FILE. AWS_ROLE_ARN counts only with AWS_WEB_IDENTITY_TOKEN_FILE",
     "key_not_required": "leave it out, since the seal always needs its key",
-    "disallow_env_vars": "leave it out, and remove the variables that are not to count",
+    "disallow_env_vars": "leave it out, and unset the environment variables that should be ignored",
 }
 _REFUSALS = {
     "AccessDeniedException": "allow this server kms:Encrypt and kms:Decrypt on the key",
@@ -114,18 +114,17 @@ class AwsKms:
         """Decrypt a sealed value. KMS finds the right key from the ciphertext. See `Seal.unwrap`."""
         found = _parsed(sealed)
         if not found.wrapped_key:
-            raise WrongSealKey("it was sealed by unseal shares, or by another kind of seal")
+            raise WrongSealKey("it was sealed by a Shamir seal or another type of seal")
         (plaintext,) = await self._ask("decrypt", {"CiphertextBlob": found.wrapped_key}, ("Plaintext",))
         try:
             return decrypt(Key(plaintext), sealed, aad)
         except SealError:
             raise SealError(
-                f"what the key {found.key_id} has sealed is damaged: cipher: message authentication failed"
+                f"the value sealed with the key {found.key_id} is damaged: cipher: message authentication failed"
             ) from None
 
     async def current(self, sealed: bytes) -> bool:
-        """Return whether the value was sealed with the KMS key now in use. An alias may have been moved to another key.
-        """
+        """Return whether the value was sealed with the KMS key now in use. An alias may have been moved to another key."""
         return _parsed(sealed).key_id == _parsed(await self.wrap(b"a")).key_id
 
     async def close(self) -> None:
@@ -165,7 +164,9 @@ class AwsKms:
                 ) from None
             self._client = None  # Make the next call read the credentials again.
             if code == "InvalidCiphertextException":  # KMS is reachable and has rejected the ciphertext itself.
-                raise SealError(f"no key of {self._where} opens it: it is damaged, or from another region") from None
+                raise SealError(
+                    f"no key of {self._where} can decrypt the value: it is damaged, or from another region"
+                ) from None
             way = _REFUSALS.get(code, "check the credentials, region and the clock")
             raise SealUnavailable(f"{self._where} answered {shown} to {what}: {way}") from None
         except (NoCredentialsError, PartialCredentialsError):
@@ -177,7 +178,7 @@ class AwsKms:
         # botocore raises many exception types, and none of them may stop the unseal retries.
         except Exception as error:
             raise (Transient if isinstance(error, NotConnected | HTTPClientError) else SealUnavailable)(
-                f"{self._where} cannot be asked ({type(error).__name__}): "
+                f"{self._where} cannot be called ({type(error).__name__}): "
                 "check region, endpoint, the credentials and the network"
             ) from None
 

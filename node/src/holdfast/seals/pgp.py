@@ -1,6 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""PGP encryption of key shares and root tokens, so that only their recipients can read them. It needs the `pgp` extra.
-"""
+"""PGP encryption of key shares and root tokens, so that only their recipients can read them. It needs the `pgp` extra."""
 
 from __future__ import annotations
 
@@ -9,7 +8,7 @@ import binascii
 from collections.abc import Sequence
 
 NEEDS = (
-    "encrypting the answer needs the packages of the extra pgp: add pgp to holdfast_extras, or install it from a clone: "
+    "PGP encryption needs the packages of the extra pgp: add pgp to holdfast_extras, or install it from a clone: "
     "pip install './node[pgp]'"
 )
 

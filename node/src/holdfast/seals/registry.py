@@ -11,7 +11,7 @@ from holdfast.seals import awskms, shamir, static, transit
 from holdfast.seals.types import AutoSeal, Seal
 
 Parse = Callable[[Block, Mapping[str, str], list[str]], AutoSeal]
-"""(block, environment, warnings to add to) to checked settings. Raises ConfigError."""
+"""A function that validates a `seal` block, given the environment and a list to add warnings to. Raises ConfigError."""
 
 AUTO: dict[str, Parse] = {
     "awskms": awskms.parse,
@@ -20,7 +20,7 @@ AUTO: dict[str, Parse] = {
 }
 
 SHAMIR = shamir.KIND
-"""The one seal that is no auto-unseal: its key exists only as unseal shares. Without a `seal` block it is this one."""
+"""The default seal, and the only one without auto-unseal. Operators hold its key as unseal key shares."""
 check_shared = shamir.check
 
 

@@ -31,7 +31,7 @@ from holdfast.seals.types import KEY_SIZE, Seal, SealError, SealUnavailable, Wro
 KIND = "static"
 SETTINGS = {name: v.string for name in ("current_key_id", "current_key", "previous_key_id", "previous_key")}
 VARIABLES = {f"STATIC_SEAL_{name.upper()}": name for name in SETTINGS}
-_FORMS = "32 bytes, as they are, in hex or in base64 (openssl rand -out FILE 32 makes one)"
+_FORMS = "32 bytes, raw, in hex or in base64 (openssl rand -out FILE 32 makes one)"
 _BLANKS = b" \t\r\n\v\f"
 _PATH = re.compile(rb"(?:/|\.{1,2}/|~/|\$|file:|env:)[ -~]*|[\w./-]*/[\w.-]*\.\w+")
 _HEX = b"0123456789abcdefABCDEF"
@@ -102,7 +102,7 @@ class Static:
         """Decrypt a sealed value with the current or the previous key. See `Seal.unwrap`."""
         key_id = _key_id(sealed)
         if not key_id:
-            raise WrongSealKey("it was sealed by unseal shares, or by another kind of seal")
+            raise WrongSealKey("it was sealed by a Shamir seal or another type of seal")
         key = self._keys.get(key_id)
         if key is None:
             raise WrongSealKey(
@@ -112,7 +112,7 @@ class Static:
             return decrypt(key, sealed, aad)
         except SealError as error:
             raise WrongSealKey(
-                f"the key {key_id} of this server is another one than the key {key_id} of then: {error}"
+                f"this server's key {key_id} differs from the key that had this ID when the value was sealed: {error}"
             ) from None
 
     async def current(self, sealed: bytes) -> bool:
@@ -165,7 +165,7 @@ class StaticSettings:
                 raise SealUnavailable(f"{source.where}: {error}") from None
             if source.mark and _mark(key) != source.mark:
                 raise SealUnavailable(
-                    f"{source.where}: the key is another one since the server was started; start it again"
+                    f"{source.where}: the key has changed since the server was started; restart the server"
                 )
         return Static(self.sources[0].key_id, keys)
 
@@ -189,7 +189,7 @@ def parse(block: Block, environ: Mapping[str, str], warnings: list[str]) -> Stat
         if not text:
             raise ConfigError(f'{block.where()}: seal "{KIND}" needs {name}, the key or file://PATH: {_FORMS}')
         if not key_id:
-            raise ConfigError(f'{block.where()}: seal "{KIND}" needs {name}_id, a name that {name} keeps for ever')
+            raise ConfigError(f'{block.where()}: seal "{KIND}" needs {name}_id, a permanent name for {name}')
         source = Source(key_id, SecretSource(text, environ), where)
         try:
             keys.append(source.read())

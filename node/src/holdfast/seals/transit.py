@@ -153,7 +153,7 @@ class Transit:
         found = _parsed(sealed)
         text = found.ciphertext.decode("utf-8", "replace")
         if text.count(":") != 2:
-            raise WrongSealKey("it was sealed by unseal shares, or by another kind of seal")
+            raise WrongSealKey("it was sealed by a Shamir seal or another type of seal")
         if found.iv != _HASH_FIRST:
             return await self._decrypt(text, aad)
         plaintext, expected = await self._decrypt(text, b""), hashlib.sha256(aad).digest()
@@ -169,8 +169,7 @@ class Transit:
             raise SealUnavailable(f"{self._settings.address} answered with no plaintext") from None
 
     async def current(self, sealed: bytes) -> bool:
-        """Return whether the value was sealed with the latest version of the transit key, which may have been rotated.
-        """
+        """Return whether the value was sealed with the latest version of the transit key, which may have been rotated."""
         return _parsed(sealed).key_id == _parsed(await self.wrap(b"a")).key_id
 
     async def close(self) -> None:
@@ -240,7 +239,7 @@ class Transit:
                 if str(error) != told:
                     told = str(error)
                     advice = "; it has expired, or lacks update on auth/token/renew-self" if status == 403 else ""
-                    log.warning("the token of the seal was not renewed, which is tried again: %s%s", error, advice)
+                    log.warning("the token of the seal was not renewed; retrying: %s%s", error, advice)
                 failures += 1
                 pause = _retry_pause(failures, expires - loop.time())
             await asyncio.sleep(max(_SHORTEST, pause))

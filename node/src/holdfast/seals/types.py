@@ -162,10 +162,10 @@ async def open_root_key(seal: Seal, sealed: bytes) -> Key:
     try:
         found = _ROOT_KEY.match(plaintext)
         if found is None:
-            raise SealError("the stored keys have an unknown form")
+            raise SealError("the stored keys have an unknown format")
         root_key = Key.from_base64(memoryview(plaintext)[slice(*found.span(1))])
     except ValueError:
-        raise SealError("the stored keys have an unknown form") from None
+        raise SealError("the stored keys have an unknown format") from None
     finally:
         wipe(plaintext)
     if len(root_key) != KEY_SIZE:

@@ -47,16 +47,16 @@ class RateLimitedLog:
             self._left_out += 1
             if self._timer is None:
                 with contextlib.suppress(RuntimeError):  # No event loop is running.
-                    self._timer = asyncio.get_running_loop().call_later(_QUIET, self._sum_up)
+                    self._timer = asyncio.get_running_loop().call_later(_QUIET, self._log_dropped)
             return
         self._tokens -= 1
         left_out, self._left_out = self._left_out, 0
         more = {"left_out": left_out} if left_out else {}
         self._logger.log(self._level, message, extra={"fields": {**fields, **more}})
 
-    def _sum_up(self) -> None:
+    def _log_dropped(self) -> None:
         self._timer = None
         if self._left_out:
             more = {"fields": {"left_out": self._left_out}}
-            self._logger.log(self._level, "more lines like the last were left out", extra=more)
+            self._logger.log(self._level, "similar log lines were dropped by the rate limit", extra=more)
             self._left_out = 0

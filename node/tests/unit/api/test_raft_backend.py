@@ -32,7 +32,7 @@ async def test_a_dr_operation_token_is_no_token(three: Any, token: Any, caplog: 
     assert (status, body["data"]) == (200, None)
     assert body["warnings"] == [
         "dr_operation_token was ignored: this cluster is not a DR secondary, "
-        "and the request was judged by its X-Vault-Token"
+        "and the request was authorised by its X-Vault-Token"
     ]
     assert "raft3" not in three.cluster.world.servers
     assert "dr-secret" not in json.dumps(body) + caplog.text

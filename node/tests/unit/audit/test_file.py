@@ -102,8 +102,8 @@ async def test_nobody_waits_long_for_a_target_that_hangs(monkeypatch: pytest.Mon
     log = writer.Writer(target := Hanging())
     first = log.write([b"1\n"])
     await asyncio.sleep(0)
-    assert ["has not ended" in text for text in await asyncio.gather(first, log.write([b"2\n"]))] == [True, True]
-    assert "has not ended" in log.write([b"3\n"]).result()
+    assert ["has not finished" in text for text in await asyncio.gather(first, log.write([b"2\n"]))] == [True, True]
+    assert "has not finished" in log.write([b"3\n"]).result()
     monkeypatch.setattr(writer, "PATIENCE", 60)
     target.free.set()
     while await log.write([b"4\n"]):
@@ -120,5 +120,5 @@ async def test_what_waits_is_bounded_and_written_at_once() -> None:
     target.free.set()
     failures = await asyncio.gather(first, *waiting)
     log.close()
-    assert failures == [""] * 66 + ["it does not keep up with the requests"] * 35
+    assert failures == [""] * 66 + ["the device cannot keep up with the requests"] * 35
     assert [len(batch) for batch in target.batches] == [2, 65 * 2**20]

@@ -59,8 +59,8 @@ def block(options: str) -> str:
         (block('format = "jsonx"'), 'unknown format type "jsonx"'),
         (block('log_raw = "perhaps"'), "log_raw must be true or false"),
         (block("mode = [6]"), "must be a text or a number"),
-        (block("mode = 999"), "rights of a file in octal"),
-        (block('mode = "4755"'), "rights of a file in octal"),
+        (block("mode = 999"), "file permissions in octal"),
+        (block('mode = "4755"'), "file permissions in octal"),
     ],
 )
 def test_refusals(tmp_path: Path, text: str, says: str) -> None:

@@ -87,7 +87,7 @@ async def test_wrap_and_unwrap(kms: Kms, seal: Seal) -> None:
     found = blob.parse(sealed)
     assert (found.key_id, len(found.iv), len(found.wrapped_key)) == (kms.key, 12, 32)
     assert await seal.unwrap(sealed, b"for n1") == b"root key"
-    with pytest.raises(SealError, match=f"what the key {kms.key} has sealed is damaged: cipher: message auth"):
+    with pytest.raises(SealError, match=f"the value sealed with the key {kms.key} is damaged: cipher: message auth"):
         await seal.unwrap(sealed)
     assert kms.connected == 1
 
@@ -115,8 +115,8 @@ async def test_the_alias_may_get_another_key(kms: Kms, seal: Seal) -> None:
         (refusal("ExpiredTokenException"), "answered ExpiredTokenException to encrypt: check the credentials"),
         (refusal(f"<{SECRET}>"), "answered an error to encrypt: check the credentials"),
         (NoCredentialsError(), "there are no AWS credentials here: give the instance a role, or set AWS_ACCESS"),
-        (BotoCoreError(), f"{ENDPOINT} cannot be asked (BotoCoreError): check region, endpoint, the cred"),
-        (RuntimeError(SECRET), f"{ENDPOINT} cannot be asked (RuntimeError)"),
+        (BotoCoreError(), f"{ENDPOINT} cannot be called (BotoCoreError): check region, endpoint, the cred"),
+        (RuntimeError(SECRET), f"{ENDPOINT} cannot be called (RuntimeError)"),
     ],
 )
 async def test_who_cannot_be_asked_is_asked_again(kms: Kms, seal: Seal, failure: Exception, text: str) -> None:
@@ -127,7 +127,7 @@ async def test_who_cannot_be_asked_is_asked_again(kms: Kms, seal: Seal, failure:
     assert SECRET not in str(away.value)
     kms.failure = None
     assert await seal.unwrap(await seal.wrap(b"x")) == b"x"
-    assert kms.connected == (1 if "cannot be asked" in text else 2), "there may be other credentials now"
+    assert kms.connected == (1 if "cannot be called" in text else 2), "there may be other credentials now"
 
 
 async def test_no_answer(kms: Kms, seal: Seal, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -137,13 +137,15 @@ async def test_no_answer(kms: Kms, seal: Seal, monkeypatch: pytest.MonkeyPatch) 
 
 
 async def test_what_another_seal_has_made(kms: Kms, seal: Seal) -> None:
-    with pytest.raises(WrongSealKey, match="sealed by unseal shares, or by another kind of seal"):
+    with pytest.raises(WrongSealKey, match="sealed by a Shamir seal or another type of seal"):
         await seal.unwrap(blob.encode(b"\xff" * 40, b"", "v1"))
     with pytest.raises(SealError, match="not a sealed value"):
         await seal.unwrap(b"\xff")
     sealed = await seal.wrap(b"x")
     kms.failure = refusal("InvalidCiphertextException")
-    with pytest.raises(SealError, match=r"no key of .* opens it: it is damaged, or from another region") as refused:
+    with pytest.raises(
+        SealError, match=r"no key of .* can decrypt the value: it is damaged, or from another region"
+    ) as refused:
         await seal.unwrap(sealed)
     assert not isinstance(refused.value, SealUnavailable)
 
@@ -222,7 +224,7 @@ async def test_with_the_api_of_kms(monkeypatch: pytest.MonkeyPatch, tmp_path: Pa
             await unknown.wrap(b"x")
     finally:
         server.stop()
-    with pytest.raises(SealUnavailable, match=rf"{url} cannot be asked \(\w+\): check region, endpoint"):
+    with pytest.raises(SealUnavailable, match=rf"{url} cannot be called \(\w+\): check region, endpoint"):
         await seal.unwrap(sealed)
 
 
@@ -235,8 +237,8 @@ async def test_with_the_api_of_kms(monkeypatch: pytest.MonkeyPatch, tmp_path: Pa
             ClientError({"Error": {"Code": "503"}, "ResponseMetadata": {"HTTPStatusCode": 503}}, "Encrypt"),
             "AWS is busy",
         ),
-        (ConnectionClosedError(endpoint_url=ENDPOINT), "cannot be asked"),
-        (EndpointConnectionError(endpoint_url=ENDPOINT), "cannot be asked"),
+        (ConnectionClosedError(endpoint_url=ENDPOINT), "cannot be called"),
+        (EndpointConnectionError(endpoint_url=ENDPOINT), "cannot be called"),
     ],
 )
 async def test_a_call_is_repeated_after_a_passing_failure(

@@ -134,10 +134,10 @@ async def test_the_previous_key_opens_and_no_longer_seals() -> None:
 async def test_what_another_seal_has_made() -> None:
     seal = await with_keys(KEY).open()
     for sealed, text in (
-        (encrypt(KEY, b"x"), "sealed by unseal shares, or by another kind of seal"),
+        (encrypt(KEY, b"x"), "sealed by a Shamir seal or another type of seal"),
         (
             await (await with_keys(OTHER).open()).wrap(b"x"),
-            "the key old of this server is another one than the key old",
+            "this server's key old differs from the key that had this ID",
         ),
         (b"\xff", "not a sealed value"),
     ):
@@ -160,7 +160,7 @@ async def test_a_key_file_that_changes_while_the_server_runs(tmp_path: Path) -> 
     file.write_bytes(KEY)
     found = settings(current_key_id="a", current_key=f"file://{file}")
     file.write_bytes(OTHER)
-    with pytest.raises(SealUnavailable, match="the key is another one since the server was started; start it again"):
+    with pytest.raises(SealUnavailable, match="the key has changed since the server was started; restart the server"):
         await found.open()
     file.unlink()
     with pytest.raises(SealUnavailable, match="cannot be read"):

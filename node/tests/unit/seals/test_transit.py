@@ -134,7 +134,7 @@ async def test_who_cannot_be_asked_is_asked_again(other: Other, seal: Seal) -> N
 
 
 async def test_what_another_seal_has_made(seal: Seal) -> None:
-    with pytest.raises(WrongSealKey, match="sealed by unseal shares, or by another kind of seal"):
+    with pytest.raises(WrongSealKey, match="sealed by a Shamir seal or another type of seal"):
         await seal.unwrap(blob.encode(b"\xff" * 40))
     with pytest.raises(SealError, match="not a sealed value"):
         await seal.unwrap(b"\xff")
@@ -152,7 +152,7 @@ async def test_the_token_is_renewed_and_may_be_replaced(
     found = settings(address=other.address, token=f"file://{file}")
     assert found.secret_files == (file,)
     seal = await found.open()
-    while "the token of the seal was not renewed, which is tried again" not in caplog.text:
+    while "the token of the seal was not renewed; retrying" not in caplog.text:
         with pytest.raises(SealUnavailable):
             await seal.wrap(b"x")
     other.refusal = None

@@ -41,9 +41,9 @@ _TIDIED = (
 _DEPRECATED = (
     'The "bound_cidr_list" field is deprecated and will be removed. Please use "secret_id_bound_cidrs" instead.'
 )
-_ROLE_ID = Parameter("role_id", help="The id of the role.", normalize=str.strip)
-_SECRET_ID = Parameter("secret_id", help="The secret id.", normalize=str.strip)
-_ACCESSOR = Parameter("secret_id_accessor", help="The accessor of the secret id.", normalize=str.strip)
+_ROLE_ID = Parameter("role_id", help="The role ID.", normalize=str.strip)
+_SECRET_ID = Parameter("secret_id", help="The secret ID.", normalize=str.strip)
+_ACCESSOR = Parameter("secret_id_accessor", help="The accessor of the secret ID.", normalize=str.strip)
 
 
 def _of_role(
@@ -64,7 +64,7 @@ def _of_parts(handlers: Mapping[Operation, Handler]) -> list[MountRoute]:
         _of_role(
             "/" + path,
             handlers,
-            f"The setting {part.names[0]} of a role; delete gives it its default.",
+            f"Read or change a role's {part.names[0]}. A delete resets it to its default.",
             *(item for item in roles.PARAMETERS if item.name in part.names),
         )
         for path, part in roles.PARTS.items()
@@ -234,19 +234,19 @@ class AppRole(AuthMethod):
     async def _accessors(self, request: AuthRequest) -> Response:
         return listing(await self._store.accessors(await self._role(request, 400), *page_bounds(request.data)))
 
-    async def _named(self, request: AuthRequest) -> SecretId | None:
+    async def _find_by_secret_id(self, request: AuthRequest) -> SecretId | None:
         secret_id = _required(request, "secret_id")
         return await self._store.secret_id(await self._role(request, 400), secret_id)
 
     async def _lookup(self, request: AuthRequest) -> Response | None:
-        secret = await self._named(request)
+        secret = await self._find_by_secret_id(request)
         return None if secret is None else Response(secret_ids.shown(secret.record))
 
     async def _destroy(self, request: AuthRequest) -> None:
-        if (secret := await self._named(request)) is not None:
+        if (secret := await self._find_by_secret_id(request)) is not None:
             await self._store.destroy(secret)
 
-    async def _behind(self, request: AuthRequest) -> SecretId:
+    async def _find_by_accessor(self, request: AuthRequest) -> SecretId:
         accessor = _required(request, "secret_id_accessor")
         secret = await self._store.secret_id_behind(await self._role(request, 400), accessor)
         if secret is None:
@@ -255,10 +255,10 @@ class AppRole(AuthMethod):
         return secret
 
     async def _lookup_accessor(self, request: AuthRequest) -> Response:
-        return Response(secret_ids.shown((await self._behind(request)).record))
+        return Response(secret_ids.shown((await self._find_by_accessor(request)).record))
 
     async def _destroy_accessor(self, request: AuthRequest) -> None:
-        await self._store.destroy(await self._behind(request))
+        await self._store.destroy(await self._find_by_accessor(request))
 
     async def periodic(self) -> None:
         """Delete expired secret IDs in the background.
@@ -267,7 +267,7 @@ class AppRole(AuthMethod):
         """
         removed = await self._store.tidy(time.time() if self._clock.steady() else 0.0)
         if removed:
-            _LOGGER.info("secret ids that have ended were removed", extra={"fields": {"count": removed}})
+            _LOGGER.info("expired secret IDs were removed", extra={"fields": {"count": removed}})
 
     async def _tidy(self, _: AuthRequest) -> Response:
         await self.periodic()
@@ -279,35 +279,39 @@ class AppRole(AuthMethod):
         _of_role(
             "",
             {READ: _read, UPDATE: _write, DELETE: _delete},
-            "Write a role, read it, or remove it with its secret ids.",
+            "Write a role, read it, or remove it with its secret IDs.",
             *roles.PARAMETERS,
             exists=_exists,
         ),
-        _of_role("/role-id", {READ: _read_role_id, UPDATE: _write_role_id}, "The id of a role.", _ROLE_ID),
+        _of_role("/role-id", {READ: _read_role_id, UPDATE: _write_role_id}, "Read or set a role's role ID.", _ROLE_ID),
         _of_role(
             "/secret-id",
             {UPDATE: _generate, LIST: _accessors},
-            "Make a secret id, or list the accessors of those that are valid.",
+            "Generate a secret ID, or list the accessors of the valid ones.",
             *secret_ids.PARAMETERS,
             *PAGE,
         ),
         _of_role(
-            "/custom-secret-id", {UPDATE: _custom}, "Store a secret id of your own.", _SECRET_ID, *secret_ids.PARAMETERS
+            "/custom-secret-id", {UPDATE: _custom}, "Register a custom secret ID.", _SECRET_ID, *secret_ids.PARAMETERS
         ),
-        _of_role("/secret-id/lookup", {UPDATE: _lookup}, "What is known of a secret id.", _SECRET_ID),
-        _of_role("/secret-id/destroy", {UPDATE: _destroy, DELETE: _destroy}, "Remove a secret id.", _SECRET_ID),
+        _of_role("/secret-id/lookup", {UPDATE: _lookup}, "Look up a secret ID.", _SECRET_ID),
+        _of_role("/secret-id/destroy", {UPDATE: _destroy, DELETE: _destroy}, "Destroy a secret ID.", _SECRET_ID),
         _of_role(
-            "/secret-id-accessor/lookup", {UPDATE: _lookup_accessor}, "The secret id behind an accessor.", _ACCESSOR
+            "/secret-id-accessor/lookup", {UPDATE: _lookup_accessor}, "Look up a secret ID by its accessor.", _ACCESSOR
         ),
         _of_role(
             "/secret-id-accessor/destroy",
             {UPDATE: _destroy_accessor, DELETE: _destroy_accessor},
-            "Remove the secret id behind an accessor.",
+            "Destroy a secret ID by its accessor.",
             _ACCESSOR,
         ),
-        _of_role("/local-secret-ids", {READ: _read_local}, "The setting local_secret_ids of a role."),
+        _of_role("/local-secret-ids", {READ: _read_local}, "Read a role's local_secret_ids."),
         *_of_parts({READ: _read_part, UPDATE: _write_part, DELETE: _delete_part}),
-        MountRoute("tidy/secret-id", {UPDATE: _tidy}, "Remove the secret ids that have ended now, not within minutes."),
+        MountRoute(
+            "tidy/secret-id",
+            {UPDATE: _tidy},
+            "Remove expired secret IDs now, without waiting for the periodic clean-up.",
+        ),
     )
 
 

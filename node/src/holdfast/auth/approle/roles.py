@@ -20,24 +20,24 @@ SECRET_IDS, LOCAL_SECRET_IDS = "secret_id/", "secret_id_local/"
 LONGEST = 4096  # Maximum bytes in a role name, a role ID or a secret ID.
 SETTINGS = TokenSettings(policies="policies", period="period")
 PARAMETERS = (
-    Parameter("role_id", help="What a login names the role by; a UUID by default.", normalize=str.strip),
-    Parameter("bind_secret_id", "bool", "Whether a login needs a secret id; so it is by default."),
+    Parameter("role_id", help="The ID that identifies the role in a login. Defaults to a UUID.", normalize=str.strip),
+    Parameter("bind_secret_id", "bool", "Whether a login needs a secret ID. Defaults to true."),
     Parameter(
         "secret_id_bound_cidrs",
         "[]string",
-        "Networks from which alone a login is possible.",
+        "CIDR blocks from which logins are allowed.",
         normalize=networks.canonical,
     ),
     Parameter(
         "bound_cidr_list",
         "[]string",
-        "The same as secret_id_bound_cidrs, by its older name.",
+        "A legacy alias of secret_id_bound_cidrs.",
         normalize=networks.canonical,
         same_as="secret_id_bound_cidrs",
     ),
-    Parameter("secret_id_num_uses", "int", "How many logins a secret id allows; 0: without limit."),
-    Parameter("secret_id_ttl", "duration", "Time to live of a secret id; 0: without limit."),
-    Parameter("local_secret_ids", "bool", "Of a new role; stored, without effect."),
+    Parameter("secret_id_num_uses", "int", "How many logins a secret ID allows, or 0 for no limit."),
+    Parameter("secret_id_ttl", "duration", "Time to live of a secret ID, or 0 for no limit."),
+    Parameter("local_secret_ids", "bool", "Can be set only on a new role. Stored, but has no effect."),
     *SETTINGS.parameters,
 )
 
@@ -76,8 +76,7 @@ PARTS = {
 
 
 def new(data: Mapping[str, Any]) -> Record:
-    """Return the record of a new role with default settings. Only the immutable `local_secret_ids` is read from `data`.
-    """
+    """Return the record of a new role with default settings. Only the immutable `local_secret_ids` is read from `data`."""
     return {
         **SETTINGS.new(),
         "role_id": str(uuid.uuid4()),

@@ -20,27 +20,26 @@ from holdfast.logical.ttl import TtlLimits
 
 _NEVER = "0001-01-01T00:00:00Z"
 PARAMETERS = (
-    Parameter("metadata", help="Texts that its tokens show: a JSON object in a text, or a=b,c=d."),
+    Parameter("metadata", help="Metadata for its tokens: a JSON object encoded as a string, or a=b,c=d."),
     Parameter(
         "cidr_list",
         "[]string",
-        "Networks from which alone it can be used; within those of the role.",
+        "CIDR blocks from which it can be used. They must be within the role's.",
         normalize=networks.canonical,
     ),
     Parameter(
         "token_bound_cidrs",
         "[]string",
-        "Networks from which alone its tokens can be used; within those of the role.",
+        "CIDR blocks from which its tokens can be used. They must be within the role's.",
         normalize=networks.canonical,
     ),
-    Parameter("num_uses", "int", "How many logins it allows; no more than the role says."),
-    Parameter("ttl", "duration", "Time to live; no longer than the role says."),
+    Parameter("num_uses", "int", "How many logins it allows; at most the role's secret_id_num_uses."),
+    Parameter("ttl", "duration", "Time to live; at most the role's secret_id_ttl."),
 )
 
 
 def new(role: Record, data: Mapping[str, Any], limits: TtlLimits, now: float) -> Record:
-    """Build the record of a new secret ID from a request. Raises ApiError 400 if the request exceeds the role's limits.
-    """
+    """Build the record of a new secret ID from a request. Raises ApiError 400 if the request exceeds the role's limits."""
     if not role["bind_secret_id"]:
         raise ApiError(400, "bind_secret_id is not set on the role")
     bound = networks.given(data, "cidr_list", masked=True)
@@ -118,7 +117,7 @@ def metadata_of(text: str) -> dict[str, str]:
         name and value and isinstance(value, str) for name, value in found.items()
     ):
         raise ApiError(
-            400, 'failed to parse metadata: write it as {"a": "b"} or as a=b,c=d, with texts that are not empty'
+            400, 'failed to parse metadata: write it as {"a": "b"} or as a=b,c=d, with non-empty keys and values'
         )
     return found
 

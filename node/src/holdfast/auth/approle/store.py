@@ -293,8 +293,7 @@ class AppRoleStore:
         return removed
 
     async def tidy(self, now: float) -> int:
-        """Delete the secret IDs that had expired by `now` or whose role no longer exists. Return how many were deleted.
-        """
+        """Delete the secret IDs that had expired by `now` or whose role no longer exists. Return how many were deleted."""
         state, removed = await self._view.version(_SALT), 0
         # List the folders before the roles. A role is created before its folder, so a role that is missing afterwards
         # was deleted.

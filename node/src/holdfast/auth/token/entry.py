@@ -59,8 +59,7 @@ class TokenEntry:
 
     @classmethod
     def from_bytes(cls, value: bytes) -> TokenEntry:
-        """Parse an entry that `to_bytes` has serialised. Raises ValueError for any other format, including OpenBao's.
-        """
+        """Parse an entry that `to_bytes` has serialised. Raises ValueError for any other format, including OpenBao's."""
         try:
             stored = json.loads(value)
             # Format 1 predates the first release. It is the same, but allows no unknown fields.

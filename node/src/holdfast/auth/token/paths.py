@@ -1,6 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Handlers for `auth/token/`, which create, look up, renew and revoke tokens (reference/api.md: Tokens and policies).
-"""
+"""Handlers for `auth/token/`, which create, look up, renew and revoke tokens (reference/api.md: Tokens and policies)."""
 
 from __future__ import annotations
 
@@ -23,11 +22,11 @@ from holdfast.logical.ttl import TtlLimits, time_to_live
 _MOUNT = "auth/token/"
 _OF_INIT = _MOUNT + "root"  # The path of the initial root token, which has no lease.
 _TOKEN = Parameter("token", help="The token.")
-_UNUSED = Parameter("token", help="Not looked at.")
+_UNUSED = Parameter("token", help="Ignored.")
 _ACCESSOR = Parameter("accessor", help="The accessor of the token.")
 _INCREMENT = Parameter("increment", "duration", "How long the token is to live from now on.")
 _CREATE = (
-    Parameter("id", help="The token itself; needs sudo."),
+    Parameter("id", help="A custom value for the token; needs sudo."),
     Parameter(
         "policies",
         "[]string",
@@ -36,18 +35,18 @@ _CREATE = (
         commas=False,
     ),
     Parameter("ttl", "duration", "Time to live."),
-    Parameter("lease", "duration", "The same as ttl, by its older name.", same_as="ttl"),
-    Parameter("explicit_max_ttl", "duration", "Longest time to live, whatever is renewed."),
-    Parameter("period", "duration", "A renewal gives this much time again; needs sudo."),
-    Parameter("num_uses", "int", "How often it may be used; 0: without limit."),
+    Parameter("lease", "duration", "A legacy alias of ttl.", same_as="ttl"),
+    Parameter("explicit_max_ttl", "duration", "Maximum lifetime, regardless of renewals."),
+    Parameter("period", "duration", "Make the token periodic: each renewal resets its TTL to this. Needs sudo."),
+    Parameter("num_uses", "int", "How often it may be used, or 0 for no limit."),
     Parameter("renewable", "bool", "Whether it can be renewed."),
     Parameter("no_parent", "bool", "Make an orphan; needs sudo."),
-    Parameter("no_default_policy", "bool", "Leave the policy default out."),
-    Parameter("display_name", help="A name for people."),
-    Parameter("meta", "map", "Texts that are shown with the token."),
-    Parameter("metadata", "map", "The same as meta.", same_as="meta"),
-    Parameter("type", help="service."),
-    Parameter("entity_alias", help="Refused: there are no entities."),
+    Parameter("no_default_policy", "bool", "Do not add the default policy."),
+    Parameter("display_name", help="A human-readable name."),
+    Parameter("meta", "map", "String metadata that is shown with the token."),
+    Parameter("metadata", "map", "An alias of meta.", same_as="meta"),
+    Parameter("type", help="The token type. Only service is supported."),
+    Parameter("entity_alias", help="Rejected, because entities are not supported."),
 )
 
 
@@ -236,29 +235,27 @@ class TokenPaths(BackendType):
         return None
 
     routes = Routes(
-        MountRoute("create", {UPDATE: _create}, "Make a token, a child of that of the request.", parameters=_CREATE),
-        MountRoute("create-orphan", {UPDATE: _create_orphan}, "Make a token without a parent.", parameters=_CREATE),
+        MountRoute("create", {UPDATE: _create}, "Create a child of the calling token.", parameters=_CREATE),
+        MountRoute("create-orphan", {UPDATE: _create_orphan}, "Create a token without a parent.", parameters=_CREATE),
         MountRoute(
             "lookup-self",
             {READ: _lookup_self, UPDATE: _lookup_self},
-            "The token of the request.",
+            "Look up the calling token.",
             parameters=(_UNUSED,),
         ),
-        MountRoute("lookup", {READ: _lookup, UPDATE: _lookup}, "A token.", parameters=(_TOKEN,)),
+        MountRoute("lookup", {READ: _lookup, UPDATE: _lookup}, "Look up a token.", parameters=(_TOKEN,)),
         MountRoute(
-            "lookup-accessor", {UPDATE: _lookup_accessor}, "The token behind an accessor.", parameters=(_ACCESSOR,)
+            "lookup-accessor", {UPDATE: _lookup_accessor}, "Look up a token by its accessor.", parameters=(_ACCESSOR,)
         ),
-        MountRoute(
-            "renew-self", {UPDATE: _renew_self}, "Renew the token of the request.", parameters=(_INCREMENT, _UNUSED)
-        ),
+        MountRoute("renew-self", {UPDATE: _renew_self}, "Renew the calling token.", parameters=(_INCREMENT, _UNUSED)),
         MountRoute("renew", {UPDATE: _renew}, "Renew a token.", parameters=(_TOKEN, _INCREMENT)),
         MountRoute(
             "renew-accessor",
             {UPDATE: _renew_accessor},
-            "Renew the token behind an accessor.",
+            "Renew a token by its accessor.",
             parameters=(_ACCESSOR, _INCREMENT),
         ),
-        MountRoute("revoke-self", {UPDATE: _revoke_self}, "Revoke the token of the request and its children."),
+        MountRoute("revoke-self", {UPDATE: _revoke_self}, "Revoke the calling token and its children."),
         MountRoute("revoke", {UPDATE: _revoke}, "Revoke a token and its children.", parameters=(_TOKEN,)),
         MountRoute(
             "revoke-orphan",
@@ -270,7 +267,7 @@ class TokenPaths(BackendType):
         MountRoute(
             "revoke-accessor",
             {UPDATE: _revoke_accessor},
-            "Revoke the token behind an accessor.",
+            "Revoke a token by its accessor.",
             parameters=(_ACCESSOR,),
         ),
         MountRoute(
@@ -302,8 +299,7 @@ def _check_chosen(token: str) -> None:
 
 
 def _policies(data: dict[str, Any], parent: TokenEntry, sudo: bool) -> list[str]:
-    """Return the policies of a new child token. "default" is added automatically only if the parent has it or has sudo.
-    """
+    """Return the policies of a new child token. "default" is added automatically only if the parent has it or has sudo."""
     wanted = data.get("policies")
     policies = _clean([wanted] if isinstance(wanted, str) else fields.strings(data, "policies") or [])
     without_default = fields.boolean(data, "no_default_policy")

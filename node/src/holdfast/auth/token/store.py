@@ -53,14 +53,15 @@ class TokenStore:
         self.revocations.forget()
 
     async def find(self, salted: str) -> TokenEntry | None:
-        """Return a token's entry, or None if it or an ancestor has expired, was revoked, or came from a disabled mount.
-        """
+        """Return a token's entry, or None if it or an ancestor has expired, was revoked, or came from a disabled mount."""
         entry = await self._records.cached(salted)
         if entry is None or entry.num_uses < 0 or entry.expired():
             return None
-        return entry if not (entry.parent or entry.internal_meta) or await self._backed(salted, entry) else None
+        return (
+            entry if not (entry.parent or entry.internal_meta) or await self._ancestors_valid(salted, entry) else None
+        )
 
-    async def _backed(self, salted: str, entry: TokenEntry) -> bool:
+    async def _ancestors_valid(self, salted: str, entry: TokenEntry) -> bool:
         """Return whether all ancestors of a token are valid, and the mount that issued the topmost one still exists."""
         depth = 0
         while entry.parent:
@@ -91,8 +92,7 @@ class TokenStore:
         return await self._barrier.version(ID_PREFIX + client.salted) != ABSENT
 
     async def salted_by_accessor(self, accessor: str) -> str | None:
-        """Return the salted ID for an accessor, or None. This also finds tokens that are invalid but not deleted yet.
-        """
+        """Return the salted ID for an accessor, or None. This also finds tokens that are invalid but not deleted yet."""
         item = await self._barrier.get(ACCESSOR_PREFIX + self.salted(accessor))
         return None if item is None else str(json.loads(item.value)["token_id"])
 

@@ -18,7 +18,7 @@ from holdfast.telemetry.rate_limit import RateLimitedLog
 
 # Prefix for forwarded audited headers, because some header names have a meaning between servers.
 _CARRIED = b"x-holdfast-audited-"
-_FAILED = "an audit device failed, and no other has written, so {}; the server's log has the cause"
+_FAILED = "an audit device failed, and no other device recorded the entry, so {}; the server's log has the cause"
 
 
 class AuditBroker:
@@ -60,7 +60,7 @@ class AuditBroker:
         if not await self._any(device.response(request, outcome) for device in devices):
             self.response_failures += 1
             if not _is_scrape(request):
-                done = "its answer is withheld, though the request may have been carried out"
+                done = "the response is withheld, though the request may have been carried out"
                 raise ApiError(500, _FAILED.format(done if request.audited else "the request is not carried out"))
 
     def carried(self, request: Request) -> list[tuple[bytes, bytes]]:
@@ -81,7 +81,7 @@ class AuditBroker:
             try:
                 writing = await call
             except Exception as error:  # Log only the type, because the message may contain request data.
-                self._log.line("an audit entry cannot be made", {"error": type(error).__name__})
+                self._log.line("an audit entry cannot be formatted", {"error": type(error).__name__})
                 continue
             if writing is None:
                 written = True

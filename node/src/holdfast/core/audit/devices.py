@@ -115,7 +115,7 @@ class Devices:
                 now[device.path] = EnabledDevice(device, salt, self, mount_of)
                 _LOGGER.info("audit device in use", extra={"fields": {"path": device.path, "type": device.type}})
         for path in before.keys() - now.keys():
-            _LOGGER.warning("audit device is in use no longer", extra={"fields": {"path": path}})
+            _LOGGER.warning("audit device is no longer in use", extra={"fields": {"path": path}})
         self._replace(now)
 
     def drop(self) -> None:
@@ -141,8 +141,7 @@ class Devices:
             await asyncio.wait(last, timeout=_CLOSING)
 
     async def test(self, device: DeviceConfig) -> None:
-        """Check a new device by opening it and writing a test entry. Raises ValueError with the reason if that fails.
-        """
+        """Check a new device by opening it and writing a test entry. Raises ValueError with the reason if that fails."""
         sink, style = self.settings.parts(device)
         try:
             if failure := await sink.open():

@@ -49,8 +49,7 @@ class EntryFormatter:
         self._mount_of = mount_of
 
     async def request(self, request: Request, refusal: Outcome | None = None) -> list[bytes]:
-        """Return the entry for a request. `refusal` is the outcome if the request was rejected before its handler ran.
-        """
+        """Return the entry for a request. `refusal` is the outcome if the request was rejected before its handler ran."""
         mount = self._mount_of(request.path)
         entry = self._entry("request", request, mount, refusal)
         if refusal is not None:

@@ -70,8 +70,7 @@ def check_format(cluster: RaftMembership | None, settings: AuditSettings) -> Non
 
 
 class AuditTable:
-    """The audit table of an unsealed server. `leads()` returns whether this server is the leader and may write to it.
-    """
+    """The audit table of an unsealed server. `leads()` returns whether this server is the leader and may write to it."""
 
     def __init__(
         self,
@@ -184,7 +183,7 @@ class AuditTable:
                 break
             await _store(barrier, stored, wanted)
             for path in {entry.path for entry in stored.entries} - {entry.path for entry in wanted}:
-                why = "audit device disabled: the configuration of this server, which leads, has no block for it"
+                why = "audit device disabled: this server is the leader, and its configuration has no block for it"
                 _LOGGER.warning(why, extra={"fields": {"path": path}})
         if self._closed:
             return
@@ -195,12 +194,12 @@ class AuditTable:
         self._devices.point.headers = stored.headers
         self._devices.use(used, self._mount_of)
         self.lacking = not own.keys() <= {entry.path for entry in stored.entries}
-        self._tell_differences(own.keys() ^ {entry.path for entry in stored.entries if entry.table == _DECLARED})
+        self._log_differences(own.keys() ^ {entry.path for entry in stored.entries if entry.table == _DECLARED})
 
-    def _tell_differences(self, paths: Collection[str]) -> None:
+    def _log_differences(self, paths: Collection[str]) -> None:
         differing = sorted(paths)
         if differing and differing != self._differing:
-            why = "the audit blocks of this server are not those of the cluster; the leader's count: give all the same"
+            why = "the audit blocks of this server differ from the leader's, which apply; configure all servers alike"
             _LOGGER.warning(why, extra={"fields": {"paths": ", ".join(differing)}})
         self._differing = differing
 

@@ -91,8 +91,7 @@ def parse_params(params: dict[str, Any], kind: str) -> tuple[SealConfig, SealCon
 
 @dataclass(slots=True)
 class InitialState:
-    """The initial storage entries of a new cluster, and the secrets that are returned only once, to the caller of init.
-    """
+    """The initial storage entries of a new cluster, and the secrets that are returned only once, to the caller of init."""
 
     values: dict[str, bytes] = field(repr=False)
     shares: list[bytes] = field(repr=False)  # The unseal keys or, with auto-unseal, the recovery keys.
@@ -255,7 +254,7 @@ def _failure(storage: Backend, error: StorageError) -> ApiError:
         return ApiError(500, f"initialisation failed: another server has initialised this storage; {advice}")
     advice = wipe(storage, "init again") if clustered else "init again"
     if isinstance(error, OutcomeUnknown) and (storage.shared or not clustered):
-        advice += "; if it is initialised already then and nobody has its keys, empty the storage first"
+        advice += "; if it then reports that it is already initialised and nobody has its keys, empty the storage first"
     return ApiError(500, f"initialisation failed: {error}; {advice}")
 
 

@@ -259,8 +259,7 @@ class UnsealedState:
         )
 
     async def claim(self) -> None:
-        """Take ownership of database storage, which a new leader must do before it reads anything. Raises StorageError.
-        """
+        """Take ownership of database storage, which a new leader must do before it reads anything. Raises StorageError."""
         if not self._storage.steady:
             await self._storage.read_barrier()
 

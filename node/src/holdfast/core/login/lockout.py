@@ -61,7 +61,7 @@ class LockedUsers:
         failures = known[alias] = rule.one_more(known.get(alias, FailedLogins()), now)
         if rule.locks(failures, now):
             _LOGGER.warning(
-                "failed logins have locked somebody out; see sys/locked-users",
+                "a user was locked out after failed logins; see sys/locked-users",
                 extra={"fields": {"mount": entry.prefix}},
             )
             await self._barrier.transaction({}, {_key(entry.accessor, alias): b"G" + gzip.compress(b"%d\n" % now)})

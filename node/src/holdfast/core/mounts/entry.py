@@ -124,7 +124,7 @@ class MountEntry:
         try:
             return cls.from_dict(json.loads(value))
         except ValueError:
-            raise ApiError(500, "a mount table entry has an unknown form") from None
+            raise ApiError(500, "a mount table entry has an unknown format") from None
 
     @classmethod
     def from_dict(cls, stored: dict[str, Any]) -> MountEntry:
@@ -150,7 +150,7 @@ class MountEntry:
                 {name: value for name, value in stored.items() if name not in _STORED},
             )
         except (ValueError, LookupError, TypeError, AttributeError):
-            raise ApiError(500, "a mount table entry has an unknown form") from None
+            raise ApiError(500, "a mount table entry has an unknown format") from None
 
     def info(self) -> dict[str, Any]:
         """Return the entry as sys/mounts and sys/auth show it."""
@@ -241,7 +241,7 @@ def whole_table(key: str, item: Item | None) -> list[dict[str, Any]] | None:
             value = zlib.decompress(value[1:], 31)
         return list(json.loads(value)["entries"] or ())
     except (ValueError, LookupError, TypeError, zlib.error):
-        raise ApiError(500, f"the mount table {key} has an unknown form") from None
+        raise ApiError(500, f"the mount table {key} has an unknown format") from None
 
 
 def check_path(entry: MountEntry) -> None:

@@ -107,7 +107,7 @@ class MountTable:
 
     def adopt(self, mounts: Iterable[MountEntry], auth: Iterable[MountEntry]) -> None:
         """Replace the table with the entries that `read_tables` returned."""
-        self.mounts, self.auth = self._run_all(mounts), self._run_all(auth)
+        self.mounts, self.auth = self._build_table(mounts), self._build_table(auth)
         self._keys = {}
 
     async def exists(self, accessor: str) -> bool:
@@ -121,7 +121,7 @@ class MountTable:
         key = keys[accessor]
         return key is not None and await self._barrier.stored(key) is not None
 
-    def _run_all(self, entries: Iterable[MountEntry]) -> Table:
+    def _build_table(self, entries: Iterable[MountEntry]) -> Table:
         table = Table()
         for entry in entries:
             table[entry.path] = self._run(entry)
@@ -185,8 +185,7 @@ class MountTable:
         return self.auth.holding(path, len(AUTH_PATH))
 
     def locate(self, path: str) -> tuple[Mount | None, MountRoute | None, Mapping[str, str]]:
-        """Return the mount that contains `path`, the matching route in its backend, and that route's path parameters.
-        """
+        """Return the mount that contains `path`, the matching route in its backend, and that route's path parameters."""
         mount = self.match_auth(path) if path[:5] == AUTH_PATH else self.mounts.holding(path)
         if mount is None or mount.engine is None:
             return mount, None, NO_PARAMS
@@ -230,7 +229,7 @@ class MountTable:
             version = await self._barrier.transaction(
                 {entry.key: ABSENT, **await self._mark_format(entry)}, {entry.key: entry.to_bytes()}
             )
-            if await self._stands(entry.key, version):
+            if await self._still_current(entry.key, version):
                 self._table_of(entry)[entry.path] = self._run(entry)
 
     async def change(self, before: MountEntry, change: Callable[[MountEntry], MountEntry]) -> None:
@@ -246,7 +245,10 @@ class MountTable:
             entry = change(mount.entry)
             expected = {entry.key: item.version, **await self._mark_format(entry)}
             version = await self._barrier.transaction(expected, {entry.key: entry.to_bytes()})
-            if await self._stands(entry.key, version) and (mount := self._table_of(entry).get(entry.path)) is not None:
+            if (
+                await self._still_current(entry.key, version)
+                and (mount := self._table_of(entry).get(entry.path)) is not None
+            ):
                 mount.entry = entry
                 self._lease(mount)
 
@@ -266,7 +268,7 @@ class MountTable:
                 await self._disable_duplicates(entry)
                 mark = UNMOUNTED_PREFIX + entry.uuid
                 version = await self._barrier.transaction({}, {mark: entry.to_bytes()}, (entry.key,))
-                if await self._stands(mark, version):
+                if await self._still_current(mark, version):
                     self._table_of(entry).pop(path, None)
         try:
             # Also finish earlier unmounts of this path. Success must not be reported while the mount's tokens still
@@ -303,7 +305,7 @@ class MountTable:
             version = await self._barrier.transaction({}, {MARK: b"%d" % SAFEGUARDS})
         return {MARK: version}
 
-    async def _stands(self, key: str, version: Version) -> bool:
+    async def _still_current(self, key: str, version: Version) -> bool:
         """Return whether the write at `key` is still current and may be applied to the in-memory table.
 
         It is not if a restore has replaced the state. There is no await between the last check and the return.

@@ -101,7 +101,7 @@ class RequestMetrics:
             text = f"{name.capitalize()}s that no audit device has recorded."
             yield Family(f"vault.audit.log_{name}_failure", Kind.COUNTER, text, [({}, tally)])
         statuses = [({"code": str(status)}, tally) for status, tally in sorted(self._statuses.items())]
-        yield Family("holdfast.responses_total", Kind.COUNTER, "Answers by HTTP status.", statuses)
+        yield Family("holdfast.responses_total", Kind.COUNTER, "Responses by HTTP status.", statuses)
         yield _summary("vault.core.handle_request", "Milliseconds of requests other than logins.", self._requests)
         yield _summary("vault.core.handle_login_request", "Milliseconds of logins.", self._logins)
         oldest = interval_at(now) - _IDLE / INTERVAL

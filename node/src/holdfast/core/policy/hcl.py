@@ -63,7 +63,7 @@ def _unique(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
     found = dict(pairs)
     if len(found) < len(pairs):  # One of the duplicates would be dropped, and it might be a deny rule.
         name = next(name for name, count in Counter(name for name, _ in pairs).items() if count > 1)
-        raise PolicySyntaxError(f'the key "{name}" is there twice in one block')
+        raise PolicySyntaxError(f'the key "{name}" appears twice in one block')
     return found
 
 

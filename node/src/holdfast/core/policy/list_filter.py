@@ -51,7 +51,7 @@ def parse(template: str) -> tuple[str | Field, ...]:
         text = template[position:begin].lstrip(trimmed)
         field = _OPEN.match(template, begin)
         if field is None:
-            raise ValueError("it may hold {{ .path }} and {{ .key }} only")
+            raise ValueError("the only supported fields are {{ .path }} and {{ .key }}")
         parts.append(text.rstrip(_SPACE) if field[1] else text)
         steps, position = [], field.end()
         while function := _FUNCTION.match(template, position):
@@ -60,8 +60,8 @@ def parse(template: str) -> tuple[str | Field, ...]:
         close = _CLOSE.match(template, position)
         if close is None:
             rest = template[position : position + 40].partition("}}")[0].strip()
-            hint = r" (a text may have the escapes \" and \\ only)" if "\\" in rest else ""
-            raise ValueError(f"it has something else than replace, lowercase and uppercase: {rest}{hint}")
+            hint = r" (a string may have the escapes \" and \\ only)" if "\\" in rest else ""
+            raise ValueError(f"the only supported functions are replace, lowercase and uppercase; found: {rest}{hint}")
         parts.append(Field(field[2], tuple(steps)))
         position, trimmed = close.end(), _SPACE if close[1] else ""
     return (*parts, template[position:].lstrip(trimmed))

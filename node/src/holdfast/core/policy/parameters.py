@@ -15,7 +15,7 @@ from holdfast.logical.path_spec import Parameter
 from holdfast.logical.response import ApiError
 
 Rules = dict[str, list[Any]]
-"""The values that a rule names, by lower-case parameter name. An empty list stands for every value."""
+"""The values that a rule lists for each lower-case parameter name. An empty list matches every value."""
 
 # Limit on a value's length times the number of rule values it is compared with. That takes a few milliseconds.
 _COMPARED = 20_000_000
@@ -101,8 +101,7 @@ def _matches(value: Any, values: list[Any], parameter: Parameter | None, *, deni
 
 
 def _matches_items(items: list[Any], named: list[list[Any]], denies: bool) -> bool:
-    """Return whether the items of a list match a rule. A rule entry with several items matches only that combination.
-    """
+    """Return whether the items of a list match a rule. A rule entry with several items matches only that combination."""
     _check_size(items, sum(not _is_literal(one) for combination in named for one in combination))
     texts = {item for item in items if isinstance(item, str)}
 
@@ -169,11 +168,11 @@ def _check_size(items: list[Any], count: int) -> None:
     size = sum(len(item) for item in items if isinstance(item, str))
     if len(items) == 1 and size * count > _COMPARED:
         raise ApiError(
-            400, f"a text of {size} characters is too long for a policy that compares it with {count} others"
+            400, f"a string of {size} characters is too long for a policy that compares it with {count} values"
         )
     if (size + _PER_ITEM * (len(items) - 1)) * count > _COMPARED:
         raise ApiError(
-            400, f"a list of {len(items)} items is too long for a policy that compares it with {count} others"
+            400, f"a list of {len(items)} items is too long for a policy that compares it with {count} values"
         )
 
 

@@ -54,8 +54,8 @@ def read_policy(text: str, paths: Paths) -> tuple[list[Rule], list[str]]:
 def _template_warning(path: str, rule: Rule) -> str:
     effect = "denies" if "deny" in rule.permission.capabilities else "grants"
     return (
-        f'the rule for path "{path}" {effect} nothing: its template needs identity, which this server does not have. '
-        "Write the path out, in a policy for each user"
+        f'the rule for path "{path}" {effect} nothing: this server does not support identity templates. '
+        "Write a separate policy for each user, with the literal path"
     )
 
 
@@ -138,7 +138,7 @@ def _shown(where: str, body: dict[str, Any], capabilities: list[str]) -> str:
     name = "list_scan_response_keys_filter_path"
     value = body.get(name, "")
     if not isinstance(value, str):
-        raise PolicySyntaxError(f"{where}: {name} must be a text")
+        raise PolicySyntaxError(f"{where}: {name} must be a string")
     if value and "list" not in capabilities:
         raise PolicySyntaxError(f"{where}: {name} needs to be used on a path with the list capability")
     try:
@@ -167,7 +167,7 @@ def _expires(where: str, body: dict[str, Any]) -> float:
             return moment.timestamp()
         return float(value)
     except (ValueError, TypeError, OverflowError):
-        raise PolicySyntaxError(f"{where}: invalid expiration time; it looks like 2030-01-31T12:00:00Z") from None
+        raise PolicySyntaxError(f"{where}: invalid expiration time; use the form 2030-01-31T12:00:00Z") from None
 
 
 def _parameters(where: str, body: dict[str, Any], name: str) -> Rules:

@@ -21,8 +21,8 @@ from holdfast.seals.types import (
 )
 from holdfast.storage.types import Storage
 
-_WRONG = "these shares do not make this cluster's key; begin again with the first share"
-_NOBODY = "this cluster has no recovery shares, so nobody can prove to hold enough of them"
+_WRONG = "these key shares do not combine to this cluster's key; begin again with the first share"
+_NOBODY = "this cluster has no recovery keys, which this operation needs; generate recovery keys first"
 
 
 class KeyHolders:

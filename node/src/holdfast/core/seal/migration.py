@@ -82,7 +82,7 @@ class SealMigration:
         told = ""
         while True:
             try:
-                return await self._once()
+                return await self._try_migration()
             except (_NotReady, SealError) as error:
                 if str(error) != told:
                     told = str(error)
@@ -91,7 +91,7 @@ class SealMigration:
                 continue
             await asyncio.sleep(_PAUSE)
 
-    async def _once(self) -> None:
+    async def _try_migration(self) -> None:
         stored = {key: item for key in _READ if (item := await self._storage.get(key)) is not None}
         if SEAL_CONFIG_KEY not in stored:
             return
@@ -101,7 +101,7 @@ class SealMigration:
                 return
         elif not (self._agreed and self._seals.changes_from(config.type)):
             return
-        self._wait_for_the_others()
+        self._check_servers_ready()
         seal, puts, unseal_key = await (self._to_shares(stored) if kind == SHAMIR else self._to_auto(stored, config))
 
         async def values(keyring: Keyring) -> dict[str, bytes]:
@@ -131,7 +131,7 @@ class SealMigration:
     def _mark(self) -> str:
         return next(iter(self._seals.keys), "")
 
-    def _wait_for_the_others(self) -> None:
+    def _check_servers_ready(self) -> None:
         """Raise _NotReady if an upgrade is unfinished or some server could not open the new seal."""
         if self._cluster is None:
             return
@@ -168,7 +168,9 @@ class SealMigration:
         old = SealConfig.from_bytes(stored[SEAL_CONFIG_KEY].value)
         key = await self._recovery_key(stored, await self._seals.usable(old.type))
         if key is None:
-            raise _NotReady("there are no recovery shares, which would become the unseal shares: make some first")
+            raise _NotReady(
+                "a migration to Shamir turns the recovery keys into unseal keys, but there are none: generate recovery keys first"
+            )
         return _NewSeal(seal_of_shares(key), {SEAL_CONFIG_KEY: _holders(stored).to_bytes()}, key)
 
     async def _recovery_key(self, stored: Mapping[str, Item], seal: Seal) -> Key | None:

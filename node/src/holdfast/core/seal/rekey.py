@@ -196,7 +196,7 @@ class Rekey:
             if wanted.pgp_keys or wanted.backup or wanted.verify:
                 raise ApiError(
                     400,
-                    "pgp_keys, backup and require_verification are for shares, and with auto-unseal there are none here",
+                    "pgp_keys, backup and require_verification apply to unseal keys, which a cluster with auto-unseal does not have",
                 )
             wanted = RekeyConfig(1, 1)
         wanted.check()
@@ -241,12 +241,12 @@ class Rekey:
         async with self._one_at_a_time:
             made = await made_before(self._storage, share, nonce)
             # Version 0.2.0 can leave a stale response behind.
-            if made is not None and made.digest == _digest(await self._present_key()):
+            if made is not None and made.digest == _digest(await self._current_key()):
                 # The request that completed the attempt was interrupted.
                 if self.attempt is not None and self.attempt.nonce == nonce:
                     self.forget()
                 return made
-            attempt = self._under_way()
+            attempt = self._require_attempt()
             if attempt.key is not None:
                 raise ApiError(
                     400,
@@ -268,7 +268,7 @@ class Rekey:
         """
         check_length(share)
         async with self._one_at_a_time:
-            attempt = self._under_way()
+            attempt = self._require_attempt()
             if attempt.key is None:
                 raise ApiError(400, "no rotation verification in progress")
             if nonce != attempt.verification:
@@ -327,12 +327,12 @@ class Rekey:
         else:
             await self._barrier.transaction({}, {}, [self._backup, rekey_response.RESPONSE_KEY])
 
-    async def _present_key(self) -> Key | None:
+    async def _current_key(self) -> Key | None:
         if await self._keyholders.unseal():
             return await self._barrier.secret(SEAL_KEY_KEY)
         return await self._keyholders.recovery_key()
 
-    def _under_way(self) -> Attempt:
+    def _require_attempt(self) -> Attempt:
         if self.attempt is None:
             raise ApiError(400, "no rotation in progress")
         return self.attempt
@@ -375,9 +375,7 @@ class Rekey:
             raise ApiError(400, "the rotation was cancelled meanwhile")
         before = await self._barrier.version(SEAL_CONFIG_KEY)
         if await self._keyholders.unseal() != attempt.unseal:
-            raise ApiError(
-                400, "the cluster has another kind of seal since this rotation began: cancel it, and begin again"
-            )
+            raise ApiError(400, "the cluster's seal was migrated after this rotation began: cancel it, and begin again")
         inside: dict[str, Buffer] = {self._backup: attempt.backup} if attempt.backup else {}
         if key is not None and not self._recovery:
             inside[SEAL_KEY_KEY] = key
@@ -404,7 +402,7 @@ class Rekey:
         try:
             await self._data_keys.change(make, values, {SEAL_CONFIG_KEY: before}, outdated, why="a rekey")
         except OutcomeUnknown:
-            if not await self._arrives(*next(iter(stored.items()))):
+            if not await self._was_committed(*next(iter(stored.items()))):
                 raise
         await self._data_keys.settle()
         if key is not None and not self._recovery:
@@ -413,7 +411,7 @@ class Rekey:
         if self.attempt is attempt:
             self.forget()
 
-    async def _arrives(self, name: str, value: bytes) -> bool:
+    async def _was_committed(self, name: str, value: bytes) -> bool:
         """Poll the storage, and return whether a write with an unknown outcome was committed."""
         with contextlib.suppress(TimeoutError):
             async with asyncio.timeout(_PATIENCE):

@@ -121,14 +121,13 @@ class KeyRotation:
         return stored >= _FIRST and self._barrier.opened == await self._barrier.version(SALT_KEY)
 
     async def rotate(self, why: str = "asked for") -> None:
-        """Add a new data key and encrypt with it from now on. Raises ApiError 400 during an upgrade, and StorageError.
-        """
+        """Add a new data key and encrypt with it from now on. Raises ApiError 400 during an upgrade, and StorageError."""
         self.check("a new data key")
         await self.change(Keyring.rotated, why=why)
 
     async def configure(self, rotation: RotationConfig) -> None:
         """Store new settings for automatic key rotation. Raises the same errors as `rotate`."""
-        self.check("a change of when the data key is replaced")
+        self.check("a change to the key rotation settings")
         await self.change(lambda keyring: keyring.configured(rotation))
         self._wake.set()
 

@@ -25,13 +25,13 @@ from holdfast.storage.types import Backend, HighAvailability, RaftMembership, St
 WRONG_SHARES = "unable to retrieve stored keys: invalid key: failed to decrypt keys from storage"
 
 _CHANGING = (
-    "this server's configuration has another seal than the cluster: enter enough shares with migrate to sys/unseal, or wait until "
-    "the leader has changed the seal"
+    "this server is configured with a different seal than the cluster: submit enough keys to sys/unseal with migrate, or wait until "
+    "the leader has finished the seal migration"
 )
-_NO_SHARES = "this cluster has no recovery shares: restart this server, and its seal unseals it"
+_NO_SHARES = "this cluster has no recovery keys: restart this server, and it unseals automatically"
 _NO_CHANGE = (
-    "this cluster has no recovery shares, and who holds them has to agree to another seal: restore the seal block of before, restart "
-    "this server, and make recovery shares first"
+    "seal migration needs recovery keys, and this cluster has none: restore the previous seal block, restart "
+    "this server, and generate recovery keys first"
 )
 _RETRY = 1.0  # Seconds before an unavailable seal is tried again.
 _SETTLE = 2.0  # Seconds that an unseal request waits for a leader, or for a join, before it responds.
@@ -71,12 +71,12 @@ class Unsealer:
         if migrate and not self.changing:
             raise ApiError(400, "no seal migration is in progress; leave migrate out")
         if migrate:
-            needs_format(cluster, OTHER_KEYS, "another seal")
+            needs_format(cluster, OTHER_KEYS, "seal migration")
         elif self.changing and (cluster is None or cluster.format >= OTHER_KEYS):
             raise ApiError(
                 400,
                 f"migrate option not provided and seal migration is pending: the seal {self._seals.kind} is to protect this cluster; "
-                "enter the shares with migrate, or restore the seal block of before and restart this server",
+                "submit the keys with migrate, or restore the previous seal block and restart this server",
             )
 
     async def keep_trying(self, attempt: Callable[[], Awaitable[bool]]) -> None:

@@ -134,7 +134,7 @@ async def test_a_cut_off_init_is_told_apart(new_node: NewNode) -> None:
         (StorageError("no room"), "no room; {wipe} and init again"),
         (
             OutcomeUnknown("gone"),
-            "gone; {wipe} and init again; if it is initialised already then and nobody has its keys, ",
+            "gone; {wipe} and init again; if it then reports that it is already initialised and nobody has its keys, ",
         ),
         (PreconditionFailed("k"), "another server has initialised this storage; {wipe} and join the others"),
     ],

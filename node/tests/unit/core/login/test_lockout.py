@@ -77,7 +77,7 @@ def test_who_says_what(lockouts: LockoutConfig, own: Any, rule: LockoutRule) -> 
 async def test_a_lockout_outlasts_the_process_and_ends(node: Any, restart: Any, clocks: Any, caplog: Any) -> None:
     with caplog.at_level(logging.DEBUG):
         assert await logins(node, *[WRONG] * 5, RIGHT) == [400] * 5 + [403]
-    assert "locked somebody out" in caplog.text
+    assert "a user was locked out" in caplog.text
     assert not any(secret in repr(vars(record)) for record in caplog.records for secret in (RIGHT, WRONG))
     await node.core.shutdown()
     again = await restart(node)

@@ -290,10 +290,10 @@ def test_access_below_a_mount(path: str, mount: str, touched: bool) -> None:
         ('path "a" { denied_parameters "b" { c = [] } }', '"denied_parameters" takes no label'),
         ("{", "Expecting"),
         ("[]", "At 1:1"),
-        ('{"path": {"a": {"policy": "deny"}, "a": {"policy": "read"}}}', 'the key "a" is there twice'),
+        ('{"path": {"a": {"policy": "deny"}, "a": {"policy": "read"}}}', 'the key "a" appears twice'),
         (
             '{"path": {"a": {"capabilities": ["deny"], "capabilities": ["read"]}}}',
-            'the key "capabilities" is there twice',
+            'the key "capabilities" appears twice',
         ),
         (rule("a", "fly"), 'invalid capability "fly"'),
         ('path "a" { policy = "fly" }', 'invalid policy "fly"'),
@@ -321,11 +321,11 @@ def test_access_below_a_mount(path: str, mount: str, touched: bool) -> None:
         (rule("a", "list", extra='list_scan_response_keys_filter_path = "{{ .path }}"'), "it has no {{ .key }}"),
         (
             rule("a", "list", extra='list_scan_response_keys_filter_path = "{{ .key | base64 }}"'),
-            "something else than replace",
+            "the only supported functions are replace",
         ),
         (
             rule("a", "list", extra='list_scan_response_keys_filter_path = "{{ .name }}{{ .key }}"'),
-            "{{ .path }} and {{ .key }} only",
+            "the only supported fields are {{ .path }} and {{ .key }}",
         ),
         ('path "a" {\n capabilities = ["read"]\n allowed_parameters = ["x"]\n}', "must map names"),
     ],

@@ -204,8 +204,8 @@ async def test_a_rule_with_a_template_gets_a_warning(leader: Any, path: str) -> 
     assert (status, [warning.partition(",")[0] for warning in answer["warnings"]]) == (
         200,
         [
-            'the rule for path "kv/{{identity.entity.id}}/*" grants nothing: its template needs identity',
-            'the rule for path "kv/{{identity.entity.name}}" denies nothing: its template needs identity',
+            'the rule for path "kv/{{identity.entity.id}}/*" grants nothing: this server does not support identity templates',
+            'the rule for path "kv/{{identity.entity.name}}" denies nothing: this server does not support identity templates',
         ],
     )
     assert (await leader.done("GET", "sys/policies/acl/own"))["data"]["policy"] == text

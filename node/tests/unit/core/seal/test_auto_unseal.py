@@ -136,7 +136,7 @@ async def test_a_server_that_was_sealed_waits_for_recovery_shares(pocket: Any) -
     await initialised(node)
     assert (await node.call("PUT", "sys/seal"))[0] == 204
     status, body = await give(node, *node.keys[:2], "00" * 32 + "01")
-    assert (status, "these shares do not make" in body["errors"][0]) == (400, True), body
+    assert (status, "these key shares do not combine to" in body["errors"][0]) == (400, True), body
     assert node.core.sealed()
     assert (await give(node, *node.keys[:3]))[1]["sealed"] is False
     await node.core.shutdown()
@@ -198,7 +198,7 @@ async def test_another_seal_waits_for_the_end_of_an_upgrade(restart: Any, leader
     leader.cluster.format = 2
     node = await again(restart, leader, seals=seals(OLD))
     status, body = await give(node, leader.keys[0], migrate=True)
-    assert (status, "another seal has to wait until the upgrade is finished" in body["errors"][0]) == (400, True)
+    assert (status, "seal migration has to wait until the upgrade is finished" in body["errors"][0]) == (400, True)
     assert (await give(node, *leader.keys[:3]))[1]["sealed"] is False
     node.cluster.format = 3
     assert json.loads(await stored(node, SEAL_CONFIG_KEY))["type"] == "shamir", "nobody has agreed to it"
@@ -234,7 +234,7 @@ async def test_without_recovery_shares_there_is_no_way_back(pocket: Any, restart
     await node.call("PUT", "sys/init", {})
     node = await again(restart, node, seals=seals(OLD, old=True))
     status, body = await give(node, "00" * 32 + "01", migrate=True)
-    assert (status, "has no recovery shares" in body["errors"][0]) == (400, True), body
+    assert (status, "has no recovery keys" in body["errors"][0]) == (400, True), body
     await node.core.shutdown()
 
 

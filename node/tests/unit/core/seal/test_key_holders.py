@@ -19,7 +19,7 @@ async def test_enough_unseal_shares_prove_it(leader: Any) -> None:
     assert (await holders.threshold(), (await holders.config()).shares, await holders.unseal()) == (3, 5, True)
     shares = [Key.from_hex(share) for share in leader.keys]
     await holders.prove(shamir.combine_key(shares[1:4], 3))
-    with pytest.raises(ApiError, match="these shares do not make this cluster's key") as refused:
+    with pytest.raises(ApiError, match="these key shares do not combine to this cluster's key") as refused:
         await holders.prove(Key(32))
     assert refused.value.status == 400
 
@@ -32,7 +32,7 @@ async def test_with_auto_unseal_it_is_the_recovery_shares(pocket: Any) -> None:
     assert (await holders.threshold(), (await holders.config()).shares, await holders.unseal()) == (3, 5, False)
     shares = [Key.from_hex(share) for share in made["recovery_keys"]]
     await holders.prove(shamir.combine_key(shares[2:], 3))
-    with pytest.raises(ApiError, match="these shares do not make this cluster's key"):
+    with pytest.raises(ApiError, match="these key shares do not combine to this cluster's key"):
         await holders.prove(Key(32))
     await node.core.shutdown()
 
@@ -44,7 +44,7 @@ async def test_there_may_be_no_recovery_shares(pocket: Any) -> None:
     await eventually(node.core.is_active)
     holders: KeyHolders = node.core.unsealed().keyholders
     for ask in (holders.threshold, lambda: holders.prove(Key(32))):
-        with pytest.raises(ApiError, match="this cluster has no recovery shares") as refused:
+        with pytest.raises(ApiError, match="this cluster has no recovery keys") as refused:
             await ask()
         assert refused.value.status == 400
     await node.core.shutdown()

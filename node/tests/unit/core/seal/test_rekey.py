@@ -298,8 +298,8 @@ async def test_recovery_shares(pocket: Any) -> None:
 async def test_first_recovery_shares_need_a_token(pocket: Any) -> None:
     node = await with_auto_unseal(pocket)
     body = {"secret_shares": 3, "secret_threshold": 2}
-    assert "no recovery shares" in await refused(node, "sys/rekey-recovery-key/init", **body)
-    assert "no recovery shares" in await refused(node, f"{ROOT}/init", **body)
+    assert "no recovery keys" in await refused(node, "sys/rekey-recovery-key/init", **body)
+    assert "no recovery keys" in await refused(node, f"{ROOT}/init", **body)
     made = await ask(node, "POST", f"{RECOVERY}/init", **body)
     assert (made["complete"], len(made["keys"])) == (True, 3)
     node.keys = made["keys"]

@@ -279,7 +279,7 @@ async def test_the_backup_has_the_valid_shares(leader: Any, end: str) -> None:
         ("recovery keys", "the restore has changed the recovery keys"),
         ("first recovery keys", "the restore has changed the recovery keys"),
         ("seal", "the snapshot has the seal shamir, not pocket"),
-        ("forgotten seal key", "another key of the seal protects the snapshot"),
+        ("forgotten seal key", "a different seal key protects the snapshot"),
     ],
 )
 async def test_a_restore_tells_whether_other_keys_are_valid(
