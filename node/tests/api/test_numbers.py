@@ -44,7 +44,7 @@ async def test_numbers_out_of_range_are_not_stored(api: Any, token: str, number:
 
 async def test_infinity_that_was_stored_by_an_earlier_version_spoils_nothing(api: Any, token: str) -> None:
     assert (await api.call("PUT", "cubbyhole/n", b'{"v":1,"other":"x"}', token)).status == 204
-    barrier = api.core._opened.barrier
+    barrier = api.core._unsealed_state.barrier
     values = await values_of(barrier, "logical/")
     key = next(key for key, value in values.items() if value == b'{"v":1,"other":"x"}')
     await barrier.transaction({}, {key: b'{"v":Infinity,"w":[-Infinity,NaN],"other":"x"}'})

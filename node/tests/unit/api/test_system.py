@@ -88,7 +88,7 @@ async def test_disable_deletes_the_data(dev: Any) -> None:
     assert (await dev.call("DELETE", "sys/mounts/secret"))[0] == 204
     assert (await dev.call("DELETE", "sys/mounts/secret"))[0] == 204
     assert (await dev.call("GET", "secret/data/a"))[0] == 404
-    assert await dev.core._opened.barrier.list("logical/") == []
+    assert await dev.core._unsealed_state.barrier.list("logical/") == []
     assert (await dev.call("DELETE", "sys/mounts/sys"))[0] == 400
     assert (await dev.call("POST", "sys/mounts/secret", {"type": "kv-v2"}))[0] == 204
     assert (await dev.call("GET", "secret/data/a"))[0] == 404

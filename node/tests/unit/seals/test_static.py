@@ -86,7 +86,7 @@ async def test_a_credential_of_systemd(tmp_path: Path) -> None:
     ("values", "text"),
     [
         ({}, 'seal "static" needs current_key, the key or file://PATH'),
-        ({"current_key": KEY.hex()}, 'seal "static" needs current_key_id, a name that current_key keeps for ever'),
+        ({"current_key": KEY.hex()}, 'seal "static" needs current_key_id, a permanent name for current_key'),
         ({"current_key_id": "a", "current_key": "abc"}, "current_key: this text has no key for AES-256"),
         ({"current_key_id": "a", "current_key": "x" * 64}, "current_key: this text has no key for AES-256"),
         (

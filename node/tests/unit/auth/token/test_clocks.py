@@ -18,7 +18,7 @@ from tests.stores import keys_of
 async def test_a_clock_that_is_ahead_for_a_moment_deletes_no_token(dev: Any, monkeypatch: pytest.MonkeyPatch) -> None:
     """Refused they are, as long as it lasts; half a second nine hours ahead had removed them all."""
     _, answer = await dev.call("POST", "auth/token/create", {"ttl": "8h"})
-    token, barrier = answer["auth"]["client_token"], dev.core._opened.barrier
+    token, barrier = answer["auth"]["client_token"], dev.core._unsealed_state.barrier
     real = time.time
     with monkeypatch.context() as patch:
         patch.setattr(time, "time", lambda: real() + 9 * 3600)
@@ -28,7 +28,7 @@ async def test_a_clock_that_is_ahead_for_a_moment_deletes_no_token(dev: Any, mon
     assert (await dev.call("GET", "auth/token/lookup-self", token=token))[0] == 200
     monkeypatch.setattr(time, "time", lambda: real() + 9 * 3600)
     monkeypatch.setattr(expiry, "DOUBT", 0.0)  # it stays so: it was right
-    dev.core._opened.tokens.revocations._due.set()
+    dev.core._unsealed_state.tokens.revocations._due.set()
     async with asyncio.timeout(5):
         while len(await keys_of(barrier, tokens.ID_PREFIX)) > 2:
             await asyncio.sleep(0.01)
@@ -51,7 +51,7 @@ def test_a_clock_that_is_set_slowly_or_back_is_believed(monkeypatch: pytest.Monk
 
 async def test_what_is_known_of_expiries_does_not_grow(dev: Any) -> None:
     """A token that was renewed every minute had one entry for each time, and a revoked one kept its own to the end."""
-    known = dev.core._opened.tokens.revocations._expiries
+    known = dev.core._unsealed_state.tokens.revocations._expiries
     _, answer = await dev.call("POST", "auth/token/create", {"ttl": "1h"})
     for _ in range(50):
         assert (await dev.call("POST", "auth/token/renew-self", token=answer["auth"]["client_token"]))[0] == 200
@@ -88,7 +88,7 @@ async def test_a_rule_that_has_expired_holds_again_when_the_clock_is_set_back(
 
 
 async def test_policies_that_are_gone_leave_nothing(dev: Any) -> None:
-    compiled = dev.core._opened.policies._rules
+    compiled = dev.core._unsealed_state.policies._rules
     before = set(compiled)
     for number in range(5):
         await dev.call("PUT", f"sys/policies/acl/p{number}", {"policy": 'path "a" { capabilities = ["read"] }'})

@@ -117,7 +117,7 @@ async def test_children_die_with_the_parent_but_orphans_do_not(dev: Any) -> None
         assert not await alive(dev, token)
     for token in (orphan, second["client_token"]):
         assert await alive(dev, token)
-    barrier = dev.core._opened.barrier
+    barrier = dev.core._unsealed_state.barrier
     assert len(await keys_of(barrier, tokens.ID_PREFIX)) == 3
     assert len(await keys_of(barrier, tokens.ACCESSOR_PREFIX)) == 3
     assert await keys_of(barrier, tokens.PARENT_PREFIX) == []
@@ -144,7 +144,7 @@ async def test_a_family_larger_than_one_batch(dev: Any, monkeypatch: pytest.Monk
     for _ in range(5):
         await create(dev, {}, parent)
     assert (await dev.call("POST", "auth/token/revoke", {"token": parent}))[0] == 204
-    barrier = dev.core._opened.barrier
+    barrier = dev.core._unsealed_state.barrier
     assert len(await keys_of(barrier, tokens.ID_PREFIX)) == 1
     assert len(await keys_of(barrier, tokens.ACCESSOR_PREFIX)) == 1
     assert await keys_of(barrier, tokens.PARENT_PREFIX) == []
@@ -202,7 +202,7 @@ async def test_no_child_that_is_made_during_a_revocation_survives_it(
         elif way == "revoke-self":
             answer = await dev.call("POST", "auth/token/revoke-self", token=token)
         elif way == "expiry":
-            store = dev.core._opened.tokens
+            store = dev.core._unsealed_state.tokens
             await store.revoke(store.salted(token))
             over.set()
             return
@@ -214,7 +214,7 @@ async def test_no_child_that_is_made_during_a_revocation_survives_it(
     made, _ = await asyncio.gather(asyncio.gather(*(make(number) for number in range(40))), revoke())
     assert any(made)
     assert not all(made)
-    barrier = dev.core._opened.barrier
+    barrier = dev.core._unsealed_state.barrier
     assert [len(await keys_of(barrier, prefix)) for prefix in (tokens.ID_PREFIX, tokens.ACCESSOR_PREFIX)] == [1, 1]
     assert await keys_of(barrier, tokens.PARENT_PREFIX) == []
     for child in made:
@@ -239,7 +239,7 @@ async def test_children_made_while_a_parent_is_orphaned_become_orphans(dev: Any,
         asyncio.gather(*(make(number) for number in range(20))), revocation, *uses
     )
     assert status == 204
-    assert await keys_of(dev.core._opened.barrier, tokens.PARENT_PREFIX) == []
+    assert await keys_of(dev.core._unsealed_state.barrier, tokens.PARENT_PREFIX) == []
     for child in filter(None, made):
         assert (await dev.call("GET", "auth/token/lookup-self", token=child))[1]["data"]["orphan"] is True
     _, body = await dev.call("GET", "auth/token/lookup-self", token=counted)
@@ -271,10 +271,10 @@ async def test_an_interrupted_revocation_is_finished_by_the_next_leader(
     monkeypatch.setattr(storage, "transaction", real)
     assert not await alive(leader, token)  # with the first entry
     assert (await leader.call("POST", "auth/token/create", {}, token))[0] == 403
-    leader.core._opened.start()
-    store = leader.core._opened.tokens
+    leader.core._unsealed_state.start()
+    store = leader.core._unsealed_state.tokens
     async with asyncio.timeout(5):
-        while await leader.core._opened.barrier.get(tokens.ID_PREFIX + store.salted(token)) is not None:
+        while await leader.core._unsealed_state.barrier.get(tokens.ID_PREFIX + store.salted(token)) is not None:
             await asyncio.sleep(0.01)
     assert await alive(leader, child) is await alive(leader, grandchild) is orphaning
 
@@ -285,12 +285,12 @@ async def test_a_revocation_that_took_too_long_goes_on(dev: Any, monkeypatch: py
     child = (await create(dev, {}, token))["client_token"]
     in_turns(dev, monkeypatch)
     task = asyncio.create_task(dev.call("POST", "auth/token/revoke", {"token": token}))
-    store = dev.core._opened.tokens
+    store = dev.core._unsealed_state.tokens
     while await store.find(store.salted(token)) is not None:
         await asyncio.sleep(0)
     task.cancel()
     async with asyncio.timeout(5):
-        while len(await keys_of(dev.core._opened.barrier, tokens.ID_PREFIX)) > 1:
+        while len(await keys_of(dev.core._unsealed_state.barrier, tokens.ID_PREFIX)) > 1:
             await asyncio.sleep(0.01)
     assert not await alive(dev, child)
 
@@ -320,7 +320,7 @@ async def test_a_revocation_and_the_sweep_go_on_when_the_disk_has_room_again(
         monkeypatch.setattr(dev.storage, "transaction", real)
         while await alive(dev, child):
             await asyncio.sleep(0.01)
-        while len(await keys_of(dev.core._opened.barrier, tokens.ID_PREFIX)) > 1:
+        while len(await keys_of(dev.core._unsealed_state.barrier, tokens.ID_PREFIX)) > 1:
             await asyncio.sleep(0.01)
 
 
@@ -449,7 +449,7 @@ async def test_use_counts(dev: Any) -> None:
     assert body["data"]["num_uses"] == 1
     assert await alive(dev, token)
     assert not await alive(dev, token)
-    assert len(await keys_of(dev.core._opened.barrier, tokens.ID_PREFIX)) == 1
+    assert len(await keys_of(dev.core._unsealed_state.barrier, tokens.ID_PREFIX)) == 1
 
 
 async def test_the_last_use_cannot_be_had_twice(dev: Any) -> None:
@@ -475,7 +475,7 @@ async def test_ids_that_nobody_may_choose(dev: Any, chosen: str, text: str) -> N
 
 async def test_expiry_on_use_and_by_the_sweep(dev: Any, monkeypatch: pytest.MonkeyPatch) -> None:
     auth = await create(dev, {"policies": ["default"], "ttl": "1h"})
-    token, store = auth["client_token"], dev.core._opened.tokens
+    token, store = auth["client_token"], dev.core._unsealed_state.tokens
     later = time.time() + 3601
     monkeypatch.setattr(time, "time", lambda: later)
     monkeypatch.setattr("holdfast.auth.token.expiry.JUMP", 4000.0)
@@ -483,21 +483,21 @@ async def test_expiry_on_use_and_by_the_sweep(dev: Any, monkeypatch: pytest.Monk
     assert await store.by_accessor(auth["accessor"]) is None
     store.revocations._due.set()  # what a push of a new expiry does; the hour itself has been skipped
     async with asyncio.timeout(5):
-        while len(await keys_of(dev.core._opened.barrier, tokens.ID_PREFIX)) > 1:
+        while len(await keys_of(dev.core._unsealed_state.barrier, tokens.ID_PREFIX)) > 1:
             await asyncio.sleep(0.01)
     assert await alive(dev, dev.token)
 
 
 async def test_tokens_are_stored_salted_only(dev: Any) -> None:
     token = (await create(dev))["client_token"]
-    barrier = dev.core._opened.barrier
+    barrier = dev.core._unsealed_state.barrier
     values = list((await values_of(barrier, "sys/token/")).values())
     assert not any(token.encode() in value for value in values)
     assert not any(token in key for key in await keys_of(barrier))
 
 
 async def test_foreign_entries_are_not_honoured(dev: Any) -> None:
-    opened = dev.core._opened
+    opened = dev.core._unsealed_state
     salted = opened.tokens.salted("s.foreign")
     await opened.barrier.transaction({}, {tokens.ID_PREFIX + salted: b'{"id":"s.foreign","policies":["root"]}'})
     assert not await alive(dev, "s.foreign")

@@ -333,7 +333,7 @@ async def test_restore_of_another_cluster_seals_under_its_shares_at_once(leader:
     assert (await leader.call("GET", "kv1/a"))[0] == 403
     # The CA that the members of this cluster trust has survived the restore, so that servers can still join.
     await leader.call("GET", "kv1/a", token=other.token)
-    assert leader.core._opened.ca.trusted_by(leader.cluster.ca_pem())
+    assert leader.core._unsealed_state.ca.trusted_by(leader.cluster.ca_pem())
     await other.core.shutdown()
 
 

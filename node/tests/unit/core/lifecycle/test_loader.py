@@ -215,7 +215,7 @@ async def test_a_request_that_a_restore_overtakes_is_no_server_error(leader: Any
     await gate.at.wait()
     other = Gate(leader.storage, MOUNTS, monkeypatch)
     leader.cluster.emit(Event.STATE_REPLACED)
-    write = asyncio.create_task(leader.core._opened.barrier.transaction({}, {"a": b"1"}))
+    write = asyncio.create_task(leader.core._unsealed_state.barrier.transaction({}, {"a": b"1"}))
     with pytest.raises(Exception, match="sealed"):
         await write
     gate.open.set()
@@ -228,10 +228,10 @@ async def test_a_request_that_a_restore_overtakes_is_no_server_error(leader: Any
 
 async def test_a_mount_that_is_made_during_a_load_is_there_afterwards(leader: Any, gate: Gate) -> None:
     """The restore of a state under the same keys, and a write that came after it but before the load."""
-    table, keyring = leader.core._opened.mounts, leader.core._opened.barrier.keyring
+    table, keyring = leader.core._unsealed_state.mounts, leader.core._unsealed_state.barrier.keyring
     leader.cluster.emit(Event.STATE_REPLACED)
     await gate.at.wait()
-    leader.core._opened.barrier.open(keyring)
+    leader.core._unsealed_state.barrier.open(keyring)
     made = asyncio.create_task(table.enable(MountEntry("late/", "kv", options={"version": "1"})))
     await asyncio.sleep(0.01)
     gate.open.set()

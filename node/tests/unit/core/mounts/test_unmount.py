@@ -28,7 +28,7 @@ async def keys(node: Any) -> set[str]:
 
 
 def mount_uuid(node: Any, path: str) -> str:
-    return str(node.core._opened.mounts.mounts[path].entry.uuid)
+    return str(node.core._unsealed_state.mounts.mounts[path].entry.uuid)
 
 
 async def filled(node: Any) -> None:
@@ -44,7 +44,7 @@ async def leads_again(node: Any) -> None:
     node.cluster.world.elect(None)
     node.cluster.world.elect(node.cluster)
     await node.followed()
-    for task in list(node.core._opened._tasks):
+    for task in list(node.core._unsealed_state._tasks):
         frame = task.get_coro().cr_frame
         if frame is not None and not any(
             word in repr(frame.f_locals) for word in ("sweep", "Rotation", "DataKeys", "_tend")
@@ -54,7 +54,7 @@ async def leads_again(node: Any) -> None:
 
 async def old_layout(node: Any, *, packed: bool) -> None:
     """Rewrite the mount table as Vault and older OpenBao store it: one value for all mounts."""
-    barrier = node.core._opened.barrier
+    barrier = node.core._unsealed_state.barrier
     stored = await values_of(barrier, MOUNT_PREFIX)
     entries = [json.loads(value) for value in stored.values()]
     value = json.dumps({"type": "mounts", "entries": entries}).encode() + b"\n"
@@ -66,14 +66,14 @@ async def test_a_state_with_the_older_mount_table_keeps_its_data(leader: Any, pa
     await filled(leader)
     before, raw = (
         await keys(leader),
-        json.loads(await value_of(leader.core._opened.barrier, f"{MOUNT_PREFIX}{mount_uuid(leader, 'one/')}")),
+        json.loads(await value_of(leader.core._unsealed_state.barrier, f"{MOUNT_PREFIX}{mount_uuid(leader, 'one/')}")),
     )
     await old_layout(leader, packed=packed)
     await leads_again(leader)
     assert await keys(leader) == before
     assert (await leader.call("GET", "one/s7"))[1]["data"] == {"v": 7}
     assert (await leader.call("GET", "two/data/s7"))[1]["data"]["data"] == {"v": 7}
-    barrier = leader.core._opened.barrier
+    barrier = leader.core._unsealed_state.barrier
     assert await barrier.get("core/mounts") is None, "the leader has stored one entry per mount"
     assert json.loads(await value_of(barrier, f"{MOUNT_PREFIX}{raw['uuid']}")) == raw
     assert (await leader.call("DELETE", "sys/mounts/one"))[0] == 204
@@ -83,7 +83,7 @@ async def test_a_state_with_the_older_mount_table_keeps_its_data(leader: Any, pa
 
 
 async def test_data_of_unknown_mounts_is_kept(leader: Any) -> None:
-    barrier = leader.core._opened.barrier
+    barrier = leader.core._unsealed_state.barrier
     await barrier.transaction({}, {"logical/00000000-1111-2222-3333-444444444444/x": b"theirs"})
     await leads_again(leader)
     assert await value_of(barrier, "logical/00000000-1111-2222-3333-444444444444/x") == b"theirs"
@@ -108,7 +108,7 @@ async def test_an_interrupted_unmount_is_finished_by_the_next_leader(leader: Any
     assert any(key.startswith(f"{DATA_PREFIX}{uuid}/") for key in await keys(leader))
     await leads_again(leader)
     assert not any(key.startswith(f"{DATA_PREFIX}{uuid}/") for key in await keys(leader))
-    assert await leader.core._opened.barrier.list(UNMOUNTED_PREFIX) == []
+    assert await leader.core._unsealed_state.barrier.list(UNMOUNTED_PREFIX) == []
 
 
 async def test_an_interrupted_unmount_goes_on_by_itself(leader: Any, monkeypatch: Any) -> None:
@@ -158,7 +158,7 @@ async def test_a_mark_of_a_mount_that_is_there_deletes_nothing(leader: Any) -> N
     """A state put together by hand, or of two moments."""
     await filled(leader)
     before = await keys(leader)
-    barrier = leader.core._opened.barrier
+    barrier = leader.core._unsealed_state.barrier
     await barrier.transaction({}, {UNMOUNTED_PREFIX + mount_uuid(leader, "one/"): b"{}"})
     await leads_again(leader)
     assert await keys(leader) == before

@@ -87,7 +87,7 @@ async def test_a_stored_policy_that_cannot_be_read_denies_everything(leader: Any
     token = answer["auth"]["client_token"]
     assert (await leader.call("GET", "kv1/a", token=token))[0] == 200
     stored = json.dumps({"Type": 0, "Templated": False, **UNREADABLE[kind]}).encode()
-    await leader.core._opened.barrier.transaction({}, {"sys/policy/q": stored})
+    await leader.core._unsealed_state.barrier.transaction({}, {"sys/policy/q": stored})
     with caplog.at_level(logging.ERROR, "holdfast.core"):
         for _ in range(3):
             assert (await leader.call("GET", "kv1/a", token=token))[0] == 403
@@ -107,9 +107,9 @@ async def test_a_stored_policy_that_cannot_be_read_denies_everything(leader: Any
 
 async def test_a_policy_that_cannot_be_read_is_logged_before_it_is_used(leader: Any, caplog: Any) -> None:
     stored = json.dumps({"Raw": "path {"}).encode()
-    await leader.core._opened.barrier.transaction({}, {"sys/policy/q": stored})
+    await leader.core._unsealed_state.barrier.transaction({}, {"sys/policy/q": stored})
     with caplog.at_level(logging.ERROR, "holdfast.core"):
-        leader.core._opened.start()  # as at a change of leadership, and after a restore
+        leader.core._unsealed_state.start()  # as at a change of leadership, and after a restore
         for _ in range(200):
             if caplog.records:
                 break
@@ -144,7 +144,7 @@ async def test_an_expired_token_is_refused_although_it_is_cached(leader: Any, mo
 
 async def test_another_salt_makes_every_token_unknown(leader: Any) -> None:
     token = await token_with_policy(leader)
-    barrier = leader.core._opened.barrier
+    barrier = leader.core._unsealed_state.barrier
     await barrier.transaction({}, {"sys/token/salt": b"another"})
     leader.cluster.world.term += 1  # a new term reads everything afresh
     assert (await leader.call("GET", "kv1/a", token=token))[0] == 403

@@ -40,16 +40,16 @@ def test_templates(template: str, path: str) -> None:
 @pytest.mark.parametrize(
     ("template", "text"),
     [
-        ("{{ .name }}", "may hold"),
+        ("{{ .name }}", "only supported fields"),
         ("{{ .key", "only supported functions"),
-        ("{{-.key }}", "may hold"),
+        ("{{-.key }}", "only supported fields"),
         ("{{ .key-}}", "only supported functions"),
         ('{{ .key | replace "\\x6d" "a" }}', r"(a string may have the escapes \" and \\ only)"),
         ('{{ .key | replace "a\n" "a" }}', "only supported functions"),
         ("{{ .key | title }}", "only supported functions are replace, lowercase and uppercase; found: | title"),
         ("{{ .key |" + " " * 100_000 + "x", "only supported functions"),
         ('{{ .key | replace "' + "\\\\" * 50_000, "only supported functions"),
-        ("{{ .key }}{{" + "-" * 100_000, "may hold"),
+        ("{{ .key }}{{" + "-" * 100_000, "only supported fields"),
     ],
 )
 def test_what_is_no_template(template: str, text: str) -> None:

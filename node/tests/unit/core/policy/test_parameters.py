@@ -201,7 +201,7 @@ async def test_a_rule_with_a_template_gets_a_warning(leader: Any, path: str) -> 
         'path "kv/{{identity.entity.name}}" { capabilities = ["deny"] }'
     )
     status, answer = await leader.call("PUT", path, {"policy": text})
-    assert (status, [warning.partition(",")[0] for warning in answer["warnings"]]) == (
+    assert (status, [warning.partition(". Write")[0] for warning in answer["warnings"]]) == (
         200,
         [
             'the rule for path "kv/{{identity.entity.id}}/*" grants nothing: this server does not support identity templates',

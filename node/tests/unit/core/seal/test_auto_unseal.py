@@ -234,7 +234,7 @@ async def test_without_recovery_shares_there_is_no_way_back(pocket: Any, restart
     await node.call("PUT", "sys/init", {})
     node = await again(restart, node, seals=seals(OLD, old=True))
     status, body = await give(node, "00" * 32 + "01", migrate=True)
-    assert (status, "has no recovery keys" in body["errors"][0]) == (400, True), body
+    assert (status, "needs recovery keys, and this cluster has none" in body["errors"][0]) == (400, True), body
     await node.core.shutdown()
 
 

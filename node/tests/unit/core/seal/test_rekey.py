@@ -67,7 +67,7 @@ async def unseals(node: Any, restart: Any, shares: list[str]) -> bool:
 
 @pytest.mark.parametrize("path", [ROOT, OLDER])
 async def test_only_the_new_shares_open_it_then(leader: Any, restart: Any, path: str) -> None:
-    old, root_key = leader.keys, bytes(leader.core._opened.barrier.keyring.root_key)
+    old, root_key = leader.keys, bytes(leader.core._unsealed_state.barrier.keyring.root_key)
     before = await ask(leader, "GET", f"{path}/init")
     assert {name: before[name] for name in ("started", "t", "n", "required")} == {
         "started": False, "t": 0, "n": 0, "required": 3,
@@ -75,7 +75,7 @@ async def test_only_the_new_shares_open_it_then(leader: Any, restart: Any, path:
     made = await rekeyed(leader, path)
     assert (made["complete"], len(made["keys"]), made["verification_required"]) == (True, 4, False)
     assert [base64.b64decode(share).hex() for share in made["keys_base64"]] == made["keys"]
-    assert bytes(leader.core._opened.barrier.keyring.root_key) != root_key
+    assert bytes(leader.core._unsealed_state.barrier.keyring.root_key) != root_key
     assert not (await ask(leader, "GET", f"{path}/init"))["started"]
     status = await ask(leader, "GET", "sys/seal-status")
     assert (status["t"], status["n"]) == (2, 4)
@@ -197,7 +197,7 @@ async def rekeyed_by(node: Any, shares: list[str]) -> dict[str, Any]:
 async def test_a_state_from_before_a_rekey_is_restored(leader: Any, restart: Any) -> None:
     """The keys that the server knows lead to the old root key; the old shares open it then."""
     world, old = leader.cluster.world, leader.keys
-    await eventually(lambda: leader.core._opened.barrier.counts)
+    await eventually(lambda: leader.core._unsealed_state.barrier.counts)
     before = await values_of(world.storage)
     await rekeyed(leader)
     await world.storage.transaction({}, before)
@@ -208,9 +208,9 @@ async def test_a_state_from_before_a_rekey_is_restored(leader: Any, restart: Any
 
 
 async def test_a_new_root_key_keeps_the_shares(leader: Any, restart: Any) -> None:
-    root_key = bytes(leader.core._opened.barrier.keyring.root_key)
+    root_key = bytes(leader.core._unsealed_state.barrier.keyring.root_key)
     assert (await leader.call("POST", ROOT))[0] == 204
-    assert bytes(leader.core._opened.barrier.keyring.root_key) != root_key
+    assert bytes(leader.core._unsealed_state.barrier.keyring.root_key) != root_key
     assert await unseals(leader, restart, leader.keys[:3])
 
 
@@ -286,11 +286,11 @@ async def test_recovery_shares(pocket: Any) -> None:
     assert await refused(node, f"{RECOVERY}/update", key=old[1], nonce=attempt["nonce"])
     found = await give(node, f"{RECOVERY}/update", made["keys"][:2], attempt["nonce"])
     assert found["complete"]
-    root_key = bytes(node.core._opened.barrier.keyring.root_key)
+    root_key = bytes(node.core._unsealed_state.barrier.keyring.root_key)
     node.keys = found["keys"]
     found = await rekeyed(node, ROOT)
     assert (found["complete"], found["keys"]) == (True, [])
-    assert bytes(node.core._opened.barrier.keyring.root_key) != root_key
+    assert bytes(node.core._unsealed_state.barrier.keyring.root_key) != root_key
     assert "with auto-unseal" in await refused(node, f"{ROOT}/init", require_verification=True)
     await node.core.shutdown()
 

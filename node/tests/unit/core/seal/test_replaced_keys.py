@@ -29,7 +29,7 @@ LAST = "sys/rotate/last-response"
 
 @pytest.fixture(autouse=True)
 def quick(monkeypatch: pytest.MonkeyPatch) -> None:
-    for name in ("opening._RETRY", "seal_change._PAUSE", "loader._LOOK", "data_keys._LOOK"):
+    for name in ("seal.unseal._RETRY", "seal.migration._PAUSE", "lifecycle.loader._LOOK", "seal.rotation._LOOK"):
         monkeypatch.setattr(f"holdfast.core.{name}", 0.01)
 
 

@@ -40,11 +40,11 @@ async def until(condition: Callable[[], bool]) -> None:
 
 def term(node: Any) -> int:
     """Of the key that the server would encrypt with."""
-    return int(node.core._opened.barrier.keyring.active_term)
+    return int(node.core._unsealed_state.barrier.keyring.active_term)
 
 
 def stored_count(leader: Any, value: bytes) -> int:
-    return Keyring.open(leader.core._opened.barrier.keyring.root_key, value).active.encryptions
+    return Keyring.open(leader.core._unsealed_state.barrier.keyring.root_key, value).active.encryptions
 
 
 @pytest.mark.parametrize("path", ["sys/rotate", "sys/rotate/keyring"])
@@ -71,9 +71,9 @@ async def test_it_needs_sudo(leader: Any) -> None:
 
 async def test_what_is_stored_has_openbaos_form(leader: Any) -> None:
     """The new key is at core/upgrade/<term> under the old one; the root key is under the new one."""
-    old = leader.core._opened.barrier.keyring
+    old = leader.core._unsealed_state.barrier.keyring
     await leader.call("POST", "sys/rotate")
-    new = leader.core._opened.barrier.keyring
+    new = leader.core._unsealed_state.barrier.keyring
     one = Barrier(leader.storage)
     one.open(Keyring(old.root_key, [old.active]))
     upgrade = json.loads(one.decrypt("core/upgrade/1", await value_of(leader.storage, "core/upgrade/1")))
@@ -90,10 +90,10 @@ async def test_uses_are_counted_and_stored_ahead(leader: Any) -> None:
         await leader.call("POST", "kv/a", {"v": number})
         if number % 50 == 0:
             await asyncio.sleep(0)
-            used, stored = leader.core._opened.barrier.encryptions, await value_of(leader.storage, KEYRING_KEY)
+            used, stored = leader.core._unsealed_state.barrier.encryptions, await value_of(leader.storage, KEYRING_KEY)
             assert stored_count(leader, stored) >= used
     assert 700 <= (await status(leader))["encryptions"] - before <= 702  # and one for each block
-    barrier = leader.core._opened.barrier
+    barrier = leader.core._unsealed_state.barrier
     leader.cluster.world.elect(None)
     leader.cluster.world.elect(leader.cluster)
     await leader.followed()
@@ -122,7 +122,7 @@ async def test_settings(leader: Any) -> None:
 
 async def test_by_itself_before_the_limit(leader: Any) -> None:
     await leader.call("POST", "sys/rotate/config", {"max_operations": 10**6})
-    barrier = leader.core._opened.barrier
+    barrier = leader.core._unsealed_state.barrier
     barrier.open(barrier.keyring.counted(10**6 - 600), barrier.opened, 10**6 - 1_100)
     for _ in range(300):
         barrier.encrypt("a", b"1")
@@ -145,20 +145,20 @@ async def test_by_itself_after_the_interval(
 async def test_after_a_restore(leader: Any) -> None:
     """The count in the snapshot is old. A new cluster, whose values have one version too, keeps its first key."""
     assert term(leader) == 1
-    await until(lambda: leader.core._opened.barrier.counts)
+    await until(lambda: leader.core._unsealed_state.barrier.counts)
     world = leader.cluster.world
     before = await values_of(world.storage)
     await leader.call("POST", "sys/mounts/kv", {"type": "kv"})
     await world.storage.transaction({}, before, set(await keys_of(world.storage)) - set(before))
     leader.cluster.emit(Event.STATE_REPLACED)
-    await until(lambda: leader.core._opened.barrier._keyring is not None and term(leader) == 2)
+    await until(lambda: leader.core._unsealed_state.barrier._keyring is not None and term(leader) == 2)
     assert (await leader.call("GET", "auth/token/lookup-self"))[0] == 200
 
 
 async def test_after_an_upgrade_and_not_before(leader: Any, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(module, "_UPGRADING", 0.01)
     monkeypatch.setattr(type(leader.cluster), "format", 2)
-    barrier, storage = leader.core._opened.barrier, leader.storage
+    barrier, storage = leader.core._unsealed_state.barrier, leader.storage
     await storage.transaction({}, {KEYRING_KEY: barrier.keyring.counted(0).seal()})  # as an earlier version leaves it
     leader.cluster.world.elect(None)
     leader.cluster.world.elect(leader.cluster)
@@ -202,7 +202,7 @@ async def test_a_standby_takes_up_keys_that_nobody_asks_for(
 async def test_what_leads_to_a_key_stays_until_every_server_has_taken_it(
     leader: Any, standby: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    data_keys = leader.core._opened.data_keys
+    data_keys = leader.core._unsealed_state.data_keys
     await leader.call("POST", "sys/rotate")
     leader.cluster.world.dead.add("raft2")
     monkeypatch.setattr(module, "_LOOK", 1.0)  # the imaginary servers were heard 1.5 s ago
@@ -217,7 +217,7 @@ async def test_what_leads_to_a_key_stays_until_every_server_has_taken_it(
 
 
 async def test_a_rotation_that_cannot_be_stored_changes_nothing(leader: Any, monkeypatch: pytest.MonkeyPatch) -> None:
-    await until(lambda: leader.core._opened.barrier.counts)
+    await until(lambda: leader.core._unsealed_state.barrier.counts)
     with monkeypatch.context() as patch:
 
         async def fail(*_: Any) -> None:
