@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""`sys/init`, `sys/seal-status`, `sys/unseal`, `sys/seal`: bare JSON, of the server that is asked (reference/api.md: Status)."""
+"""Handlers for `sys/init`, `sys/seal-status`, `sys/unseal` and `sys/seal` (reference/api.md: Status).
+
+They act on the server that receives the request, and respond with JSON that has no envelope.
+"""
 
 from __future__ import annotations
 
@@ -27,7 +30,7 @@ async def _init(core: HoldfastCore, request: Request) -> Response:
         if isinstance(cause, NoSpace):
             raise ApiError(507, *error.errors) from None
         if cause is not None and isinstance(cause.__context__, OSError) and lacks_room(cause.__context__):
-            # The first files of Raft did not fit, and are gone again: nothing is left to wipe.
+            # Raft's first files did not fit and have been removed, so there is nothing to wipe.
             raise ApiError(507, "the disk is nearly full: writes are refused until there is room") from None
         raise
 
@@ -50,35 +53,40 @@ ROUTES = (
     Route(
         "sys/init",
         {_READ: _initialized, _UPDATE: _init},
-        "Whether the server is initialised; initialise it, and return the shares and the root token.",
+        "Read whether the server is initialised, or initialise it and return the key shares and the root token.",
         served_by=ServedBy.HERE,
         token=AuthRequirement.NONE,
         namespaces=Namespaces.ROOT_ONLY,
         form=BodyFormat.BARE,
         struct="InitRequest",
         parameters=(
-            Parameter("secret_shares", "int", "Number of unseal shares to generate."),
-            Parameter("secret_threshold", "int", "Number of shares required to unseal."),
+            Parameter("secret_shares", "int", "Number of unseal keys to generate."),
+            Parameter("secret_threshold", "int", "Number of unseal keys required to unseal."),
             Parameter(
                 "pgp_keys",
                 "[]string",
-                "A public PGP key (base64) for each share, which only its owner can read then.",
+                "One PGP public key (base64) for each unseal key, to encrypt it with.",
                 MAX_PEM_CHARS,
             ),
-            Parameter("root_token_pgp_key", help="The same for the root token.", longest=MAX_PEM_CHARS),
             Parameter(
-                "recovery_shares", "int", "With auto-unseal, instead of secret_shares: number of recovery shares."
+                "root_token_pgp_key",
+                help="A PGP public key (base64) to encrypt the root token with.",
+                longest=MAX_PEM_CHARS,
             ),
-            Parameter("recovery_threshold", "int", "With auto-unseal: how many of them prove enough keepers."),
+            Parameter("recovery_shares", "int", "With auto-unseal, instead of secret_shares: number of recovery keys."),
+            Parameter("recovery_threshold", "int", "With auto-unseal: number of recovery keys required."),
             Parameter(
-                "recovery_pgp_keys", "[]string", "With auto-unseal: as pgp_keys, for each of them.", MAX_PEM_CHARS
+                "recovery_pgp_keys",
+                "[]string",
+                "With auto-unseal: one PGP public key (base64) for each recovery key.",
+                MAX_PEM_CHARS,
             ),
         ),
     ),
     Route(
         "sys/seal-status",
         {_READ: _seal_status},
-        "Whether this server is sealed, and how many shares it has been given.",
+        "Read whether this server is sealed, and how many unseal keys were submitted.",
         served_by=ServedBy.HERE,
         token=AuthRequirement.NONE,
         namespaces=Namespaces.IGNORED,
@@ -87,22 +95,22 @@ ROUTES = (
     Route(
         "sys/unseal",
         {_UPDATE: _unseal},
-        "Give this server one unseal share, or drop those that it has.",
+        "Submit one unseal key to this server, or discard those submitted so far.",
         served_by=ServedBy.HERE,
         token=AuthRequirement.NONE,
         namespaces=Namespaces.ROOT_ONLY,
         form=BodyFormat.BARE,
         struct="UnsealRequest",
         parameters=(
-            Parameter("key", help="One share, in hex or base64."),
-            Parameter("reset", "bool", "Drop the shares."),
-            Parameter("migrate", "bool", "The share is given to have the seal changed to that of the configuration."),
+            Parameter("key", help="One unseal key, in hex or base64."),
+            Parameter("reset", "bool", "Discard the keys submitted so far."),
+            Parameter("migrate", "bool", "Submit the key to authorise a migration to the configured seal."),
         ),
     ),
     Route(
         "sys/seal",
         {_UPDATE: _seal},
-        "Seal this server; a leader hands leadership over first.",
+        "Seal this server; a leader transfers its leadership first.",
         served_by=ServedBy.HERE,
         sudo=frozenset({_UPDATE}),
         namespaces=Namespaces.ROOT_ONLY,

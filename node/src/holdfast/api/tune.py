@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The settings of a mount, of a secret engine or of an auth method (reference/api.md: Mounts)."""
+"""Handlers that read and tune the settings of a secrets engine or auth method (reference/api.md: Mounts)."""
 
 from __future__ import annotations
 
@@ -21,15 +21,18 @@ from holdfast.logical.response import ApiError, Operation, Response
 from holdfast.logical.ttl import TtlLimits
 
 _LISTS = {
-    "audit_non_hmac_request_keys": "Fields of requests that the audit log shows as they are.",
-    "audit_non_hmac_response_keys": "Fields of answers that the audit log shows as they are.",
-    "passthrough_request_headers": "Kept and shown, without effect.",
-    "allowed_response_headers": "Kept and shown, without effect.",
+    "audit_non_hmac_request_keys": "Request fields that the audit log does not hash.",
+    "audit_non_hmac_response_keys": "Response fields that the audit log does not hash.",
+    "passthrough_request_headers": "Stored and shown, but has no effect.",
+    "allowed_response_headers": "Stored and shown, but has no effect.",
 }
 
 
 def _mount(core: HoldfastCore, request: Request, missing: str) -> Mount:
-    """`sys/mounts/auth/x/tune` is `sys/auth/x/tune`."""
+    """Return the mount that a tune request names. `sys/mounts/auth/x/tune` is equivalent to `sys/auth/x/tune`.
+
+    Raises ApiError 400 with the message template `missing` if there is no such mount.
+    """
     path = (AUTH_PATH if request.path.startswith("sys/auth/") else "") + request.params["path"].rstrip("/") + "/"
     mount = core.unsealed().mounts.locate(path)[0]
     if mount is None or mount.entry.prefix != path:
@@ -78,14 +81,16 @@ async def _tune(core: HoldfastCore, request: Request) -> None:
 
 
 def _merged(options: Mapping[str, str] | None, changes: Mapping[str, str]) -> dict[str, str]:
-    """`changes` laid over; an empty value removes an option."""
+    """Return `options` updated with `changes`. An empty value removes an option."""
     return {name: value for name, value in {**(options or {}), **changes}.items() if value}
 
 
 def config_of(entry: MountEntry, data: dict[str, Any], limits: TtlLimits | None = None) -> dict[str, Any]:
-    """The mount's settings with those in `data` laid over. Raises ApiError 400 before anything changes.
+    """Return the mount's settings updated from `data`, leaving `entry` unchanged.
 
-    `limits`: of the server, which OpenBao asks for a new mount only.
+    Raises ApiError 400 for invalid values.
+
+    `limits` are the server's TTL limits. Pass them only for a new mount, because OpenBao checks them only then.
     """
     config = dict(entry.config)
     for name in ("default_lease_ttl", "max_lease_ttl"):
@@ -95,7 +100,8 @@ def config_of(entry: MountEntry, data: dict[str, Any], limits: TtlLimits | None 
             seconds = fields.plain_duration(data, name)
             if seconds < 0:
                 raise ApiError(400, f"{name} must not be negative")
-            config[name] = int(seconds) or math.ceil(seconds)  # 0 would be the server's
+            # Round a fraction of a second up, because 0 means the server's default.
+            config[name] = int(seconds) or math.ceil(seconds)
     default, longest = config.get("default_lease_ttl", 0), config.get("max_lease_ttl", 0)
     if longest and default > longest:
         if limits:
@@ -137,17 +143,17 @@ def _token_type(entry: MountEntry, name: str) -> str:
 
 
 _TUNE = (
-    Parameter("description", help="A text for people."),
+    Parameter("description", help="A human-readable description."),
     Parameter("default_lease_ttl", "duration", "Default time to live of leases and tokens."),
-    Parameter("max_lease_ttl", "duration", "Longest time to live of leases and tokens."),
+    Parameter("max_lease_ttl", "duration", "Maximum time to live of leases and tokens."),
     Parameter("listing_visibility", help="hidden or unauth."),
     *(Parameter(name, "[]string", text) for name, text in _LISTS.items()),
     Parameter("options", "map", "Options of the engine; the version of kv cannot be changed."),
-    Parameter("token_type", help="Of an auth method: service or default-service."),
+    Parameter("token_type", help="For auth methods: service or default-service."),
     Parameter(
         lockout.TUNED,
         "map",
-        "Of an auth method: lockout_threshold, lockout_duration, lockout_counter_reset_duration, lockout_disable.",
+        "For auth methods: lockout_threshold, lockout_duration, lockout_counter_reset_duration, lockout_disable.",
     ),
 )
 _ROW = Route(

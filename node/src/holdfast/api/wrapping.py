@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""`sys/wrapping/*` (docs/auth-methods.md)."""
+"""Handlers for response wrapping at `sys/wrapping/*` (docs/auth-methods.md)."""
 
 from __future__ import annotations
 
@@ -15,7 +15,10 @@ _UPDATE = Operation.UPDATE
 
 
 def _token(request: Request) -> str:
-    """The wrapping token: that in the body, else that of the request. Raises ApiError 403."""
+    """Return the wrapping token from the body, or else the request's own token.
+
+    Raises ApiError 403 if it is missing or invalid.
+    """
     token = request.data.get("token")
     if token is None and request.token:
         return request.token
@@ -32,7 +35,11 @@ def _token(request: Request) -> str:
 
 
 async def _its_own_right(core: HoldfastCore, request: Request) -> AuthRequirement:
-    """A wrapping token is its own right to be unwrapped. Who sends another one with it needs the right of that."""
+    """Choose the authentication for an unwrap.
+
+    A wrapping token may unwrap itself. If the request uses a different token, that token's policies must allow the
+    unwrap.
+    """
     holder = await core.unsealed().wrapping.holder(token := _token(request))
     if token != request.token:
         return AuthRequirement.REQUIRED
@@ -69,7 +76,7 @@ def _row(
     summary: str,
     decides: Callable[[HoldfastCore, Request], Awaitable[AuthRequirement]] | None = None,
 ) -> Route:
-    token = Parameter("token", help="The wrapping token, unless it is that of the request.")
+    token = Parameter("token", help="The wrapping token. Defaults to the request's own token.")
     return Route(
         "sys/wrapping/" + name,
         handlers,
@@ -89,9 +96,16 @@ ROUTES = (
         stores=True,
         any_fields=True,
     ),
-    _row("unwrap", {_UPDATE: _unwrap}, "The answer that a wrapping token stands for, once.", _its_own_right),
+    _row("unwrap", {_UPDATE: _unwrap}, "Return the wrapped response and revoke the wrapping token.", _its_own_right),
     _row(
-        "lookup", {Operation.READ: _lookup, _UPDATE: _lookup}, "When, where and for how long a wrapping token was made."
+        "lookup",
+        {Operation.READ: _lookup, _UPDATE: _lookup},
+        "Read the creation time, creation path and TTL of a wrapping token.",
     ),
-    _row("rewrap", {_UPDATE: _rewrap}, "A new wrapping token in the place of this one, for as long again.", _a_right),
+    _row(
+        "rewrap",
+        {_UPDATE: _rewrap},
+        "Replace a wrapping token with a new one that has the full original TTL.",
+        _a_right,
+    ),
 )

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The device `file`: lines are appended to a file, a pipe or standard output."""
+"""The `file` audit device, which appends entries to a file, a pipe or standard output."""
 
 from __future__ import annotations
 
@@ -19,28 +19,31 @@ _STDOUT, _DISCARD = "stdout", "discard"
 
 
 class FileTarget:
-    """A `Target`. `mode` 0 leaves the rights of a file that is there as they are."""
+    """A `Target` that appends to a file. With a `mode` of 0, the permissions of an existing file are left unchanged."""
 
     def __init__(self, path: str, mode: int) -> None:
         self._path = path
         self._mode = mode
         self._descriptor: int | None = None
-        self._torn = False  # its last line has no end
+        self._torn = False  # Whether the file ends in an incomplete line.
 
     def open(self) -> None:
-        """See `Target`."""
+        """Open the file. A pipe that has no reader yet is not an error."""
         try:
             self._opened()
         except OSError as error:
             if not self._lacks_reader(error):
-                raise self._unopened(error) from None
+                raise self._open_error(error) from None
 
     def write(self, lines: bytes) -> None:
-        """See `Target`. After a failure it is opened anew, for a disk may have come back, or a reader."""
+        """Append lines to the file.
+
+        After a failure, the next write reopens it, in case the disk or the pipe's reader is back.
+        """
         try:
             descriptor = self._opened()
         except OSError as error:
-            raise self._unopened(error) from None
+            raise self._open_error(error) from None
         try:
             if self._torn:
                 self._append(descriptor, b"\n")
@@ -50,7 +53,7 @@ class FileTarget:
             raise OSError(f'unable to write to "{self._path}": {error.strerror}') from None
 
     def close(self) -> None:
-        """See `Target`."""
+        """Close the file if it is open, ignoring errors."""
         descriptor, self._descriptor = self._descriptor, None
         if descriptor is not None:
             with contextlib.suppress(OSError):
@@ -77,25 +80,29 @@ class FileTarget:
     def _open_file(self) -> int:
         if not os.path.lexists(folder := os.path.dirname(self._path) or "."):
             os.makedirs(folder, 0o700, exist_ok=True)
-        flags = os.O_WRONLY | os.O_APPEND | os.O_CREAT | os.O_NOCTTY | os.O_NONBLOCK  # no waiting for a reader
+        # Do not block on a pipe that has no reader.
+        flags = os.O_WRONLY | os.O_APPEND | os.O_CREAT | os.O_NOCTTY | os.O_NONBLOCK
         descriptor = os.open(self._path, flags, self._mode or 0o600)
         try:
             found = os.fstat(descriptor)
             if stat.S_ISREG(found.st_mode):
                 if self._mode and stat.S_IMODE(found.st_mode) != self._mode:
                     os.fchmod(descriptor, self._mode)
-                self._look_at_end(found.st_size)
+                self._check_last_line(found.st_size)
         except OSError:
             os.close(descriptor)
             raise
         return descriptor
 
-    def _look_at_end(self, size: int) -> None:
-        """An earlier process may have torn its last line, and a file that was torn may have been rotated."""
+    def _check_last_line(self, size: int) -> None:
+        """Check whether the file ends in an incomplete line.
+
+        An earlier process may have left one, or the file may have been rotated.
+        """
         if not size:
             self._torn = False
             return
-        with contextlib.suppress(OSError), open(self._path, "rb", buffering=0) as file:  # it may be for writing only
+        with contextlib.suppress(OSError), open(self._path, "rb", buffering=0) as file:  # The file may be write-only.
             self._torn = os.pread(file.fileno(), 1, size - 1) not in (b"\n", b"")
 
     def _lacks_reader(self, error: OSError) -> bool:
@@ -103,15 +110,20 @@ class FileTarget:
             return error.errno == errno.ENXIO and stat.S_ISFIFO(os.stat(self._path).st_mode)
         return False
 
-    def _unopened(self, error: OSError) -> OSError:
+    def _open_error(self, error: OSError) -> OSError:
         why = "nobody reads this pipe" if self._lacks_reader(error) else error.strerror
         return OSError(f'unable to open "{self._path}" for writing: {why}')
 
 
 def _standard_output() -> int:
-    """A server whose output has failed at its start has put the null device there."""
+    """Return a duplicate of the standard output descriptor.
+
+    Raises OSError if it is closed or points to the null device.
+
+    The server redirects its output to the null device if writing to it fails at startup.
+    """
     if sys.__stdout__ is None or os.path.samestat(os.fstat(1), os.stat(os.devnull)):
-        raise OSError(errno.EBADF, "the standard output of this server leads nowhere")
+        raise OSError(errno.EBADF, "the standard output of this server is closed or discarded")
     return os.dup(1)
 
 
@@ -123,11 +135,11 @@ def _sink(options: Mapping[str, str]) -> Writer:
         raise ValueError("file_path cannot contain a null character")
     mode = options.get("mode", "0600")
     if not re.fullmatch("0*[0-7]{1,3}", mode):
-        raise ValueError('mode must be the rights of a file in octal, such as "0640"')
+        raise ValueError('mode must be file permissions in octal, such as "0640"')
     place = {_STDOUT: _STDOUT, _DISCARD: os.devnull}.get(path.lower(), path)
     return Writer(
         FileTarget(place, int(mode, 8) & ~0o111)
-    )  # whoever chooses what is logged must not get a program of it
+    )  # Never make the file executable, because clients influence its contents.
 
 
 KIND = DeviceType(_sink, ("file_path", "mode", "path"))

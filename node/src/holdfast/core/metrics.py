@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The figures of a server's state: seal, leadership, Raft, tokens, snapshots. They are looked up at a scrape, and no other server
-is asked for them."""
+"""Metrics about the server's state: seal, leadership, Raft, tokens and snapshots.
+
+They are collected at scrape time, without contacting other servers.
+"""
 
 from __future__ import annotations
 
@@ -27,20 +29,24 @@ from holdfast.storage.types import AutopilotState, Event, RaftMembership, Storag
 from holdfast.telemetry.metrics import Family, Kind, Tally, Telemetry, add, gauge
 from holdfast.telemetry.metrics_formats import Scrape
 
-SAVED_KEY = "sys/metrics/snapshot"  # {"time": Unix seconds} of the last snapshot that a client has taken to its end
-_WRITE = 2.0  # seconds that the end of a download waits for that record
-_COUNT = 0.5  # seconds that a scrape waits for the tokens to be counted; a later one has the number
+# Holds {"time": Unix time} for the last snapshot that a client downloaded completely.
+SAVED_KEY = "sys/metrics/snapshot"
+_WRITE = 2.0  # Seconds that a finished download waits for that record to be written.
+_COUNT = 0.5  # Seconds that a scrape waits for the token count. If counting takes longer, a later scrape reports it.
 
 
 @runtime_checkable
 class _InMemory(Protocol):
-    """A storage that knows its size."""
+    """A storage backend that can report its size."""
 
     def figures(self) -> dict[str, Any]: ...
 
 
 class Metrics:
-    """Of one server. `sources`: the figures of what is above the core; each is told the name of the cluster."""
+    """The metrics of one server.
+
+    `sources` holds callbacks, called with the cluster name, that add metrics from higher layers.
+    """
 
     def __init__(
         self,
@@ -55,11 +61,11 @@ class Metrics:
         self._version = version
         self.settings = Telemetry()
         self.sources: list[Callable[[str], Iterable[Family]]] = []
-        self.one_at_a_time = asyncio.Lock()  # of scrapes, each of which may hold megabytes
+        self.one_at_a_time = asyncio.Lock()  # Serialises scrapes, because each may use megabytes of memory.
         self._core = core
         self._logger = logger
         self._gained, self._lost = Tally(), Tally()
-        self._since: float | None = None  # when this server began to lead
+        self._since: float | None = None  # When this server became the leader.
         self._tokens: int | None = None
         self._counted = -math.inf
         self._counting: asyncio.Task[None] | None = None
@@ -78,9 +84,10 @@ class Metrics:
             self._tokens, self._counted = None, -math.inf
 
     async def snapshot_saved(self, taken: float) -> None:
-        """A client has all of the snapshot of the time `taken`. That is stored, so that every server knows, also after a restart.
+        """Record that a client has completely downloaded the snapshot that was taken at the time `taken`.
 
-        Never raises: the snapshot is good without it, and most needed when nothing can be written.
+        The record is stored, so every server can report it, even after a restart. Failures are only logged: the
+        snapshot is valid without the record, and is needed most when the storage cannot be written.
         """
         try:
             async with asyncio.timeout(_WRITE):
@@ -88,10 +95,10 @@ class Metrics:
                 await self._core.unsealed().barrier.transaction({}, {SAVED_KEY: record})
         except (ApiError, BarrierError, StorageError, TimeoutError) as error:
             reason = str(error) or "the storage did not answer in time"
-            self._logger.warning("a snapshot was saved, and metrics may not show it: %s", reason)
+            self._logger.warning("a snapshot was saved, but metrics may not show it: %s", reason)
 
     async def scrape(self) -> Scrape:
-        """All figures. A sealed server has only those that `sys/health` tells anybody."""
+        """Collect all metrics. A sealed server reports only the facts that `sys/health` shows without a token."""
         core, settings = self._core, self.settings
         stored = [] if core.unsealed_state is None else [family async for family in self._stored(core.unsealed_state)]
         opened = core.unsealed_state
@@ -105,21 +112,21 @@ class Metrics:
     def _health(self, cluster: str) -> Iterator[Family]:
         core = self._core
         yield gauge("vault.core.unsealed", "1 when this server is unsealed.", not core.sealed(), cluster=cluster)
-        yield gauge("vault.core.active", "1 when this server leads.", core.is_active(), cluster=cluster)
+        yield gauge("vault.core.active", "1 when this server is the active node.", core.is_active(), cluster=cluster)
         yield gauge("holdfast.initialized", "1 when this server is initialised.", self._initialized())
         yield gauge("holdfast.build_info", "The version of this server.", 1, version=self._version)
 
     def _seal(self) -> Iterator[Family]:
         seconds = self._seal_health.failing_for
-        text = "Milliseconds for which the automatic seal has failed its tests; otherwise 0."
+        text = "Milliseconds since the auto-unseal seal began to fail its health check, or 0."
         yield gauge("vault.seal.unreachable.time", text, 0 if seconds is None else math.ceil(1000 * seconds))
 
     def _leadership(self) -> Iterator[Family]:
         core = self._core
         known = core.ha is None or (core.ha.leader() is not None and not core.removed())
-        yield gauge("holdfast.leader_known", "1 when this server knows which one leads.", known)
+        yield gauge("holdfast.leader_known", "1 when this server knows the leader.", known)
         if core.ha is not None:
-            text = "Milliseconds for which this server had led when that ended."
+            text = "Milliseconds that this server had been the leader when it lost leadership."
             yield Family("vault.core.leadership_lost", Kind.SUMMARY, text, [({}, self._lost)])
         if core.cluster is not None:
             text = "How often this server has become the leader."
@@ -133,20 +140,20 @@ class Metrics:
                 led = time.perf_counter() - (self._since or time.perf_counter())
                 yield from _autopilot(state, raft.applied_index, led)
         if isinstance(storage, _InMemory) and (size := storage.figures()):
-            yield gauge("holdfast.storage.keys", "Keys that are stored.", size["keys"])
+            yield gauge("holdfast.storage.keys", "Number of stored keys.", size["keys"])
             yield gauge("holdfast.storage.size_bytes", "Size of keys and values, all in memory.", size["state_bytes"])
         if storage.snapshots is not None:
             with contextlib.suppress(OSError, StorageError):
-                text = "Room on the disk of the data, less its reserve."
+                text = "Free bytes on the data disk, minus the reserve."
                 yield gauge("holdfast.storage.free_bytes", text, max(storage.snapshots.spare(), 0))
 
     async def _stored(self, opened: UnsealedState) -> AsyncIterator[Family]:
-        """What has to be read. What cannot be read now is left out."""
+        """Yield the metrics that require a storage read, skipping any that cannot be read now."""
         if self._core.storage.snapshots is not None:
             with contextlib.suppress(BarrierError, StorageError, ValueError, LookupError, TypeError):
                 item = await opened.barrier.get(SAVED_KEY)
                 taken = float(json.loads(item.value)["time"]) if item else 0
-                text = "When the last snapshot was taken that a client has saved; 0: never."
+                text = "Unix time of the last snapshot that a client downloaded completely, or 0."
                 yield gauge("holdfast.snapshot.saved_timestamp_seconds", text, taken)
         period = self.settings.usage_gauge_period
         if period and self._core.is_active():
@@ -155,7 +162,7 @@ class Metrics:
                 self._counting = asyncio.create_task(self._count_tokens())
                 await asyncio.wait([self._counting], timeout=_COUNT)
             if self._tokens is not None:
-                text = "Tokens that are stored."
+                text = "Number of stored tokens."
                 yield gauge("vault.token.count", text, self._tokens, cluster=opened.name, namespace="root")
 
     async def _count_tokens(self) -> None:
@@ -168,21 +175,31 @@ class Metrics:
 def _raft(raft: RaftMembership, term: int, cluster: str) -> Iterator[Family]:
     committed, applied = raft.commit_index, raft.applied_index
     for name, text, value in (
-        ("term", "The term of Raft.", term),
-        ("commit_index", "The last entry that is known here to be committed.", committed),
-        ("applied_index", "The last entry that is applied here.", applied),
-        ("fsm_pending", "Entries that are committed and not applied here.", max(committed - applied, 0)),
+        ("term", "The current Raft term.", term),
+        ("commit_index", "Index of the last log entry that this server knows to be committed.", committed),
+        ("applied_index", "Index of the last log entry that this server has applied.", applied),
+        ("fsm_pending", "Committed log entries that this server has not applied yet.", max(committed - applied, 0)),
     ):
         yield gauge(f"vault.raft_storage.stats.{name}", text, value, cluster=cluster, peer_id=raft.node_id)
     yield gauge("vault.raft.peers", "Members of the cluster.", len(raft.servers()))
     if (end := end_of(raft.ca_pem().encode())) is not None:
-        yield gauge("holdfast.cluster_ca.expiry_timestamp_seconds", "When the CA of the cluster port ends.", end)
+        yield gauge(
+            "holdfast.cluster_ca.expiry_timestamp_seconds", "Unix time when the cluster port's CA expires.", end
+        )
 
 
 def _autopilot(state: AutopilotState, applied: int, led: float) -> Iterator[Family]:
-    """What only the leader knows. A server that it has never heard has been silent for the `led` seconds that it leads."""
+    """Yield the autopilot metrics, which only the leader has.
+
+    `led` is the number of seconds since this server became leader. It is reported as the heartbeat age of a follower
+    that has never made contact.
+    """
     yield gauge("vault.autopilot.healthy", "1 when all members are healthy.", state.healthy)
-    yield gauge("vault.autopilot.failure_tolerance", "How many more voters may fail.", state.failure_tolerance)
+    yield gauge(
+        "vault.autopilot.failure_tolerance",
+        "Number of voters that can fail without quorum loss.",
+        state.failure_tolerance,
+    )
     healthy = [({"node_id": server.node_id}, server.healthy) for server in state.servers]
     yield Family("vault.autopilot.node.healthy", Kind.GAUGE, "1 when the member is healthy.", healthy)
     others = [({"peer_id": server.node_id}, server) for server in state.servers if server.node_id != state.leader]
@@ -196,13 +213,13 @@ def _autopilot(state: AutopilotState, applied: int, led: float) -> Iterator[Fami
         yield Family(
             "vault.raft_storage.follower.last_heartbeat_ms",
             Kind.GAUGE,
-            "Milliseconds since the leader has heard the follower.",
+            "Milliseconds since the leader last heard from the follower.",
             [(labels, round(1000 * (led if s.last_contact is None else s.last_contact))) for labels, s in others],
         )
 
 
 def end_of(pem: bytes) -> float | None:
-    """When the first of these certificates ends, in Unix seconds; None when they cannot be read."""
+    """Return the earliest expiry of the certificates in `pem` as a Unix time, or None if they cannot be parsed."""
     try:
         return min(one.not_valid_after_utc.timestamp() for one in x509.load_pem_x509_certificates(pem))
     except (ValueError, x509.InvalidVersion):

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The kinds of seal that this server has, by the label of their block."""
+"""The available seal types, keyed by the label of their `seal` block."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from holdfast.seals import awskms, shamir, static, transit
 from holdfast.seals.types import AutoSeal, Seal
 
 Parse = Callable[[Block, Mapping[str, str], list[str]], AutoSeal]
-"""(block, environment, warnings to add to) to checked settings. Raises ConfigError."""
+"""A function that validates a `seal` block, given the environment and a list to add warnings to. Raises ConfigError."""
 
 AUTO: dict[str, Parse] = {
     "awskms": awskms.parse,
@@ -20,10 +20,10 @@ AUTO: dict[str, Parse] = {
 }
 
 SHAMIR = shamir.KIND
-"""The one seal that is no auto-unseal: its key exists only as unseal shares. Without a `seal` block it is this one."""
+"""The default seal, and the only one without auto-unseal. Operators hold its key as unseal key shares."""
 check_shared = shamir.check
 
 
 def seal_of_shares(key: Key) -> Seal:
-    """The seal of a key that was combined of unseal shares."""
+    """Return the Shamir seal for a key that was combined from unseal key shares."""
     return shamir.Shamir(key)

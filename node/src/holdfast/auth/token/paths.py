@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""auth/token/: create, look up, renew and revoke tokens (reference/api.md: Tokens and policies)."""
+"""Handlers for `auth/token/`, which create, look up, renew and revoke tokens (reference/api.md: Tokens and policies)."""
 
 from __future__ import annotations
 
@@ -20,13 +20,13 @@ from holdfast.logical.response import ApiError, Response, wrapped
 from holdfast.logical.ttl import TtlLimits, time_to_live
 
 _MOUNT = "auth/token/"
-_OF_INIT = _MOUNT + "root"  # the path of the token that init makes, which has no lease
+_OF_INIT = _MOUNT + "root"  # The path of the initial root token, which has no lease.
 _TOKEN = Parameter("token", help="The token.")
-_UNUSED = Parameter("token", help="Not looked at.")
+_UNUSED = Parameter("token", help="Ignored.")
 _ACCESSOR = Parameter("accessor", help="The accessor of the token.")
 _INCREMENT = Parameter("increment", "duration", "How long the token is to live from now on.")
 _CREATE = (
-    Parameter("id", help="The token itself; needs sudo."),
+    Parameter("id", help="A custom value for the token; needs sudo."),
     Parameter(
         "policies",
         "[]string",
@@ -35,23 +35,26 @@ _CREATE = (
         commas=False,
     ),
     Parameter("ttl", "duration", "Time to live."),
-    Parameter("lease", "duration", "The same as ttl, by its older name.", same_as="ttl"),
-    Parameter("explicit_max_ttl", "duration", "Longest time to live, whatever is renewed."),
-    Parameter("period", "duration", "A renewal gives this much time again; needs sudo."),
-    Parameter("num_uses", "int", "How often it may be used; 0: without limit."),
+    Parameter("lease", "duration", "A legacy alias of ttl.", same_as="ttl"),
+    Parameter("explicit_max_ttl", "duration", "Maximum lifetime, regardless of renewals."),
+    Parameter("period", "duration", "Make the token periodic: each renewal resets its TTL to this. Needs sudo."),
+    Parameter("num_uses", "int", "How often it may be used, or 0 for no limit."),
     Parameter("renewable", "bool", "Whether it can be renewed."),
     Parameter("no_parent", "bool", "Make an orphan; needs sudo."),
-    Parameter("no_default_policy", "bool", "Leave the policy default out."),
-    Parameter("display_name", help="A name for people."),
-    Parameter("meta", "map", "Texts that are shown with the token."),
-    Parameter("metadata", "map", "The same as meta.", same_as="meta"),
-    Parameter("type", help="service."),
-    Parameter("entity_alias", help="Refused: there are no entities."),
+    Parameter("no_default_policy", "bool", "Do not add the default policy."),
+    Parameter("display_name", help="A human-readable name."),
+    Parameter("meta", "map", "String metadata that is shown with the token."),
+    Parameter("metadata", "map", "An alias of meta.", same_as="meta"),
+    Parameter("type", help="The token type. Only service is supported."),
+    Parameter("entity_alias", help="Rejected, because entities are not supported."),
 )
 
 
 class TokenPaths(BackendType):
-    """The one mount `auth/token/`, which is there from the start. The store is the core's, which therefore opens it itself."""
+    """The backend of the built-in `auth/token/` mount.
+
+    The core creates it directly, because it needs the core's token store.
+    """
 
     kind = "token"
     mountable = False
@@ -64,7 +67,9 @@ class TokenPaths(BackendType):
         has_policy: Callable[[str], Awaitable[object]],
         renewal: Callable[[TokenEntry], Awaitable[tuple[TtlLimits, TokenLifetime]]],
     ) -> None:
-        """`renewal`: what the auth method that has issued a token allows it now."""
+        """Create the backend. `renewal` returns the current TTL limits and lifetime from the auth method that issued a
+        token.
+        """
         super().__init__(view, limits)
         self._tokens = tokens
         self._has_policy = has_policy
@@ -78,7 +83,7 @@ class TokenPaths(BackendType):
 
     async def _make(self, request: AuthRequest, *, orphan: bool) -> Response:
         data, caller = request.data, _caller(request)
-        if caller.entry.num_uses:  # its children could be used more often than it may itself
+        if caller.entry.num_uses:  # A child token would let it exceed its use limit.
             raise ApiError(400, "restricted use token cannot generate child tokens")
         sudo = request.sudo
         if (kind := fields.string(data, "type", "service")) not in ("", "service"):
@@ -230,29 +235,27 @@ class TokenPaths(BackendType):
         return None
 
     routes = Routes(
-        MountRoute("create", {UPDATE: _create}, "Make a token, a child of that of the request.", parameters=_CREATE),
-        MountRoute("create-orphan", {UPDATE: _create_orphan}, "Make a token without a parent.", parameters=_CREATE),
+        MountRoute("create", {UPDATE: _create}, "Create a child of the calling token.", parameters=_CREATE),
+        MountRoute("create-orphan", {UPDATE: _create_orphan}, "Create a token without a parent.", parameters=_CREATE),
         MountRoute(
             "lookup-self",
             {READ: _lookup_self, UPDATE: _lookup_self},
-            "The token of the request.",
+            "Look up the calling token.",
             parameters=(_UNUSED,),
         ),
-        MountRoute("lookup", {READ: _lookup, UPDATE: _lookup}, "A token.", parameters=(_TOKEN,)),
+        MountRoute("lookup", {READ: _lookup, UPDATE: _lookup}, "Look up a token.", parameters=(_TOKEN,)),
         MountRoute(
-            "lookup-accessor", {UPDATE: _lookup_accessor}, "The token behind an accessor.", parameters=(_ACCESSOR,)
+            "lookup-accessor", {UPDATE: _lookup_accessor}, "Look up a token by its accessor.", parameters=(_ACCESSOR,)
         ),
-        MountRoute(
-            "renew-self", {UPDATE: _renew_self}, "Renew the token of the request.", parameters=(_INCREMENT, _UNUSED)
-        ),
+        MountRoute("renew-self", {UPDATE: _renew_self}, "Renew the calling token.", parameters=(_INCREMENT, _UNUSED)),
         MountRoute("renew", {UPDATE: _renew}, "Renew a token.", parameters=(_TOKEN, _INCREMENT)),
         MountRoute(
             "renew-accessor",
             {UPDATE: _renew_accessor},
-            "Renew the token behind an accessor.",
+            "Renew a token by its accessor.",
             parameters=(_ACCESSOR, _INCREMENT),
         ),
-        MountRoute("revoke-self", {UPDATE: _revoke_self}, "Revoke the token of the request and its children."),
+        MountRoute("revoke-self", {UPDATE: _revoke_self}, "Revoke the calling token and its children."),
         MountRoute("revoke", {UPDATE: _revoke}, "Revoke a token and its children.", parameters=(_TOKEN,)),
         MountRoute(
             "revoke-orphan",
@@ -264,7 +267,7 @@ class TokenPaths(BackendType):
         MountRoute(
             "revoke-accessor",
             {UPDATE: _revoke_accessor},
-            "Revoke the token behind an accessor.",
+            "Revoke a token by its accessor.",
             parameters=(_ACCESSOR,),
         ),
         MountRoute(
@@ -278,12 +281,12 @@ class TokenPaths(BackendType):
 
 
 def _caller(request: AuthRequest) -> Client:
-    assert request.client is not None  # no path here is a login
+    assert request.client is not None  # Every route of this mount requires a token.
     return request.client
 
 
 def _check_chosen(token: str) -> None:
-    """What a token may be called that is not made here; OpenBao's rules and texts. Raises ApiError 400."""
+    """Raise ApiError 400 if a custom token ID is invalid. The rules and messages follow OpenBao."""
     for prefix in ("hvs.", "s."):
         if token.startswith(prefix):
             raise ApiError(400, f"custom token ID cannot have the '{prefix}' prefix")
@@ -296,7 +299,7 @@ def _check_chosen(token: str) -> None:
 
 
 def _policies(data: dict[str, Any], parent: TokenEntry, sudo: bool) -> list[str]:
-    """The policies of the new token. "default" comes by itself only where the parent has it or could give it."""
+    """Return the policies of a new child token. "default" is added automatically only if the parent has it or has sudo."""
     wanted = data.get("policies")
     policies = _clean([wanted] if isinstance(wanted, str) else fields.strings(data, "policies") or [])
     without_default = fields.boolean(data, "no_default_policy")
@@ -322,7 +325,10 @@ def _clean(names: list[str]) -> set[str]:
 
 
 def _granted(entry: TokenEntry) -> float:
-    """For how many seconds the token was made or renewed last: so long again, when a renewal names no increment."""
+    """Return the TTL in seconds that the token got at its creation or last renewal.
+
+    It is the default renewal increment.
+    """
     if entry.expires is None or entry.last_renewal is None:
         return entry.ttl
     return round(entry.expires - entry.last_renewal)
