@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The command line: `holdfast server`, and clients of a server's API in the manner of `bao`.
+"""The command line: `holdfast server`, and client commands like those of `bao`.
 
-May import everything below it; the Raft layer and the listener are loaded only by the commands that run a server.
-Door: `main.main`.
+It may import all other packages, but only the server commands load Raft and the HTTP listener. Its entry point is
+`main.run`.
 """

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Single-dash long options (`-format=json`), as bao and vault have them. Pure."""
+"""Support for long options with a single dash (`-format=json`), as bao and vault have them."""
 
 from __future__ import annotations
 
@@ -11,9 +11,12 @@ _SINGLE_DASH = re.compile(r"-[A-Za-z][A-Za-z0-9-]+(=.*)?", re.DOTALL)
 
 
 def normalise(arguments: Sequence[str]) -> list[str]:
-    """`-name` and `-name=value` become `--name…`, `-n=value` becomes `-n value`; everything after `--` stays as it is.
+    """Rewrite `-name` and `-name=value` with two dashes, and `-n=value` as `-n value`.
 
-    `-f=true` stays too: flags.py knows whether it is a flag."""
+    Arguments after `--` are unchanged.
+
+    `-f=true` is also unchanged, because only flags.py knows whether it is a flag.
+    """
     out: list[str] = []
     for position, argument in enumerate(arguments):
         if argument == "--":

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""`holdfast audit …`: the audit devices of a cluster."""
+"""The `holdfast audit` commands, which manage audit devices."""
 
 from __future__ import annotations
 
@@ -14,13 +14,13 @@ from holdfast.cli.options import client_command, format_option
 from holdfast.cli.output import show, table
 
 
-@click.group(cls=Group, short_help="The audit devices.")
+@click.group(cls=Group, short_help="Manage audit devices.")
 def audit() -> None:
     """List, enable and disable audit devices. Usually they are declared in the configuration of the servers."""
 
 
 @audit.command("list", short_help="List the audit devices.")
-@click.option("--detailed", is_flag=True, help="With their options.")
+@click.option("--detailed", is_flag=True, help="Also show their options.")
 @client_command
 @format_option
 def list_devices(client: Client, detailed: bool, form: str) -> None:
@@ -44,8 +44,8 @@ def _row(device: dict[str, Any]) -> tuple[str, ...]:
 @audit.command("enable", short_help="Enable an audit device.")
 @click.argument("kind", metavar="TYPE")
 @click.argument("options", nargs=-1, metavar="[KEY=VALUE]...")
-@click.option("--path", help="Its name; as its type when it is not given.")
-@click.option("--description", default="", help="What it is for.")
+@click.option("--path", help="The name of the device. The default is its type.")
+@click.option("--description", default="", help="A description.")
 @click.option("--local", is_flag=True)
 @client_command
 def enable(
@@ -65,6 +65,6 @@ def enable(
 @click.argument("path")
 @client_command
 def disable(client: Client, path: str) -> None:
-    """Disable the device at PATH. Its log stays, but no hash in it can be computed any more."""
+    """Disable the device at PATH. Its log stays, but its hashes can no longer be reproduced."""
     client.send("DELETE", f"sys/audit/{path.strip('/')}")
     click.echo(f"Success! Disabled audit device (if it was enabled) at: {path.strip('/')}/")

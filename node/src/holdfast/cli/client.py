@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The client side of the command line: one HTTP API call at a time with urllib3, configured by BAO_*/VAULT_* (5.8)."""
+"""The HTTP client of the command line. It makes one API call at a time, configured by BAO_* and VAULT_* variables."""
 
 from __future__ import annotations
 
@@ -25,17 +25,18 @@ _REDIRECTS = (301, 302, 307, 308)
 _PIECE = 256 * 1024
 _ENVELOPE = {"request_id", "lease_id", "lease_duration", "renewable", "data", "warnings", "auth", "wrap_info"}
 _CERTIFICATE = re.compile(rb"-----BEGIN CERTIFICATE-----[A-Za-z0-9+/=\s]+-----END CERTIFICATE-----")
-_UNKNOWN_ISSUER = (18, 19, 20, 21)  # of X509_V_ERR_…
-_PREFLIGHT = "sys/internal/ui/mounts/"  # only finds out the path of the next request
+_UNKNOWN_ISSUER = (18, 19, 20, 21)  # OpenSSL's X509_V_ERR_… codes
+_PREFLIGHT = "sys/internal/ui/mounts/"  # This request only determines the path of the next one.
 _HEADER = re.compile(r"(?!x-vault-)[\w-]+=[ -~]*", re.ASCII | re.IGNORECASE)
 _LOGIN = re.compile(r"auth/.+/login(/[^/]+)?")
-_USER = re.compile(r"[^/]*@")  # name and password in an address
+_USER = re.compile(r"[^/]*@")  # the credentials in a URL
 
 
 class ClientError(click.ClickException):
-    """The call failed; the text is for stderr. `status`: HTTP status (0: no answer); `errors`: the server's texts.
+    """A request failed. The message is for standard error.
 
-    `answer` is what it said besides.
+    `status` is the HTTP status, or 0 without a response. `errors` are the server's messages, and `answer` is its whole
+    response.
     """
 
     exit_code = 2
@@ -50,12 +51,15 @@ class ClientError(click.ClickException):
 
 
 def token_file() -> Path:
-    """Where `login` keeps a token, for every client command of bao, vault and this one. Raises RuntimeError without a home."""
+    """Return the file in which `login` stores the token, shared with bao and vault.
+
+    Raise RuntimeError without a home directory.
+    """
     return Path(variable("TOKEN_PATH") or Path.home() / ".vault-token")
 
 
 def variable(name: str, environ: Mapping[str, str] | None = None) -> str:
-    """BAO_<name>, else VAULT_<name>, else ""."""
+    """Return the environment variable BAO_<name>, else VAULT_<name>, else ""."""
     source = os.environ if environ is None else environ
     return source.get(f"BAO_{name}") or source.get(f"VAULT_{name}") or ""
 
@@ -66,7 +70,7 @@ def _is_set(name: str) -> bool:
 
 @dataclass(frozen=True, slots=True)
 class Settings:
-    """Where and how to connect. `timeout` in seconds, for connecting and for each read."""
+    """Connection settings. `timeout` is in seconds, and applies to connecting and to each read."""
 
     address: str = _DEFAULT_ADDRESS
     token: str = field(default="", repr=False)
@@ -79,7 +83,7 @@ class Settings:
     skip_verify: bool = False
     namespace: str = ""
     wrap_ttl: str = ""
-    wrap_sys: bool = False  # below sys/ too, where most commands need the answer themselves
+    wrap_sys: bool = False  # Also wrap below sys/, where most commands need the response itself.
     headers: tuple[str, ...] = ()  # NAME=VALUE
     stay: bool = False  # follow no redirect
     as_curl: bool = False  # print the request, and send nothing
@@ -87,7 +91,10 @@ class Settings:
 
     @classmethod
     def from_environment(cls, **given: Any) -> Settings:
-        """The environment's settings; arguments that are not empty win. Raises ClientError for a bad value."""
+        """Return the settings from the environment, overridden by the non-empty arguments.
+
+        Raise ClientError for an invalid value.
+        """
         token = variable("TOKEN")
         if not token:
             try:
@@ -97,7 +104,7 @@ class Settings:
         try:
             timeout = durations.parse(variable("CLIENT_TIMEOUT")) or 60.0
         except ValueError:
-            raise ClientError("BAO_CLIENT_TIMEOUT is no time such as 30 (seconds), 90s or 2m") from None
+            raise ClientError("BAO_CLIENT_TIMEOUT is not a duration such as 30 (seconds), 90s or 2m") from None
         values: dict[str, Any] = {
             "address": variable("ADDR"),
             "token": token,
@@ -123,11 +130,14 @@ class Settings:
 
 
 class Client:
-    """Calls the API at `settings.address`; follows one redirect, never from https to http (reference/api.md: Standbys)."""
+    """A client for the API at `settings.address`.
+
+    It follows one redirect, but never from https to http (reference/api.md: Standbys).
+    """
 
     def __init__(self, settings: Settings) -> None:
         scheme, separator, rest = settings.address.partition("://")
-        settings = replace(settings, address=scheme.lower() + separator + rest)  # what is done depends on it
+        settings = replace(settings, address=scheme.lower() + separator + rest)  # Later checks compare the scheme.
         parts = urlsplit(settings.address)
         if parts.scheme not in ("http", "https") or not parts.hostname:
             shown = _USER.sub("", settings.address)
@@ -151,36 +161,42 @@ class Client:
         self._pools: dict[str, urllib3.PoolManager] = {}  # by proxy
 
     def but(self, **settings: Any) -> Client:
-        """A client with some other settings. Raises ClientError."""
+        """Return a client with some settings changed. Raise ClientError if they are invalid."""
         return Client(replace(self.settings, **settings))
 
     def get(self, path: str) -> Any:
-        """The decoded answer, None for an empty one. Raises ClientError."""
+        """Send a GET request, and return the decoded response or None if it is empty. Raise ClientError on failure."""
         return self._call("GET", path)
 
     def put(self, path: str, body: Mapping[str, Any] | None = None) -> Any:
-        """The same with a JSON body."""
+        """Send a PUT request with a JSON body, and return the response like `get`."""
         return self._call("PUT", path, numbers.encode(body or {}))
 
     def read(self, path: str, parameters: Mapping[str, Any] | None = None) -> Any:
-        """The answer for a path that a user has given, or None when nothing is there. Raises ClientError."""
+        """Read a path that the user gave. Return None if it does not exist, and raise ClientError on failure."""
         try:
             return _with_data(self._call("GET", path.strip("/"), parameters=parameters))
         except ClientError as error:
             if error.status != 404 or error.errors:
                 raise
-            # A deleted version is a 404 that tells when it was deleted.
+            # A deleted version gives a 404 that includes the deletion time.
             return error.answer if error.answer.get("data") or error.answer.get("warnings") else None
 
     def send(
         self, method: str, path: str, body: Mapping[str, Any] | None = None, parameters: Mapping[str, Any] | None = None
     ) -> Any:
-        """The answer to a change at a path that a user has given, {} when there is none. Raises ClientError."""
+        """Send a write to a path that the user gave.
+
+        Return the response, or {} if it is empty. Raise ClientError on failure.
+        """
         data = None if body is None else numbers.encode(body)
         return _with_data(self._call(method, path.strip("/"), data, parameters)) or {}
 
     def download(self, path: str) -> tuple[Iterator[bytes], int | None]:
-        """(pieces, length or None) of a streamed answer. Raises ClientError, also while it is read."""
+        """Return the chunks of a streamed response, and its length if known.
+
+        Raise ClientError, also while the chunks are read.
+        """
         response = self._request("GET", path, None, stream=True)
         if response.status != 200:
             raise self._failure("GET", path, response.status, response.read(1 << 20))
@@ -188,9 +204,9 @@ class Client:
         return self._pieces(response), int(length) if length else None
 
     def upload(self, path: str, file: BinaryIO) -> Any:
-        """POST the content of a file, and return the response. Raises ClientError."""
+        """POST the content of a file, and return the response. Raise ClientError on failure."""
         size = file.seek(0, os.SEEK_END)
-        # The answer comes when the restore is visible: nobody can say beforehand how long that takes.
+        # The response comes only when the restore has finished, so there is no read timeout.
         response = self._request("POST", path, file, headers={"Content-Length": str(size)}, patience=None)
         if response.status not in (200, 204):
             raise self._failure("POST", path, response.status, response.data)
@@ -258,7 +274,7 @@ class Client:
         raise ClientError(f"{_origin(self.settings.address)} redirects more than once")
 
     def _show(self, method: str, url: str, headers: Mapping[str, str], body: Any) -> NoReturn:
-        """Print the request, and end the command. Raises ClientError for a file."""
+        """Print the request as a curl command and exit. Raise ClientError if the body is a file."""
         if not isinstance(body, bytes | None):
             raise ClientError("a file is not sent by -output-curl-string: use curl --data-binary @FILE")
         mine = self.settings
@@ -274,13 +290,13 @@ class Client:
         raise click.exceptions.Exit(0)
 
     def _pool(self, proxy: str) -> urllib3.PoolManager:
-        """Connections, by way of a proxy or ("") without one. Raises ClientError."""
+        """Return the connection pool for a proxy, or the direct one for "". Raise ClientError if the proxy is invalid."""
         if proxy not in self._pools:
             self._pools[proxy] = _through(proxy, self._options) if proxy else urllib3.PoolManager(**self._options)
         return self._pools[proxy]
 
     def _failure(self, method: str, path: str, status: int, data: bytes) -> ClientError:
-        """What a refusal says, and what helps."""
+        """Return the error for a failed request, with a hint where the cause is known."""
         if b"HTTP request to an HTTPS server" in data:
             origin = _origin(self.settings.address).partition("://")[2]
             return ClientError(f"this server speaks HTTPS: set BAO_ADDR=https://{origin}", status)
@@ -298,7 +314,7 @@ class Client:
             reason += "; no token was given: set BAO_TOKEN, or run holdfast login"
         elif (
             status == 403 and errors and set(errors) <= {"permission denied", "invalid token"}
-        ):  # a policy says it otherwise
+        ):  # A policy denial has a different message.
             reason += f"; this server does not know the token {_where_token_is()}"
         elif "no handler for route" in reason and not path.startswith(("auth/", "sys/")):
             reason = f"{reason.rstrip('.')}; to mount an engine there: holdfast secrets enable -path={path.partition('/')[0]} kv-v2"
@@ -326,20 +342,20 @@ class Client:
 
 
 def _where_token_is() -> str:
-    """What to do about a token that has ended or is of another cluster."""
+    """Return where the current token comes from and how to replace it, for a token that the server does not know."""
     name = next((f"{product}_TOKEN" for product in ("BAO", "VAULT") if os.environ.get(f"{product}_TOKEN")), "")
     return f"in {name}: unset {name}, or set another" if name else f"in {token_file()}: run holdfast login"
 
 
 def _with_data(answer: Any) -> Any:
-    """An answer as every other one: some of sys/ have no envelope, and are data as a whole."""
+    """Put the response into an envelope if it has none, as some sys/ responses do not."""
     return {"data": answer} if isinstance(answer, dict) and answer and not answer.keys() & _ENVELOPE else answer
 
 
 def _trusting(settings: Settings) -> ssl.SSLContext:
-    """A context with the CA certificates that were given, in the first way in which there are some, or those of the system.
+    """Return a TLS context that trusts the first configured source of CA certificates, or else the system's.
 
-    Raises OSError and ValueError.
+    Raise OSError or ValueError if they cannot be read.
     """
     if settings.ca_cert or not (settings.ca_bytes or settings.ca_path):
         return ssl.create_default_context(cafile=settings.ca_cert or None)
@@ -354,12 +370,12 @@ def _trusting(settings: Settings) -> ssl.SSLContext:
 def _tls(settings: Settings) -> dict[str, Any]:
     try:
         context = _trusting(settings)
-    except (OSError, ValueError):  # of ssl too
+    except (OSError, ValueError):  # This includes ssl.SSLError.
         where = settings.ca_cert or ("in BAO_CACERT_BYTES" if settings.ca_bytes else settings.ca_path)
         raise ClientError(f"cannot read the CA certificates {where}") from None
     context.verify_flags = (
         ssl.VERIFY_X509_TRUSTED_FIRST | ssl.VERIFY_X509_PARTIAL_CHAIN
-    )  # any given one is an anchor, as in Go
+    )  # As in Go, any given certificate is a trust anchor.
     if settings.skip_verify:
         context.check_hostname = False
         context.verify_mode = ssl.CERT_NONE
@@ -385,18 +401,18 @@ def _through(proxy: str, options: Mapping[str, Any]) -> urllib3.PoolManager:
         return urllib3.ProxyManager(proxy, proxy_headers=headers, **options)
     except (urllib3.exceptions.HTTPError, ValueError):
         raise ClientError(
-            f"{_USER.sub('', proxy)} is no proxy that can be used: give a URL such as http://proxy:3128"
+            f"{_USER.sub('', proxy)} is not a usable proxy: give a URL such as http://proxy:3128"
         ) from None
 
 
 def _origin(url: str) -> str:
-    """Scheme, host and port: an address may have a password before them."""
+    """Return the scheme, host and port of a URL, without any credentials."""
     parts = urlsplit(url)
     return f"{parts.scheme}://{parts.netloc.rpartition('@')[2]}"
 
 
 def _reason(error: BaseException) -> str:
-    """The innermost cause, in the system's words."""
+    """Describe the innermost cause of a connection error."""
     while True:
         inner = getattr(error, "reason", None) or error.__cause__ or error.__context__
         if not isinstance(inner, BaseException) or inner is error:

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A request as a command for curl, in which no token stands. Pure."""
+"""Formatting of a request as a curl command that does not contain the token."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from collections.abc import Mapping
 
 
 def command(method: str, url: str, headers: Mapping[str, str], body: bytes | None, options: Mapping[str, str]) -> str:
-    """`options`: those of curl, with their values; what is empty is left out."""
+    """Return the curl command. `options` maps curl options to their values, and empty ones are left out."""
     words = ["curl"] if method == "GET" else ["curl", "-X", method]
     for name, value in options.items():
         words += [name, shlex.quote(value)] if value else []

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""`holdfast read|write|patch|delete|list`: any path of the API; and `unwrap`, for their answers that were wrapped."""
+"""The commands `read`, `write`, `patch`, `delete` and `list` for any API path, and `unwrap` for wrapped responses."""
 
 from __future__ import annotations
 
@@ -14,11 +14,11 @@ from holdfast.cli.options import client_command, format_option
 from holdfast.cli.responses import NotFound, Printer, answer_options
 
 _PAIRS = click.argument("data", nargs=-1, metavar="[KEY=VALUE]...")
-_WRAP, _WRAP_TTL = "sys/wrapping/wrap", "5m"  # it cannot answer without a time
+_WRAP, _WRAP_TTL = "sys/wrapping/wrap", "5m"  # This path needs a wrap TTL.
 
 
 def _at(client: Client, path: str) -> Client:
-    """The client for a path that the user has given: whatever it answers can be wrapped."""
+    """Return a client for a path that the user gave, on which any response may be wrapped."""
     return client.but(
         wrap_sys=True, wrap_ttl=client.settings.wrap_ttl or (_WRAP_TTL if path.strip("/") == _WRAP else "")
     )
@@ -30,7 +30,7 @@ def _at(client: Client, path: str) -> Client:
 @client_command
 @answer_options
 def read(client: Client, printer: Printer, path: str, data: tuple[str, ...]) -> None:
-    """Read what is at PATH. Data are parameters of the request."""
+    """Read the data at PATH. KEY=VALUE pairs are sent as request parameters."""
     answer = _at(client, path).read(path, pairs.parse(data))
     if answer is None:
         raise NotFound(f"No value found at {path.strip('/')}")
@@ -40,7 +40,7 @@ def read(client: Client, printer: Printer, path: str, data: tuple[str, ...]) -> 
 def _update(method: str) -> Any:
     def run(client: Client, printer: Printer, path: str, data: tuple[str, ...], force: bool) -> None:
         if not data and not force:
-            raise click.ClickException("there are no data: give KEY=VALUE, or -force to write without any")
+            raise click.ClickException("no data was given: give KEY=VALUE, or -force to write without any")
         answer = _at(client, path).send(method, path, pairs.parse(data))
         printer.answer(answer, f"Success! Data written to: {path.strip('/')}")
 
@@ -60,7 +60,7 @@ KEY=@FILE takes the content of a file, KEY=- that of standard input, and @FILE o
 command line can be seen by every user of this machine."""
 
 write = _update_command("write", "PUT", "Write data. PATH is any path of the API." + _FORMS)
-patch = _update_command("patch", "PATCH", "Change some fields of data. PATH is any path that can do it." + _FORMS)
+patch = _update_command("patch", "PATCH", "Change some fields of data. PATH is any path that supports PATCH." + _FORMS)
 
 
 @click.command(cls=Command, short_help="Delete data.")
@@ -69,25 +69,25 @@ patch = _update_command("patch", "PATCH", "Change some fields of data. PATH is a
 @client_command
 @answer_options
 def delete(client: Client, printer: Printer, path: str, data: tuple[str, ...]) -> None:
-    """Delete what is at PATH. Data are parameters of the request."""
+    """Delete the data at PATH. KEY=VALUE pairs are sent as request parameters."""
     answer = _at(client, path).send("DELETE", path, parameters=pairs.parse(data))
     printer.answer(answer, f"Success! Data deleted (if it existed) at: {path.strip('/')}")
 
 
-@click.command("path-help", cls=Command, short_help="Say what a path of the API does.")
+@click.command("path-help", cls=Command, short_help="Show help for an API path.")
 @click.argument("path")
 @any_format
 @client_command
 def path_help(client: Client, path: str) -> None:
-    """Say what PATH does, and which parameters it takes."""
+    """Show what PATH does and which parameters it takes."""
     answer = client.but(wrap_ttl="").read(path, {"help": "1"})
     click.echo((answer or {"data": {"help": ""}})["data"]["help"].rstrip())
 
 
 @click.command("list", cls=Command, short_help="List keys.")
 @click.argument("path")
-@click.option("--after", default="", metavar="KEY", help="Only what comes after this key.")
-@click.option("--limit", type=click.IntRange(min=1), help="At most so many keys.")
+@click.option("--after", default="", metavar="KEY", help="List only the keys after this one.")
+@click.option("--limit", type=click.IntRange(min=1), help="The maximum number of keys.")
 @client_command
 @format_option
 def list_keys(client: Client, path: str, after: str, limit: int | None, form: str) -> None:
@@ -96,26 +96,26 @@ def list_keys(client: Client, path: str, after: str, limit: int | None, form: st
     Printer(form).keys(answer, path.strip("/"))
 
 
-@click.command(cls=Command, short_help="Get an answer that was wrapped.")
+@click.command(cls=Command, short_help="Unwrap a wrapped response.")
 @click.argument("token", required=False)
 @client_command
 @answer_options
 def unwrap(client: Client, printer: Printer, token: str | None) -> None:
-    """Print the answer that a wrapping TOKEN stands for. This works once.
+    """Print the response that a wrapping TOKEN holds. This works only once.
 
-    Without TOKEN the one in use is meant; `-` reads it from standard input.
+    Without TOKEN, the current token is used. `-` reads it from standard input.
     """
     own = client.settings.token
     token = own if token is None else stdio.read_line() if token == "-" else token.strip()  # noqa: S105
     if not token:
-        raise click.UsageError("say which wrapping token")
+        raise click.UsageError("a wrapping TOKEN is needed")
     body = {"token": token} if own not in ("", token) else {}
     try:
         answer = client.but(token=own or token).send("PUT", "sys/wrapping/unwrap", body)
     except ClientError as error:
         if error.status != 404 or error.errors or not error.answer.get("data"):
             raise
-        answer = error.answer  # of a deleted version
+        answer = error.answer  # the response for a deleted version
     if not printer.field and isinstance((answer.get("data") or {}).get("keys"), list) and answer["data"]["keys"]:
         printer.keys(answer, "")
     else:

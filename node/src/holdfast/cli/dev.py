@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The development server: initialised, unsealed and with kv version 2 at secret/; new at every start."""
+"""The development server, which starts empty, initialized and unsealed, with KV version 2 at secret/."""
 
 from __future__ import annotations
 
@@ -18,7 +18,9 @@ from holdfast.core.core import HoldfastCore
 
 
 def certificate(folder: Path, host: str) -> tuple[str, str]:
-    """The files of a certificate for this machine and `host`, which clients trust as its own CA, and of its key."""
+    """Create a self-signed certificate for this machine and `host`, and return the paths of the certificate and its
+    key.
+    """
     key = ec.generate_private_key(ec.SECP256R1())
     subject = x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, "holdfast -dev-tls")])
     names: list[x509.GeneralName] = []
@@ -47,14 +49,14 @@ def certificate(folder: Path, host: str) -> tuple[str, str]:
 
 
 async def start_dev(core: HoldfastCore, root_token: str = "") -> dict[str, Any]:
-    """Initialise with one share and unseal; the answer of sys/init."""
+    """Initialize the server with one unseal key and unseal it. Return the response of sys/init."""
     answer = await core.initialize({"secret_shares": 1, "secret_threshold": 1}, root_token=root_token, dev=True)
     await core.unseal({"key": answer["keys"][0]})
     return answer
 
 
 async def open_dev_server(core: HoldfastCore, api_addr: str, root_token: str, ca_cert: str = "") -> str:
-    """Initialise and unseal `core`; returns the text for the terminal, with the root token and the one unseal key."""
+    """Initialize and unseal `core`. Return the text for the terminal, which includes the root token and the unseal key."""
     trust = f"    $ export BAO_CACERT='{ca_cert}'\n" if ca_cert else ""
     keys = await start_dev(core, root_token)
     return (

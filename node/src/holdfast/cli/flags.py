@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Commands whose flags may be written as Go reads them."""
+"""Commands that accept boolean flags in Go's syntax."""
 
 from __future__ import annotations
 
@@ -8,16 +8,19 @@ from collections.abc import Iterator, Sequence
 import click
 
 any_format = click.option(
-    "--format", expose_value=False, metavar="NAME", help="Taken as bao takes it: there is only one form."
+    "--format",
+    expose_value=False,
+    metavar="NAME",
+    help="Accepted for compatibility with bao. This command has only one format.",
 )
 _TRUE, _FALSE = ("1", "t", "true"), ("0", "f", "false")
 
 
 class Command(click.Command):
-    """Takes `-flag=true` and `-flag=false` too."""
+    """A command that also accepts `-flag=true` and `-flag=false`."""
 
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
-        """As click does. Raises UsageError."""
+        """Parse the arguments after rewriting flags with values. Raise UsageError for an invalid value."""
         flags = {
             name: (parameter.secondary_opts or [""])[0]
             for parameter in self.params
@@ -28,13 +31,13 @@ class Command(click.Command):
 
 
 class Group(click.Group):
-    """A group of such commands."""
+    """A group whose commands accept that flag syntax."""
 
     command_class = Command
 
 
 def _without_values(flags: dict[str, str], arguments: Sequence[str]) -> Iterator[str]:
-    """`--flag` for `--flag=true`; for false the option that says no, where there is one."""
+    """Replace `--flag=true` with `--flag`, and `--flag=false` with the flag's negative form if it has one."""
     for position, argument in enumerate(arguments):
         if argument == "--":
             yield from arguments[position:]

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Keeps the keys in a server's memory from other programs and from the disk (docs/security.md)."""
+"""Protection of the keys in a server's memory against other processes and against swapping (docs/security.md)."""
 
 from __future__ import annotations
 
@@ -14,10 +14,12 @@ _PR_SET_DUMPABLE = 4
 
 
 def protect(disable_mlock: bool | None, logger: logging.Logger) -> str:
-    """No core files, no debugger but root's, and keys that are never swapped out. Returns what became of the last.
+    """Disable core dumps and debugging by users other than root, and lock keys in memory.
 
-    Raises NodeError.
-    `disable_mlock` True: the last is not tried; None: the start goes on without it.
+    Return a log line about the locking.
+
+    With `disable_mlock` True, keys are not locked. If locking fails, None continues without it and False raises
+    NodeError.
     """
     resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
     if ctypes.CDLL(None).prctl(_PR_SET_DUMPABLE, 0, 0, 0, 0):

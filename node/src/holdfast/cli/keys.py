@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""`holdfast operator rotate`, `rotate-keys`, `rekey`, `key-status`: other keys for a cluster that goes on working."""
+"""The `holdfast operator` commands for key rotation: `rotate`, `rotate-keys`, `rekey` and `key-status`."""
 
 from __future__ import annotations
 
@@ -26,15 +26,15 @@ _OLDER = {"barrier": "sys/rekey", "recovery": "sys/rekey-recovery-key", "hsm": "
 @client_command
 @format_option
 def key_status(client: Client, form: str) -> None:
-    """Print the term of the key that encrypts what is stored, since when it is in use, and how often."""
+    """Print the term of the current encryption key, its install time, and how often it has been used."""
     _show_status(client, form)
 
 
-@click.command("rotate", cls=Command, short_help="Encrypt with a new key from now on.")
+@click.command("rotate", cls=Command, short_help="Rotate the encryption key.")
 @client_command
 @format_option
 def rotate(client: Client, form: str) -> None:
-    """Encrypt what is stored from now on with a new key; what is there keeps its own. No server stops for it."""
+    """Rotate the encryption key, without downtime. New data uses the new key, and existing data keeps its old one."""
     client.send("POST", "sys/rotate/keyring")
     if not form:
         click.echo("Success! Rotated key\n")
@@ -53,7 +53,7 @@ def _show_status(client: Client, form: str) -> None:
 
 
 class _KeyType:
-    """The shares that a command is about. The older paths need no token, and answer without an envelope."""
+    """The unseal keys or recovery keys that a command works on. The older API paths need no token and have no envelope."""
 
     def __init__(self, client: Client, target: str, form: str, *, older: bool) -> None:
         self._client, self._form = client, form
@@ -62,7 +62,7 @@ class _KeyType:
         self.holders = "Unseal" if target == "barrier" else "Recovery"
 
     def ask(self, method: str, part: str, body: dict[str, Any] | None = None) -> dict[str, Any]:
-        """The data of an answer."""
+        """Send a request for these keys, print its warnings, and return its data."""
         answer = self._client.send(method, f"{self._path}/{part}" if part else self._kept, body)
         for warning in answer.get("warnings") or ():
             click.echo(f"WARNING! {warning}", err=True)
@@ -74,7 +74,7 @@ class _KeyType:
         return bool(self._client.get("sys/seal-status")["sealed"])
 
     def give(self, body: dict[str, Any], *, sealed: bool) -> dict[str, Any]:
-        """Give one of the present keys. If the response is lost, the error says how to get it."""
+        """Submit one of the current keys. If the response is lost, the error says how to get it again."""
         if sealed:
             return dict(self._client.send("PUT", "sys/rotate/last-response", body)["data"])
         try:
@@ -90,7 +90,7 @@ class _KeyType:
             ) from None
 
     def show(self, answer: dict[str, Any]) -> None:
-        """How far it is, or the new shares."""
+        """Print the progress of the rotation, or the new keys."""
         if answer.get("keys") is not None:
             self._show_keys(answer)
         elif self._form:
@@ -119,7 +119,7 @@ class _KeyType:
             lines += [
                 f"Verification nonce: {answer['verification_nonce']}",
                 "",
-                "The old keys are valid until enough of these have been shown, with -verify and this nonce.",
+                "The old keys are valid until enough of these have been submitted with -verify and this nonce.",
             ]
         else:
             lines += [
@@ -147,30 +147,30 @@ def _progress(answer: dict[str, Any]) -> list[tuple[str, Any]]:
 
 _OPTIONS = (
     click.argument("key", required=False, default=""),
-    click.option("--init", is_flag=True, help="Begin. Prints the nonce that each key needs."),
-    click.option("--status", "only_status", is_flag=True, help="Only say how far it is."),
-    click.option("--cancel", is_flag=True, help="Forget the keys that were given."),
+    click.option("--init", is_flag=True, help="Start the rotation, and print the nonce to submit with each key."),
+    click.option("--status", "only_status", is_flag=True, help="Only show the progress."),
+    click.option("--cancel", is_flag=True, help="Cancel the attempt, and discard the submitted keys."),
     click.option("--key-shares", "-n", type=click.IntRange(1, 255), default=5, show_default=True),
     click.option("--key-threshold", "-t", type=click.IntRange(1, 255), default=3, show_default=True),
-    click.option("--nonce", default="", help="Of the attempt that the key is for."),
+    click.option("--nonce", default="", help="The nonce of the attempt."),
     click.option(
         "--target",
         type=click.Choice(tuple(_TARGETS)),
         default="barrier",
-        help="Which keys: recovery keys are those of auto-unseal.",
+        help="The keys to replace: barrier for unseal keys, or recovery with auto-unseal.",
     ),
     click.option(
-        "--verify", is_flag=True, help="With -init: new keys are valid when they have been shown. Else: show one."
+        "--verify", is_flag=True, help="With -init, require the new keys to be verified. Otherwise, submit a new key."
     ),
     click.option(
         "--pgp-keys",
         default="",
         metavar="FILE,…",
-        help="A public key for each new key, which only its owner can read then.",
+        help="A public PGP key to encrypt each new key with.",
     ),
-    click.option("--backup", is_flag=True, help="Keep the encrypted keys in the cluster."),
-    click.option("--backup-retrieve", is_flag=True, help="Print them."),
-    click.option("--backup-delete", is_flag=True, help="Delete them."),
+    click.option("--backup", is_flag=True, help="Store a backup of the encrypted keys in the cluster."),
+    click.option("--backup-retrieve", is_flag=True, help="Print the backup of the encrypted keys."),
+    click.option("--backup-delete", is_flag=True, help="Delete the backup, and the stored response of the last rekey."),
 )
 
 
@@ -180,24 +180,26 @@ def _options(command: Callable[..., Any]) -> Callable[..., Any]:
     return command
 
 
-@click.command("rotate-keys", cls=Command, short_help="Make other unseal keys or recovery keys.")
+@click.command("rotate-keys", cls=Command, short_help="Replace the unseal keys or recovery keys.")
 @_options
 @client_command
 @format_option
 def rotate_keys(client: Client, **arguments: Any) -> None:
-    """Make other unseal keys and a new root key: -init, then one of the present KEYs after the other with the -nonce.
+    """Replace the unseal keys and the root key, without downtime.
 
-    Without KEY it is prompted for without echo; `-` reads it from standard input. No server stops for it.
+    Start with -init, then submit each current KEY with -nonce.
+
+    Without KEY, it is prompted for without echo. `-` reads it from standard input.
     """
     _run(client, older=False, **arguments)
 
 
-@click.command("rekey", cls=Command, short_help="The same without a token, where the server allows it.")
+@click.command("rekey", cls=Command, short_help="Replace the keys without a token, if the server allows it.")
 @_options
 @client_command
 @format_option
 def rekey(client: Client, **arguments: Any) -> None:
-    """As rotate-keys, for who has keys and no token: the listener needs `disable_unauthed_rekey_endpoints = false`."""
+    """Like rotate-keys, but without a token. The listener needs `disable_unauthed_rekey_endpoints = false`."""
     _run(client, older=True, **arguments)
 
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""`holdfast kv …`: secrets of the kv engine, version 1 or 2, without the path's `data/` and `metadata/`."""
+"""The `holdfast kv` commands for KV versions 1 and 2, whose paths leave out `data/` and `metadata/`."""
 
 from __future__ import annotations
 
@@ -18,24 +18,24 @@ from holdfast.cli.responses import NotFound, Printer, answer_options, warn, wrap
 
 @dataclass(frozen=True, slots=True)
 class KvPath:
-    """A key of an engine: `mount` ends in a slash."""
+    """A key in a KV mount. `mount` ends in a slash."""
 
     mount: str
     key: str
     version: int
 
     def path(self, kind: str) -> str:
-        """Of the API. `kind` (data, metadata, delete, …) is for version 2."""
+        """Return the API path. `kind`, such as data or metadata, is used only for version 2."""
         return f"{self.mount}{f'{kind}/' if self.version == 2 else ''}{self.key}".rstrip("/")
 
     def versioned(self, what: str) -> None:
-        """Raises ClickException for version 1."""
+        """Raise ClickException unless the mount has version 2."""
         if self.version != 2:
             raise click.ClickException(f"{what} needs version 2 of the kv engine, and {self.mount} has version 1")
 
 
 def find(client: Client, path: str, mount: str) -> KvPath:
-    """The engine that a path (`secret/app`), or the name of a key below `mount`, belongs to. Raises ClientError."""
+    """Find the mount of a path such as `secret/app`, or of a key below `mount`. Raise ClientError on failure."""
     path, mount = path.strip("/"), mount.strip("/")
     if not path and not mount:
         raise click.UsageError("a PATH is needed, such as secret/app")
@@ -50,7 +50,7 @@ def find(client: Client, path: str, mount: str) -> KvPath:
                 error.status,
                 error.errors,
             ) from None
-        if error.status != 404:  # a server older than this question has version 1
+        if error.status != 404:  # A server that lacks this endpoint has only version 1.
             raise
         return KvPath(f"{mount}/" if mount else "", path, 1)
     version = 2 if (found.get("options") or {}).get("version") == "2" else 1
@@ -60,11 +60,11 @@ def find(client: Client, path: str, mount: str) -> KvPath:
 
 @click.group(cls=Group, short_help="Read and write secrets of the kv engine.")
 def kv() -> None:
-    """Secrets of the kv engine. PATH is the engine's and the key's, as in secret/app; with -mount=secret only the key's."""
+    """Read and write KV secrets. PATH includes the mount, as in secret/app. With -mount=secret, it is only the key."""
 
 
 def _command(name: str, help_text: str, *parameters: Callable[..., Any]) -> Callable[..., Any]:
-    """A command that gets the place of its PATH."""
+    """Return a decorator that registers a kv command and passes it the resolved PATH."""
 
     def add(function: Callable[..., None]) -> Callable[..., None]:
         def run(client: Client, path: str | None, mount: str, **given: Any) -> None:
@@ -72,7 +72,7 @@ def _command(name: str, help_text: str, *parameters: Callable[..., Any]) -> Call
 
         command = answer_options(client_command(run))
         mount = click.option(
-            "--mount", default="", metavar="PATH", help="Where the engine is; PATH is then a key in it."
+            "--mount", default="", metavar="PATH", help="The mount path. PATH is then a key in that mount."
         )
         for parameter in reversed((click.argument("path", required=name != "list"), *parameters, mount)):
             command = parameter(command)
@@ -86,14 +86,14 @@ def _command(name: str, help_text: str, *parameters: Callable[..., Any]) -> Call
 
 _DATA = click.argument("data", nargs=-1, metavar="KEY=VALUE...")
 _CAS = click.option(
-    "--cas", type=click.IntRange(min=0), help="Only when this is the current version; 0: when there is none."
+    "--cas", type=click.IntRange(min=0), help="Write only if this is the current version, or with 0 if the key is new."
 )
-_VERSIONS = click.option("--versions", multiple=True, metavar="N,…", help="The versions that are meant.")
+_VERSIONS = click.option("--versions", multiple=True, metavar="N,…", help="The version numbers.")
 
 
-@kv.group("metadata", cls=Group, short_help="What is known of a key and its versions.")
+@kv.group("metadata", cls=Group, short_help="Manage the metadata of a key.")
 def metadata() -> None:
-    """Settings of a key, and its versions."""
+    """Manage the metadata and versions of a key."""
 
 
 @_command("get", "Print a secret.", click.option("--version", type=click.IntRange(min=0), help="An earlier version."))
@@ -122,10 +122,10 @@ def _get(client: Client, printer: Printer, place: KvPath, version: int | None) -
             _section(printer, "Data", values)
 
 
-@_command("put", "Write a secret, whole. KEY=@FILE, KEY=-, @FILE and - read files and standard input.", _DATA, _CAS)
+@_command("put", "Write a whole secret. KEY=@FILE, KEY=-, @FILE and - read files and standard input.", _DATA, _CAS)
 def _put(client: Client, printer: Printer, place: KvPath, data: tuple[str, ...], cas: int | None) -> None:
     if not data:
-        raise click.ClickException("there are no data: give KEY=VALUE")
+        raise click.ClickException("no data was given: give KEY=VALUE")
     _write(client, printer, place, pairs.parse(data), cas)
 
 
@@ -134,11 +134,11 @@ def _put(client: Client, printer: Printer, place: KvPath, data: tuple[str, ...],
     "Change some values of a secret.",
     _DATA,
     _CAS,
-    click.option("--remove-data", multiple=True, metavar="KEY", help="Take this one out."),
+    click.option("--remove-data", multiple=True, metavar="KEY", help="Remove this field."),
     click.option(
         "--method",
         type=click.Choice(("patch", "rw")),
-        help="patch, or read and write again; without it that is done where a policy lacks the capability patch.",
+        help="Use PATCH, or read and write (rw). By default, rw is used if PATCH is denied.",
     ),
 )
 def _patch(
@@ -152,7 +152,7 @@ def _patch(
 ) -> None:
     place.versioned("patch")
     if not data and not remove_data:
-        raise click.ClickException("there are no data: give KEY=VALUE")
+        raise click.ClickException("no data was given: give KEY=VALUE")
     changes = pairs.parse(data) | dict.fromkeys(remove_data)
     if method != "rw":
         try:
@@ -191,14 +191,14 @@ def _on_versions(name: str, help_text: str) -> None:
         printer.answer(client.put(path, {"versions": _numbers(versions)}) or {}, f"Success! Data written to: {path}")
 
 
-_on_versions("undelete", "Bring deleted versions back.")
-_on_versions("destroy", "Remove versions for good.")
+_on_versions("undelete", "Restore deleted versions.")
+_on_versions("destroy", "Permanently delete versions.")
 
 
 @_command(
     "rollback",
     "Write an earlier version again, as the newest.",
-    click.option("--version", type=click.IntRange(min=1), required=True, help="The one that comes back."),
+    click.option("--version", type=click.IntRange(min=1), required=True, help="The version to restore."),
 )
 def _rollback(client: Client, printer: Printer, place: KvPath, version: int) -> None:
     place.versioned("rollback")
@@ -216,12 +216,12 @@ def _list_keys(client: Client, printer: Printer, place: KvPath) -> None:
     printer.keys(client.read(path, {"list": "true"}), path)
 
 
-@kv.command("enable-versioning", short_help="Let an engine of version 1 keep versions.")
+@kv.command("enable-versioning", short_help="Upgrade a KV engine to version 2.")
 @click.argument("mount")
 @any_format
 @client_command
 def enable_versioning(client: Client, mount: str) -> None:
-    """Make version 2 of the engine at MOUNT."""
+    """Upgrade the KV engine at MOUNT to version 2."""
     mount = f"{mount.strip('/')}/"
     client.put(f"sys/mounts/{mount}tune", {"options": {"version": "2"}})
     click.echo(f"Success! Tuned the secrets engine at: {mount}")
@@ -247,14 +247,16 @@ def _get_metadata(client: Client, printer: Printer, place: KvPath) -> None:
 
 
 _SETTINGS = (
-    click.option("--max-versions", type=click.IntRange(min=0), help="How many are kept; 0: as the engine says."),
+    click.option(
+        "--max-versions", type=click.IntRange(min=0), help="How many versions to keep. 0 uses the engine's setting."
+    ),
     click.option("--cas-required/--no-cas-required", default=None, help="Whether each write has to name the version."),
     click.option("--delete-version-after", metavar="TIME", help="When a version is deleted, such as 720h."),
-    click.option("--custom-metadata", multiple=True, metavar="KEY=VALUE", help="A note; may be given several times."),
+    click.option("--custom-metadata", multiple=True, metavar="KEY=VALUE", help="A metadata entry; repeatable."),
 )
 
 
-@_command("metadata put", "Change the settings of a key; it is made when it is not there.", *_SETTINGS)
+@_command("metadata put", "Change the settings of a key; it is created if it does not exist.", *_SETTINGS)
 def _put_metadata(client: Client, printer: Printer, place: KvPath, **settings: Any) -> None:
     _settings(client, printer, place, "PUT", settings)
 
@@ -263,7 +265,7 @@ def _put_metadata(client: Client, printer: Printer, place: KvPath, **settings: A
     "metadata patch",
     "Change some settings of a key.",
     *_SETTINGS,
-    click.option("--remove-custom-metadata", multiple=True, metavar="KEY", help="Take this note out."),
+    click.option("--remove-custom-metadata", multiple=True, metavar="KEY", help="Remove this metadata entry."),
 )
 def _patch_metadata(
     client: Client, printer: Printer, place: KvPath, remove_custom_metadata: tuple[str, ...], **settings: Any
@@ -271,7 +273,7 @@ def _patch_metadata(
     _settings(client, printer, place, "PATCH", settings, remove_custom_metadata)
 
 
-@_command("metadata delete", "Remove a key with all its versions for good.")
+@_command("metadata delete", "Permanently delete a key with all its versions.")
 def _delete_metadata(client: Client, printer: Printer, place: KvPath) -> None:
     place.versioned("metadata")
     path = place.path("metadata")
@@ -319,7 +321,7 @@ def _heading(title: str, path: str) -> None:
 
 
 def _section(printer: Printer, title: str, values: Mapping[str, Any]) -> None:
-    """A title as wide as bao draws it, and a table."""
+    """Print a title as wide as bao prints it, followed by a table."""
     click.echo(_line(title, max(map(len, values), default=0) + len("    Value")))
     printer.mapping(values)
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The server of this host, for commands that are not told which one to ask."""
+"""Discovery of the server on this host, for commands that are given no address."""
 
 from __future__ import annotations
 
@@ -10,13 +10,14 @@ from holdfast.hcl.block import labelled
 from holdfast.hcl.errors import ConfigError
 from holdfast.hcl.parser import parse_hcl
 
-FOLDER = Path(
-    "/etc/holdfast"
-)  # where the collection puts configurations, each in a directory with the name of its instance
+FOLDER = Path("/etc/holdfast")  # The collection puts each instance's configuration in a directory here.
 
 
 def settings() -> dict[str, str]:
-    """`address` and `ca_bytes` of the only server, or of the instance `default`; nothing where there is none that may be read."""
+    """Return the `address` and `ca_bytes` of the only local server, or of the instance `default`.
+
+    Return {} if none is readable.
+    """
     found = list(FOLDER.glob("*/holdfast.hcl"))
     path = found[0] if len(found) == 1 else FOLDER / "default" / "holdfast.hcl"
     try:
@@ -27,7 +28,7 @@ def settings() -> dict[str, str]:
     address = configuration.get("api_addr")
     if not isinstance(address, str) or "://" not in address:
         return {}
-    # The server's own certificate is an anchor too, and the only one where its CA is not beside the configuration.
+    # The server's own certificate is trusted too, in case its CA is not beside the configuration.
     trusted = [path.with_name("ca.pem"), *(Path(str(block.get("tls_cert_file", ""))) for block in listeners)]
     return {"address": address, "ca_bytes": "\n".join(filter(None, map(_text, trusted)))}
 

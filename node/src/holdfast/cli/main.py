@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The command `holdfast`: groups, errors, exit codes. Commands are imported when they run: servers need no client."""
+"""The `holdfast` command, with its error handling and exit statuses. Subcommands are imported only when they run."""
 
 from __future__ import annotations
 
@@ -46,7 +46,9 @@ class _Commands(click.Group):
     def resolve_command(
         self, ctx: click.Context, args: list[str]
     ) -> tuple[str | None, click.Command | None, list[str]]:
-        """As click does, which looks for similar names among those that are imported. Raises UsageError."""
+        """Resolve a command. For an unknown one, raise UsageError with suggestions that include commands not yet
+        imported.
+        """
         try:
             return super().resolve_command(ctx, args)
         except click.NoSuchCommand as error:
@@ -75,10 +77,12 @@ def version() -> None:
 
 
 def run(arguments: Sequence[str]) -> int:
-    """Run one command; returns the exit status. Every error is one sentence on stderr.
+    """Run one command and return its exit status. Every error is one sentence on standard error.
 
-    0 success; 1 wrong usage, bad configuration or a local failure; 2 refused, not there or not reachable (status:
-    sealed); 127 no such command.
+    - 0: success
+    - 1: wrong usage, invalid configuration or a local failure
+    - 2: refused, not found or unreachable; for `status`, sealed
+    - 127: unknown command
     """
     try:
         result = cli.main(args=normalise(arguments), prog_name="holdfast", standalone_mode=False)
@@ -99,7 +103,7 @@ def run(arguments: Sequence[str]) -> int:
     except OSError as error:
         if error.filename is None:
             stdio.give_up()
-            where = "standard output did not take the answer"
+            where = "cannot write to standard output"
         else:
             where = f"cannot use {os.fsdecode(error.filename)}"
         click.echo(f"Error: {where}: {error.strerror or error}", err=True)

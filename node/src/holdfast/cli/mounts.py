@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""`holdfast secrets …` and `holdfast auth …`: the engines and the auth methods of a server."""
+"""The `holdfast secrets` and `holdfast auth` commands, which manage secrets engines and auth methods."""
 
 from __future__ import annotations
 
@@ -36,21 +36,31 @@ _METHOD_DETAILS: tuple[Column, ...] = (
     ("Deprecation Status", lambda mount: mount.get("deprecation_status")),
 )
 _SETTINGS = (
-    click.option("--description", help="What it is for."),
+    click.option("--description", help="A description."),
     click.option("--default-lease-ttl", metavar="TIME"),
     click.option("--max-lease-ttl", metavar="TIME"),
-    click.option("--options", multiple=True, metavar="KEY=VALUE", help="Of its type; may be given several times."),
-    click.option("--version", type=click.IntRange(min=1), help="Of its type: 2 for kv with versions."),
+    click.option("--options", multiple=True, metavar="KEY=VALUE", help="An option of this mount type; repeatable."),
+    click.option("--version", type=click.IntRange(min=1), help="The engine's version, such as 2 for versioned KV."),
     click.option("--listing-visibility", metavar="hidden|unauth", help="Whether it is listed without a token."),
     click.option(
-        "--audit-non-hmac-request-keys", multiple=True, metavar="KEY", help="In clear in audit logs; repeatable."
+        "--audit-non-hmac-request-keys",
+        multiple=True,
+        metavar="KEY",
+        help="A request field that audit logs do not hash; repeatable.",
     ),
-    click.option("--audit-non-hmac-response-keys", multiple=True, metavar="KEY", help="The same for answers."),
+    click.option(
+        "--audit-non-hmac-response-keys",
+        multiple=True,
+        metavar="KEY",
+        help="A response field that audit logs do not hash; repeatable.",
+    ),
 )
-_TOKEN_TYPE = click.option("--token-type", metavar="TYPE", help="Of its tokens, such as service.")
+_TOKEN_TYPE = click.option(
+    "--token-type", metavar="TYPE", help="The type of the tokens that it issues, such as service."
+)
 
 
-@click.group(cls=Group, short_help="The secrets engines.")
+@click.group(cls=Group, short_help="Manage secrets engines.")
 def secrets() -> None:
     """Enable, disable and list secrets engines."""
 
@@ -70,7 +80,7 @@ def _body(settings: dict[str, Any]) -> dict[str, Any]:
 
 
 def _new(kind: str, local: bool, settings: dict[str, Any]) -> dict[str, Any]:
-    """The body for a new mount, which has most of the settings in `config`."""
+    """Return the request body for a new mount, which has most settings under `config`."""
     config = _body(settings)
     beside: dict[str, Any] = {name: config.pop(name) for name in ("description", "options") if name in config}
     return {"type": kind, "local": local, "config": config, **beside}
@@ -78,7 +88,7 @@ def _new(kind: str, local: bool, settings: dict[str, Any]) -> dict[str, Any]:
 
 @secrets.command("enable", short_help="Enable an engine.")
 @click.argument("engine", metavar="TYPE")
-@click.option("--path", help="Where it is to be; as its type when it is not given.")
+@click.option("--path", help="The mount path. The default is the type.")
 @_settings
 @click.option("--local", is_flag=True)
 @client_command
@@ -100,18 +110,18 @@ def tune(client: Client, path: str, **settings: Any) -> None:
     click.echo(f"Success! Tuned the secrets engine at: {path}")
 
 
-@secrets.command("disable", short_help="Remove an engine with all that is in it.")
+@secrets.command("disable", short_help="Disable an engine and delete its data.")
 @click.argument("path")
 @client_command
 def disable(client: Client, path: str) -> None:
-    """Remove the engine at PATH, and all its secrets for good."""
+    """Disable the engine at PATH, and permanently delete all its secrets."""
     path = f"{path.strip('/')}/"
     client.send("DELETE", f"sys/mounts/{path}")
     click.echo(f"Success! Disabled the secrets engine (if it existed) at: {path}")
 
 
 @secrets.command("list", short_help="List the engines.")
-@click.option("--detailed", is_flag=True, help="With their settings.")
+@click.option("--detailed", is_flag=True, help="Also show their settings.")
 @client_command
 @format_option
 def list_engines(client: Client, detailed: bool, form: str) -> None:
@@ -119,14 +129,14 @@ def list_engines(client: Client, detailed: bool, form: str) -> None:
     _show(client.get("sys/mounts")["data"], detailed, form, _DETAILS if detailed else (_DETAILS[3],))
 
 
-@click.group(cls=Group, short_help="The auth methods.")
+@click.group(cls=Group, short_help="Manage auth methods.")
 def auth() -> None:
     """Enable, tune, disable and list auth methods."""
 
 
 @auth.command("enable", short_help="Enable an auth method.")
 @click.argument("method", metavar="TYPE")
-@click.option("--path", help="Where it is to be below auth/; as its type when it is not given.")
+@click.option("--path", help="The mount path below auth/. The default is the type.")
 @_settings
 @_TOKEN_TYPE
 @click.option("--local", is_flag=True)
@@ -142,15 +152,19 @@ def enable_method(client: Client, method: str, path: str | None, local: bool, **
 @click.argument("path")
 @_settings
 @_TOKEN_TYPE
-@click.option("--user-lockout-threshold", "lockout_threshold", metavar="N", help="So many failed logins lock a user.")
-@click.option("--user-lockout-duration", "lockout_duration", metavar="TIME", help="For how long.")
+@click.option(
+    "--user-lockout-threshold", "lockout_threshold", metavar="N", help="The number of failed logins that locks a user."
+)
+@click.option("--user-lockout-duration", "lockout_duration", metavar="TIME", help="The duration.")
 @click.option(
     "--user-lockout-counter-reset-duration",
     "lockout_counter_reset_duration",
     metavar="TIME",
-    help="When failed logins are forgotten.",
+    help="The time after which failed logins are no longer counted.",
 )
-@click.option("--user-lockout-disable/--user-lockout-enable", "lockout_disable", default=None, help="Lock nobody.")
+@click.option(
+    "--user-lockout-disable/--user-lockout-enable", "lockout_disable", default=None, help="Turn user lockout off or on."
+)
 @client_command
 def tune_method(client: Client, path: str, **settings: Any) -> None:
     """Change the settings of the auth method at PATH."""
@@ -158,23 +172,23 @@ def tune_method(client: Client, path: str, **settings: Any) -> None:
     body = _body(settings)
     if lockout := {name: body.pop(name) for name in list(body) if name.startswith("lockout_")}:
         body["user_lockout_config"] = lockout
-    # As bao does: sys/auth/…/tune needs sudo, and policies are written for this path.
+    # Use the same path as bao. sys/auth/…/tune needs sudo, so policies are written for this one.
     warn(client.send("POST", f"sys/mounts/auth/{path}tune", body))
     click.echo(f"Success! Tuned the auth method at: {path}")
 
 
-@auth.command("disable", short_help="Remove an auth method, and end its tokens.")
+@auth.command("disable", short_help="Disable an auth method and revoke its tokens.")
 @click.argument("path")
 @client_command
 def disable_method(client: Client, path: str) -> None:
-    """Remove the auth method at PATH with its roles or users for good, and end the tokens that it has made."""
+    """Disable the auth method at PATH, permanently delete its roles or users, and revoke its tokens."""
     path = f"{path.strip('/')}/"
     client.send("DELETE", f"sys/auth/{path}")
     click.echo(f"Success! Disabled the auth method (if it existed) at: {path}")
 
 
 @auth.command("list", short_help="List the auth methods.")
-@click.option("--detailed", is_flag=True, help="With their settings.")
+@click.option("--detailed", is_flag=True, help="Also show their settings.")
 @client_command
 @format_option
 def list_methods(client: Client, detailed: bool, form: str) -> None:

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""`holdfast operator init|unseal|seal|step-down|raft …`."""
+"""The `holdfast operator` commands, such as `init`, `unseal`, `seal` and `step-down`."""
 
 from __future__ import annotations
 
@@ -37,19 +37,30 @@ def _is_default(context: click.Context, name: str) -> bool:
 
 
 @operator.command("init", short_help="Initialise a server.")
-@click.option("--key-shares", "-n", type=click.IntRange(1, 255), default=5, show_default=True, help="Unseal shares.")
 @click.option(
-    "--key-threshold", "-t", type=click.IntRange(1, 255), default=3, show_default=True, help="Needed of them."
+    "--key-shares", "-n", type=click.IntRange(1, 255), default=5, show_default=True, help="The number of unseal keys."
 )
 @click.option(
-    "--pgp-keys", default="", metavar="FILE,…", help="A public key for each share, which only its owner can read then."
+    "--key-threshold",
+    "-t",
+    type=click.IntRange(1, 255),
+    default=3,
+    show_default=True,
+    help="The number of keys that are needed to unseal.",
 )
+@click.option("--pgp-keys", default="", metavar="FILE,…", help="A public PGP key to encrypt each unseal key with.")
 @click.option(
-    "--recovery-shares", type=click.IntRange(0, 255), default=5, show_default=True, help="The same with auto-unseal."
+    "--recovery-shares",
+    type=click.IntRange(0, 255),
+    default=5,
+    show_default=True,
+    help="The number of recovery keys, with auto-unseal.",
 )
 @click.option("--recovery-threshold", type=click.IntRange(0, 255), default=3, show_default=True)
 @click.option("--recovery-pgp-keys", default="", metavar="FILE,…")
-@click.option("--root-token-pgp-key", default="", metavar="FILE", help="The same for the root token.")
+@click.option(
+    "--root-token-pgp-key", default="", metavar="FILE", help="A public PGP key to encrypt the root token with."
+)
 @click.option("--status", "only_status", is_flag=True, help="Only report the status: exit 0 if initialised, 2 if not.")
 @client_command
 @format_option
@@ -140,7 +151,7 @@ def _what_to_keep(shares: int, threshold: int) -> str:
 @operator.command("unseal", short_help="Submit one unseal key to a server.")
 @click.argument("key", required=False)
 @click.option("--reset", is_flag=True, help="Discard the keys given so far.")
-@click.option("--migrate", is_flag=True, help="Have the seal changed to that of the server's configuration.")
+@click.option("--migrate", is_flag=True, help="Migrate to the seal in the server's configuration.")
 @client_command
 @format_option
 def unseal(client: Client, key: str | None, reset: bool, migrate: bool, form: str) -> None:

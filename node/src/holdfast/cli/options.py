@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Options that every client command has, and the client they make."""
+"""The options that all client commands share."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ import click
 from holdfast.cli.client import Client, Settings, variable
 
 _FORMATS = {"table": "", "json": "json", "yaml": "yaml", "yml": "yaml"}
-_CLIENT_OPTIONS = {  # by the setting that each makes
+_CLIENT_OPTIONS = {  # by the name of the setting
     "address": click.option("--address", metavar="URL", help="Address of the server (BAO_ADDR)."),
     "ca_cert": click.option("--ca-cert", metavar="FILE", help="CA certificate to verify the server with (BAO_CACERT)."),
     "ca_path": click.option("--ca-path", metavar="DIR", help="Directory with CA certificates (BAO_CAPATH)."),
@@ -27,12 +27,16 @@ _CLIENT_OPTIONS = {  # by the setting that each makes
         is_flag=True,
         help="Do not verify the certificate; for tests (BAO_SKIP_VERIFY).",
     ),
-    "namespace": click.option("--namespace", "--ns", metavar="PATH", help="For servers that have any (BAO_NAMESPACE)."),
+    "namespace": click.option(
+        "--namespace", "--ns", metavar="PATH", help="The namespace, on servers that have namespaces (BAO_NAMESPACE)."
+    ),
     "wrap_ttl": click.option(
-        "--wrap-ttl", metavar="TIME", help="Get a token that unwraps the answer once, within TIME (BAO_WRAP_TTL)."
+        "--wrap-ttl",
+        metavar="TIME",
+        help="Wrap the response in a single-use token that expires after TIME (BAO_WRAP_TTL).",
     ),
     "headers": click.option(
-        "--header", "headers", multiple=True, metavar="NAME=VALUE", help="A further header; repeatable."
+        "--header", "headers", multiple=True, metavar="NAME=VALUE", help="An additional request header; repeatable."
     ),
     "stay": click.option(
         "--disable-redirects", "stay", is_flag=True, help="Follow no redirect (BAO_DISABLE_REDIRECTS)."
@@ -44,7 +48,7 @@ _CLIENT_OPTIONS = {  # by the setting that each makes
 
 
 def client_command(command: Callable[..., Any]) -> Callable[..., Any]:
-    """Add the connection options; the command gets a ready `client` instead."""
+    """Add the connection options to a command, and pass it a `client` built from them."""
 
     @functools.wraps(command)
     def run(**arguments: Any) -> Any:
@@ -58,7 +62,7 @@ def client_command(command: Callable[..., Any]) -> Callable[..., Any]:
 
 
 def format_option(command: Callable[..., Any]) -> Callable[..., Any]:
-    """`-format=table|json|yaml` (BAO_FORMAT); the command gets `form`, which is "" for a table."""
+    """Add `-format=table|json|yaml` (BAO_FORMAT) to a command. It receives `form`, which is "" for a table."""
 
     @functools.wraps(command)
     def run(output_format: str | None, **arguments: Any) -> Any:

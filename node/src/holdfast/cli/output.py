@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Tables and data, laid out as bao prints them."""
+"""Formatting of tables and data as bao prints them."""
 
 from __future__ import annotations
 
@@ -14,22 +14,22 @@ from holdfast.logical import numbers
 
 
 def data_text(body: Any, form: str) -> str:
-    """YAML or indented JSON; numbers stay as they were written."""
+    """Return `body` as YAML or indented JSON. Numbers keep their original notation."""
     return yaml_text(body) if form == "yaml" else msgspec.json.format(numbers.encode(body), indent=2).decode()
 
 
 def show(body: Any, form: str) -> None:
-    """The same on standard output."""
+    """Print `body` as YAML or indented JSON."""
     click.echo(data_text(body, form))
 
 
 def exported(data: Mapping[str, Any]) -> dict[str, Any]:
-    """What bao prints with the names of its fields (`FailureTolerance`, `ID`) where the API has `failure_tolerance`."""
+    """Rename API fields to the Go names that bao prints, such as `failure_tolerance` to `FailureTolerance`."""
     return {"ID" if name == "id" else name.title().replace("_", ""): value for name, value in data.items()}
 
 
 def go_text(value: Any) -> str:
-    """As Go's %v writes it: `map[a:1 b:[x y]]`, `<nil>`."""
+    """Format a value like Go's %v, such as `map[a:1 b:[x y]]` or `<nil>`."""
     if value is None:
         return "<nil>"
     if isinstance(value, dict):
@@ -40,14 +40,14 @@ def go_text(value: Any) -> str:
 
 
 def text_of(value: Any) -> str:
-    """Booleans as true/false, None as n/a."""
+    """Format a value, with booleans as true or false and None as n/a."""
     if isinstance(value, bool):
         return "true" if value else "false"
     return "n/a" if value is None else str(value)
 
 
 def columns(rows: Iterable[Sequence[Any]]) -> str:
-    """Cells four blanks apart; an empty one is n/a."""
+    """Align rows in columns that are four spaces apart. An empty cell is shown as n/a."""
     cells = [[text_of(cell) or "n/a" for cell in row] for row in rows]
     widths = [max(map(len, column)) for column in zip(*cells, strict=True)]
     return "\n".join(
@@ -56,10 +56,10 @@ def columns(rows: Iterable[Sequence[Any]]) -> str:
 
 
 def table(header: Sequence[str], rows: Iterable[Sequence[Any]]) -> str:
-    """The same with a header, and a line of dashes below it."""
+    """Return aligned columns below a header and a line of dashes."""
     return columns([header, ["-" * len(name) for name in header], *rows])
 
 
 def key_value(pairs: Iterable[tuple[str, Any]]) -> str:
-    """The two-column table of `bao status`."""
+    """Return a two-column table like that of `bao status`."""
     return table(("Key", "Value"), list(pairs))

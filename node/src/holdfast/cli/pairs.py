@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""`key=value` words of a command as the data of a request, with the forms that bao has for files and standard input."""
+"""Parsing of `key=value` arguments into request data, with bao's syntax for files and standard input."""
 
 from __future__ import annotations
 
@@ -14,9 +14,10 @@ from holdfast.logical import numbers
 
 
 def parse(words: Sequence[str]) -> dict[str, Any]:
-    r"""One mapping of `key=value`, `key=@file`, `key=-`, `@file.json` and `-` (JSON); `key=\@x` is the text `@x`.
+    r"""Parse `key=value`, `key=@file`, `key=-`, and JSON objects from `@file.json` or `-`. `key=\@x` is the string
+    `@x`.
 
-    A key that is given again becomes a list. Raises ClickException, which never shows a value.
+    A repeated key becomes a list. Raise ClickException for invalid input, without showing any value.
     """
     data: dict[str, Any] = {}
     for word in filter(None, words):
@@ -36,7 +37,7 @@ def parse(words: Sequence[str]) -> dict[str, Any]:
 
 
 def _is_text(word: str) -> bool:
-    """Python takes the bytes of an argument that are not UTF-8 as half surrogate pairs."""
+    """Return whether an argument is valid UTF-8. Python represents invalid bytes as lone surrogates."""
     try:
         word.encode()
     except UnicodeEncodeError:
@@ -64,7 +65,7 @@ def _value(text: str) -> str:
 
 
 def _read(source: str) -> str:
-    """The text of `@file`, or of standard input."""
+    """Return the text of `@file`, or of standard input for `-`."""
     if source == "-":
         return stdio.read_all()
     try:

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""`holdfast policy …`: ACL policies."""
+"""The `holdfast policy` commands, which manage ACL policies."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from holdfast.cli.output import show
 from holdfast.cli.responses import NotFound, warn
 
 
-@click.group(cls=Group, short_help="The ACL policies.")
+@click.group(cls=Group, short_help="Manage ACL policies.")
 def policy() -> None:
     """Read and write ACL policies."""
 
@@ -71,7 +71,7 @@ def write(client: Client, name: str, file: str) -> None:
 @policy.command("fmt", short_help="Format the file of a policy.")
 @click.argument("file", type=click.Path(dir_okay=False, path_type=Path))
 def fmt(file: Path) -> None:
-    """Bring the policy in FILE into the usual form, comments included. What is no policy is left as it is."""
+    """Format the policy in FILE, keeping its comments. A file that is not a valid policy is left unchanged."""
     from holdfast.core.paths import Paths
     from holdfast.core.policy.hcl import PolicySyntaxError
     from holdfast.core.policy.parser import parse_policy
@@ -83,7 +83,7 @@ def fmt(file: Path) -> None:
     try:
         parse_policy(text, Paths())
     except PolicySyntaxError as error:
-        raise click.ClickException(f"{file} is no policy, and was left as it is: {error}") from None
+        raise click.ClickException(f"{file} is not a valid policy, and was left unchanged: {error}") from None
     try:
         file.write_text(formatted(text), encoding="utf-8")
     except OSError as error:

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""By which proxy a server is asked, as bao and vault read it from the environment. Pure."""
+"""Selection of an HTTP proxy from the environment, as bao and vault do it."""
 
 from __future__ import annotations
 
@@ -11,9 +11,10 @@ _PORTS = {"http": 80, "https": 443}
 
 
 def proxy_for(url: str, environ: Mapping[str, str]) -> str:
-    """The URL of the proxy for `url`, or "".
+    """Return the URL of the proxy for `url`, or "".
 
-    BAO_PROXY_ADDR and BAO_HTTP_PROXY are for every server, the variables of all programs for none of this host.
+    BAO_PROXY_ADDR and BAO_HTTP_PROXY apply to every server. HTTP_PROXY and HTTPS_PROXY do not apply to loopback
+    addresses.
     """
     own = (f"{prefix}_{name}" for name in ("PROXY_ADDR", "HTTP_PROXY") for prefix in ("BAO", "VAULT"))
     if found := _first(environ, *own):
@@ -46,7 +47,10 @@ def _is_here(host: str) -> bool:
 
 
 def _covers(word: str, host: str, port: int) -> bool:
-    """Whether a word of NO_PROXY means that server: *, an address, a network, a name with all below it, or .name with only those."""
+    """Return whether a NO_PROXY entry matches the server.
+
+    An entry is *, an address, a network, a domain with its subdomains, or .domain for the subdomains only.
+    """
     address = _address(host)
     if address is not None and "/" in word:
         try:

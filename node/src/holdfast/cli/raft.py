@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""`holdfast operator raft …`: members, snapshots, autopilot."""
+"""The `holdfast operator raft` commands for members, snapshots and autopilot."""
 
 from __future__ import annotations
 
@@ -16,13 +16,13 @@ from holdfast.cli.output import exported, key_value, show, table
 from holdfast.cli.snapshot import inspect_file, restore, save
 
 
-@click.group(cls=Group, short_help="The servers of the Raft cluster.")
+@click.group(cls=Group, short_help="Manage the Raft cluster.")
 def raft() -> None:
     """Commands for the Raft cluster of the storage."""
 
 
 def _pem(value: str | None) -> str:
-    """PEM text, or the content of the file in `@file`."""
+    """Return PEM text that is given directly or as `@file`."""
     if value and value.startswith("@"):
         try:
             return Path(value[1:]).read_text(encoding="utf-8")
@@ -96,8 +96,8 @@ def _server_command(name: str, path: str, done: str, help_text: str) -> None:
 def remove_peer(client: Client, server_id: str, given: str | None) -> None:
     """Remove a server from the cluster.
 
-    There is no DR secondary here: a server of this software answers --dr-token with a warning, and goes by the token
-    of the request. A token on the command line can be seen by every user of this machine; prefer standard input.
+    holdfast has no DR secondaries, so it warns about --dr-token and uses the request's token. Every user of this
+    machine can see a token on the command line; prefer standard input.
     """
     body = {"server_id": server_id}
     if given:
@@ -117,10 +117,10 @@ _server_command("demote", "demote", "Peer demoted successfully!", "Make a voter 
 @client_command
 @format_option
 def finish_upgrade(client: Client, check: bool, form: str) -> None:
-    """Let the servers write the newest format that all of them read.
+    """Let the servers write the newest data format that all of them can read.
 
-    Until then every server can go back to its earlier version; afterwards versions that do not read the new format refuse
-    to start. Most versions bring no new format, and nothing changes then.
+    Until then, every server can be rolled back. Afterwards, versions that cannot read the new format refuse to start.
+    If the version has no new format, nothing changes.
     """
     if not check:
         client.put("sys/storage/raft/upgrade", {})
@@ -137,10 +137,10 @@ def finish_upgrade(client: Client, check: bool, form: str) -> None:
 @client_command
 @format_option
 def rotate_tls(client: Client, check: bool, form: str) -> None:
-    """Make a new certificate authority for the cluster port, and certificates of it for all servers.
+    """Create a new CA for the cluster port, and issue certificates from it to all servers.
 
-    It goes on in the background and needs no restart. Both authorities are trusted until every server has its new
-    certificate: one that is away keeps it waiting.
+    The rotation runs in the background and needs no restart. Both CAs are trusted until every server has its new
+    certificate, so an unreachable server delays the end.
     """
     if not check:
         client.put("sys/storage/raft/tls", {})
@@ -162,9 +162,9 @@ snapshot.add_command(restore)
 snapshot.add_command(inspect_file)
 
 
-@raft.group("autopilot", short_help="Health and housekeeping of the cluster.")
+@raft.group("autopilot", short_help="Show cluster health and configure autopilot.")
 def autopilot() -> None:
-    """Health and housekeeping of the cluster."""
+    """Show the cluster's health and configure autopilot."""
 
 
 @autopilot.command("state", short_help="Print the health of every server.")

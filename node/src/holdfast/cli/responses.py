@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Answers of the API as bao prints them: whole, as a table or data, or one field of them."""
+"""Printing of API responses as bao does it: as a table, as JSON or YAML, or as a single field."""
 
 from __future__ import annotations
 
@@ -23,18 +23,21 @@ _TIME = re.compile(r"(.+)T(.+?)(?:Z|([+-]\d\d):(\d\d))")
 
 @dataclass(frozen=True, slots=True)
 class Printer:
-    """How the caller wants to see an answer."""
+    """The output format and field that the user asked for."""
 
     form: str = ""
     field: str = ""
 
     def done(self, text: str) -> None:
-        """What was done, for people only."""
+        """Print a success message, unless the output is JSON or YAML."""
         if not self.form:
             click.echo(text)
 
     def answer(self, answer: Mapping[str, Any], done: str = "") -> None:
-        """The answer, or the field that was asked for. `done` is for an empty one. Raises ClickException."""
+        """Print the response or the requested field, or `done` if the response is empty.
+
+        Raise ClickException if the field is missing.
+        """
         if self.field and answer:
             self.value(_fields(answer))
         elif self.form and answer:
@@ -50,7 +53,7 @@ class Printer:
             self.done(done)
 
     def value(self, values: Mapping[str, Any]) -> None:
-        """One of them, without a newline unless a person reads it. Raises ClickException when it is not there."""
+        """Print the requested field, with a newline only on a terminal. Raise ClickException if it is missing."""
         if values.get(self.field) is None:
             raise click.ClickException(f"the answer has no field {self.field}")
         value = values[self.field]
@@ -60,11 +63,11 @@ class Printer:
         click.echo(text, nl=sys.stdout.isatty())
 
     def mapping(self, values: Mapping[str, Any]) -> None:
-        """Names and values, sorted."""
+        """Print a table of names and values, sorted by name."""
         click.echo(key_value(_data_rows(values)))
 
     def keys(self, answer: Mapping[str, Any] | None, path: str) -> None:
-        """A listing. Raises Nothing when there is none."""
+        """Print the keys of a list response. Raise NotFound if there are none."""
         if answer and wrapped(answer):
             self.answer(answer)
             return
@@ -81,13 +84,13 @@ class Printer:
 
 
 class NotFound(click.ClickException):
-    """What was asked for is not there."""
+    """The requested path does not exist."""
 
     exit_code = 2
 
 
 def answer_options(command: Callable[..., Any]) -> Callable[..., Any]:
-    """`-format` and `-field`; the command gets a `printer`."""
+    """Add `-format` and `-field` to a command, and pass it a `printer`."""
 
     @functools.wraps(command)
     def run(form: str, field: str, **arguments: Any) -> Any:
@@ -99,7 +102,7 @@ def answer_options(command: Callable[..., Any]) -> Callable[..., Any]:
 
 
 def warn(answer: Mapping[str, Any]) -> None:
-    """The warnings of an answer, on stderr."""
+    """Print a response's warnings on standard error."""
     if answer.get("warnings"):
         click.echo("WARNING! The following warnings were returned from Vault:\n", err=True)
         for warning in answer["warnings"]:
@@ -107,7 +110,7 @@ def warn(answer: Mapping[str, Any]) -> None:
 
 
 def wrapped(answer: Mapping[str, Any]) -> dict[str, Any]:
-    """What stands for an answer that is wrapped, by the names of -field; empty for any other."""
+    """Return the wrapping information of a response under the names that -field uses, or {} if it is not wrapped."""
     info = answer.get("wrap_info")
     if not info:
         return {}
@@ -121,7 +124,7 @@ def wrapped(answer: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def _go_time(text: str) -> str:
-    """A time of RFC 3339 as Go prints it."""
+    """Format an RFC 3339 time as Go prints it."""
     found = _TIME.fullmatch(text)
     if not found:
         return text
@@ -145,7 +148,7 @@ def _auth(answer: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def _fields(answer: Mapping[str, Any]) -> dict[str, Any]:
-    """Everything that -field can name."""
+    """Return all values that -field can select."""
     if wrapping := wrapped(answer):
         return wrapping
     data = answer.get("data") or {}

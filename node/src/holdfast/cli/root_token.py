@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""`holdfast operator generate-root`: another root token, with the unseal shares."""
+"""The `holdfast operator generate-root` command, which creates a new root token from the unseal keys."""
 
 from __future__ import annotations
 
@@ -30,16 +30,16 @@ _ROWS = (
 )
 
 
-@click.command("generate-root", cls=Command, short_help="Make another root token with the unseal keys.")
+@click.command("generate-root", cls=Command, short_help="Generate a new root token with the unseal keys.")
 @click.argument("key", required=False, default="")
-@click.option("--init", is_flag=True, help="Begin. Prints a nonce and, without -pgp-key, a one-time password (OTP).")
-@click.option("--status", "only_status", is_flag=True, help="Only say how far it is.")
-@click.option("--cancel", is_flag=True, help="Forget the keys that were given.")
-@click.option("--nonce", default="", help="Of the attempt that the key is for.")
+@click.option("--init", is_flag=True, help="Start. Prints a nonce and, without -pgp-key, a one-time password (OTP).")
+@click.option("--status", "only_status", is_flag=True, help="Only show the progress.")
+@click.option("--cancel", is_flag=True, help="Cancel the attempt, and discard the submitted keys.")
+@click.option("--nonce", default="", help="The nonce of the attempt.")
 @click.option("--otp", default="", help="The one-time password.")
 @click.option("--pgp-key", type=click.Path(path_type=Path), help="Encrypt the token for this public key instead.")
 @click.option(
-    "--decode", "encoded", default="", metavar="TOKEN|-", help="Decode the token that the last key has brought."
+    "--decode", "encoded", default="", metavar="TOKEN|-", help="Decode the token that was returned for the last key."
 )
 @click.option("--generate-otp", is_flag=True, help="Print a one-time password for -init.")
 @client_command
@@ -57,9 +57,10 @@ def generate_root(
     generate_otp: bool,
     form: str,
 ) -> None:
-    """Make another root token: -init, then one unseal KEY after the other with the -nonce, then -decode.
+    """Generate a new root token. Start with -init, submit each unseal KEY with -nonce, then use -decode.
 
-    Without KEY it is prompted for without echo; `-` reads it from standard input. The token in use has to be allowed to do this.
+    Without KEY, it is prompted for without echo. `-` reads it from standard input. The current token needs permission
+    for this.
     """
     if generate_otp:
         letters = string.ascii_letters + string.digits
@@ -81,7 +82,7 @@ def generate_root(
 
 def _share(status: dict[str, Any], key: str, nonce: str) -> dict[str, str]:
     if not status["started"]:
-        raise click.ClickException("no root token is being made: begin with -init")
+        raise click.ClickException("no root token generation is in progress: begin with -init")
     if key and not nonce:
         raise click.ClickException("-nonce is missing: -init has printed it")
     if key == "-":
@@ -93,7 +94,7 @@ def _share(status: dict[str, Any], key: str, nonce: str) -> dict[str, str]:
 
 
 def _armoured(path: Path | None) -> str:
-    """A key in base64, as the API takes it, from a file with or without armour."""
+    """Read a PGP key from an armored or binary file, in the form that the API takes."""
     if path is None:
         return ""
     try:

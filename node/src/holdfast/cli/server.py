@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""`holdfast server`: run a node until it is told to stop."""
+"""The `holdfast server` command, which runs a server until it is stopped."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ _LEVELS = click.Choice(["trace", "debug", "info", "warn", "error"])
 def _no_recovery(_context: click.Context, _option: click.Parameter, wanted: bool) -> None:
     if wanted:
         raise click.ClickException(
-            "there is no recovery mode. Where a majority of the servers is lost, start a new cluster and give it the last "
+            "there is no recovery mode. After quorum loss, start a new cluster and restore the last "
             "snapshot: holdfast operator raft snapshot restore -force FILE"
         )
 
@@ -48,15 +48,17 @@ def _no_recovery(_context: click.Context, _option: click.Parameter, wanted: bool
 @click.option("--dev-root-token-id", default="", help="The root token of a development server.")
 @click.option("--log-level", type=_LEVELS, help="Overrides the configuration file.")
 @click.option("--log-format", type=click.Choice(["standard", "json"]), help="Overrides the configuration file.")
-@click.option("--exit-on-core-shutdown", is_flag=True, expose_value=False, help="It does so anyway.")
-@click.option("--dev-no-store-token", is_flag=True, expose_value=False, help="It never stores the token.")
-@click.option("--recovery", is_flag=True, expose_value=False, callback=_no_recovery, help="There is no such mode.")
+@click.option(
+    "--exit-on-core-shutdown", is_flag=True, expose_value=False, help="No effect: the server always does this."
+)
+@click.option("--dev-no-store-token", is_flag=True, expose_value=False, help="No effect: the token is never stored.")
+@click.option("--recovery", is_flag=True, expose_value=False, callback=_no_recovery, help="Not supported.")
 @click.option(
     "--log-file", "--log-rotate-bytes", "--log-rotate-duration", "--log-rotate-max-files", "log_file",
     multiple=True, metavar="…", help="No effect: the log goes to standard error.",
 )  # fmt: skip
 @click.option(
-    "--check", is_flag=True, help="Say whether the configuration and its certificates can be used; start nothing."
+    "--check", is_flag=True, help="Validate the configuration and its certificates, without starting the server."
 )
 def server(
     paths: tuple[Path, ...],
@@ -69,7 +71,7 @@ def server(
     log_file: tuple[str, ...],
     check: bool,
 ) -> None:
-    """Run a server in the foreground until SIGTERM or SIGINT; SIGHUP reloads what needs no restart."""
+    """Run a server in the foreground until SIGTERM or SIGINT. SIGHUP reloads the settings that need no restart."""
     dev = dev or dev_tls
     if dev == bool(paths):
         raise click.UsageError("give either --config or --dev")
@@ -107,7 +109,7 @@ def _check(config: Config) -> None:
 
 
 def _dev_config(address: str, folder: str) -> Config:
-    """`folder`: for the certificate, "" without TLS."""
+    """Return the configuration of a development server. `folder` holds its certificate, or is "" without TLS."""
     try:
         host, port = host_port(address, 8200)
     except ValueError as error:
@@ -123,7 +125,9 @@ def _dev_config(address: str, folder: str) -> Config:
 
 
 def _run(config: Config, dev: str | None, reread: Callable[[], Config]) -> None:
-    """`dev` is the wanted root token of a development server ("": a generated one), None for a real one."""
+    """Run the server. `dev` is None for a real server, or else the root token of a development server ("" generates
+    one).
+    """
     from holdfast.cli.hardening import protect
     from holdfast.eventloop.watchdog import new_event_loop
     from holdfast.http.accept import raise_descriptor_limit
@@ -153,22 +157,23 @@ async def _serve(
     from holdfast.node import Node, pid_file
 
     node = Node(config, logger)
-    node.handle_signals(reread)  # before anything is open: a signal during the start must not kill the process
+    node.handle_signals(reread)  # Install these first, so that a signal during startup does not kill the process.
     await node.start()
     try:
         with pid_file(config.pid_file):
             if protection:
                 logger.info(protection)
             _notify("READY=1")
-            # What is loaded now stays: the collector need not walk over it, not even once. Requests leave next to no reference
-            # cycles, so it may also look more rarely; with Python's own thresholds it took a tenth of the time of a write.
+            # Everything loaded so far is permanent, so the collector can skip it. Requests create almost no reference
+            # cycles, so it can also run less often. With Python's default thresholds, it takes a tenth of the time of a
+            # write.
             gc.freeze()
             gc.set_threshold(20_000, 20, 20)
             gc.enable()
             watch()
             try:
                 click.echo(banner(config, [server.port for server in node.servers]))
-            except OSError:  # it goes to a full disk, and is no reason to end
+            except OSError:  # Standard output may be on a full disk, which is no reason to exit.
                 give_up()
             if dev is not None:
                 from holdfast.cli.dev import open_dev_server
@@ -182,7 +187,7 @@ async def _serve(
 
 
 def _notify(state: str) -> None:
-    """Tell the service manager (systemd, supervise.py), where one asks to be told."""
+    """Send a state to the service manager (systemd or supervise.py), if it has set NOTIFY_SOCKET."""
     address = os.environ.get("NOTIFY_SOCKET", "")
     if address:
         with contextlib.suppress(OSError), socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as manager:
@@ -190,7 +195,7 @@ def _notify(state: str) -> None:
 
 
 def banner(config: Config, ports: list[int]) -> str:
-    """What a server prints when it serves, in bao's layout; nothing secret."""
+    """Return the startup banner in bao's layout. It contains no secret."""
     rows = [("Api Address", config.api_addr), ("Cluster Address", config.cluster_addr or "none")]
     for number, (listener, port) in enumerate(zip(config.listeners, ports, strict=True), 1):
         tls = "disabled" if listener.tls_disable else "enabled"

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What commands have in common that print new shares."""
+"""Helpers for commands that print new key shares."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ import click
 
 from holdfast.cli import stdio
 
-# A public key between its headers and its checksum.
+# The body of an armored public key, between its headers and its checksum.
 _ARMOUR = re.compile(
     rb"-----BEGIN PGP PUBLIC KEY BLOCK-----.*?\n\s*\n([A-Za-z0-9+/\s]+=?=?)\s*(?:=[\w+/]{4}\s*)?-----END", re.DOTALL
 )
@@ -19,7 +19,7 @@ _BASE64 = re.compile(rb"[A-Za-z0-9+/\s]+=?=?\s*")
 
 
 def public_key(file: str) -> str:
-    """The PGP key in a file, which is binary, armoured or base64, as the API takes it."""
+    """Read a binary, armored or base64 PGP key from a file, and return it as base64 for the API."""
     try:
         content = Path(file.strip().removeprefix("@")).read_bytes()
     except OSError as error:
@@ -32,7 +32,7 @@ def public_key(file: str) -> str:
 
 
 def show_keys(text: str) -> None:
-    """On standard error when standard output does not take them: they are nowhere else."""
+    """Print new keys. If standard output fails, print them on standard error, because there is no other copy."""
     try:
         click.echo(text)
     except OSError as error:

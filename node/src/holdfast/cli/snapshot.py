@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Snapshot files: save (verified, atomic, 0600), restore, inspect, verify."""
+"""The snapshot commands: save, restore, inspect and verify."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ def _terminal() -> bool:
 
 
 def _counted(pieces: Iterator[bytes], length: int | None) -> Iterator[bytes]:
-    """The same pieces, with a progress display on stderr when that is a terminal."""
+    """Yield the chunks unchanged, showing progress on standard error if that is a terminal."""
     if not _terminal():
         yield from pieces
         return
@@ -86,7 +86,8 @@ def save(client: Client, file: Path) -> None:
         raise click.ClickException(f"cannot write {file}: {error.strerror}") from None
     except SnapshotError as error:
         raise click.ClickException(f"the server's snapshot is not usable, {file} has none: {error}") from None
-    click.echo(f"Success! Snapshot of index {verified.meta.index} saved to {file}.", err=special)  # it may be stdout
+    # The file may be standard output.
+    click.echo(f"Success! Snapshot of index {verified.meta.index} saved to {file}.", err=special)
 
 
 def _download(client: Client, out: BinaryIO) -> Verified:
@@ -95,7 +96,7 @@ def _download(client: Client, out: BinaryIO) -> Verified:
 
 
 def _save_whole(client: Client, file: Path) -> Verified:
-    """Write a regular file, which is there with all of its content or not at all."""
+    """Save the snapshot atomically in a regular file with mode 0600."""
     temporary = file.with_name(f".{file.name}.{os.getpid()}.part")
     descriptor = os.open(temporary, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600)
     try:
@@ -119,7 +120,7 @@ def _sync_directory(path: Path) -> None:
 
 
 def _open(file: Path) -> BinaryIO:
-    """The file as it was saved, or a private copy of what comes through a pipe: it is read more than once."""
+    """Open a snapshot file. Input from a pipe is copied to a private temporary file, because it is read more than once."""
     try:
         source: BinaryIO = file.open("rb")
         if not source.seekable():
@@ -210,7 +211,7 @@ def inspect_file(file: Path, depth: int, form: str) -> None:
 @click.command("verify", cls=Command, short_help="Check a snapshot file.")
 @click.argument("file", type=click.Path(dir_okay=False, path_type=Path))
 def verify_file(file: Path) -> None:
-    """Check that FILE is complete and undamaged. (Only a server can tell which unseal keys it needs.)"""
+    """Check that FILE is complete and undamaged. Only a server can tell which unseal keys it needs."""
     with _open(file) as source:
         verified = _checked(file, source)
     click.echo(f"{file}: complete, index {verified.meta.index}, {verified.state_size} bytes of state.")

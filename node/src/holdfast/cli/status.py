@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""`holdfast status`: seal state and leader, with bao's exit codes."""
+"""The `holdfast status` command, which shows the seal state and the leader with bao's exit statuses."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ SEALED_EXIT = 2
 
 
 def seal_rows(seal: dict[str, Any]) -> list[tuple[str, Any]]:
-    """The rows of seal-status as bao prints them."""
+    """Return the table rows for sys/seal-status, as bao prints them."""
     recovery = bool(seal.get("recovery_seal"))
     rows: list[tuple[str, Any]] = [
         ("Seal Type", seal.get("type")),
@@ -43,7 +43,7 @@ def seal_rows(seal: dict[str, Any]) -> list[tuple[str, Any]]:
 
 
 def leader_rows(leader: dict[str, Any], sealed: bool) -> list[tuple[str, Any]]:
-    """The rows of sys/leader."""
+    """Return the table rows for sys/leader."""
     rows: list[tuple[str, Any]] = [("HA Enabled", bool(leader.get("ha_enabled")))]
     if not leader.get("ha_enabled") or sealed:
         return rows
@@ -60,7 +60,7 @@ def leader_rows(leader: dict[str, Any], sealed: bool) -> list[tuple[str, Any]]:
 
 
 def read_leader(client: Client) -> dict[str, Any]:
-    """sys/leader. A sealed server refuses it with the literal "Vault is sealed", which bao takes for one that can have others."""
+    """Read sys/leader. A sealed server refuses it with "Vault is sealed", and bao then assumes that HA is enabled."""
     try:
         return dict(client.get("sys/leader") or {})
     except ClientError as error:
@@ -70,7 +70,7 @@ def read_leader(client: Client) -> dict[str, Any]:
 
 
 def print_status(client: Client, seal: dict[str, Any], form: str) -> None:
-    """Both together, as a table or as one JSON object."""
+    """Print the seal status and the leader together, as a table or as one object."""
     leader = read_leader(client)
     if form:
         show({**seal, **leader}, form)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Standard input, of which a command has one, and standard output, which may take nothing."""
+"""Handling of standard input, which can be read only once, and of output streams that fail."""
 
 from __future__ import annotations
 
@@ -9,16 +9,16 @@ from typing import TextIO
 
 import click
 
-_READ = "holdfast.cli.stdio.read"  # in what click keeps of a command
+_READ = "holdfast.cli.stdio.read"  # a key in click's context
 
 
 def read_all() -> str:
-    """The whole text on standard input. Raises ClickException when there is none to read, or no text."""
+    """Return all of standard input. Raise ClickException if it is closed, already read or not UTF-8."""
     return _text(line=False)
 
 
 def read_line() -> str:
-    """One line of it, without white space around. Raises ClickException."""
+    """Return one line of standard input, stripped of whitespace. Raise ClickException like `read_all`."""
     return _text(line=True).strip()
 
 
@@ -39,14 +39,14 @@ def _text(line: bool) -> str:
 
 
 def as_bao() -> None:
-    """Texts go out in UTF-8 whatever the locale says, and what a file name has besides as it is."""
+    """Write output as UTF-8 regardless of the locale. Undecodable bytes in file names are passed through."""
     for stream in (sys.stdout, sys.stderr):
         if stream is not None:
             stream.reconfigure(encoding="utf-8", errors="surrogateescape")  # type: ignore[union-attr]
 
 
 def give_up() -> None:
-    """What standard output has not taken is not tried again at the end of the process."""
+    """Discard pending standard output, so that writing it is not tried again at exit."""
     if sys.stdout is not None:
         _discard(sys.stdout)
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""`holdfast token …`, `login` and `print token`."""
+"""The commands `holdfast token`, `holdfast login` and `holdfast print token`."""
 
 from __future__ import annotations
 
@@ -15,37 +15,44 @@ from holdfast.cli.options import client_command, format_option
 from holdfast.cli.output import show
 from holdfast.cli.responses import Printer, answer_options, wrapped
 
-_ACCESSOR = click.option("--accessor", is_flag=True, help="What is given is an accessor.")
+_ACCESSOR = click.option("--accessor", is_flag=True, help="TOKEN is an accessor.")
 _TOKEN = click.argument("token", required=False, default="")
 
 
-@click.group("token", cls=Group, short_help="Make, look up, renew and revoke tokens.")
+@click.group("token", cls=Group, short_help="Create, look up, renew and revoke tokens.")
 def token() -> None:
-    """Make, look up, renew and revoke tokens. Where TOKEN is left out, the one in use is meant; `-` reads standard input."""
+    """Create, look up, renew and revoke tokens.
+
+    Without TOKEN, the current token is used. `-` reads it from standard input.
+    """
 
 
 def _given(text: str) -> str:
     return stdio.read_line() if text == "-" else text.strip()
 
 
-@token.command("create", short_help="Make a token.")
-@click.option("--id", help="The token itself; it is made up when this is not given.")
+@token.command("create", short_help="Create a token.")
+@click.option("--id", help="The token's value. By default it is random.")
 @click.option("--display-name", metavar="NAME")
-@click.option("--ttl", metavar="TIME", help="How long it lives, such as 30m.")
-@click.option("--explicit-max-ttl", metavar="TIME", help="How long it lives at most, however often it is renewed.")
-@click.option("--period", metavar="TIME", help="It lives on when it is renewed at least this often.")
+@click.option("--ttl", metavar="TIME", help="The token's lifetime, such as 30m.")
+@click.option("--explicit-max-ttl", metavar="TIME", help="The maximum lifetime, including renewals.")
+@click.option(
+    "--period", metavar="TIME", help="Make a periodic token, which stays valid while it is renewed this often."
+)
 @click.option("--renewable/--no-renewable", default=True)
-@click.option("--orphan", "no_parent", is_flag=True, help="It outlives the token that makes it.")
+@click.option("--orphan", "no_parent", is_flag=True, help="Create the token without a parent.")
 @click.option("--no-default-policy", is_flag=True)
-@click.option("--use-limit", "num_uses", type=click.IntRange(min=0), help="How many requests it is good for.")
+@click.option(
+    "--use-limit", "num_uses", type=click.IntRange(min=0), help="The number of requests that the token allows."
+)
 @click.option("--role", default="", metavar="NAME")
 @click.option("--type", type=click.Choice(["service", "batch"]))
-@click.option("--metadata", "meta", multiple=True, metavar="KEY=VALUE", help="A note; may be given several times.")
-@click.option("--policy", "policies", multiple=True, metavar="NAME", help="What it may do; may be given several times.")
+@click.option("--metadata", "meta", multiple=True, metavar="KEY=VALUE", help="A metadata entry; repeatable.")
+@click.option("--policy", "policies", multiple=True, metavar="NAME", help="A policy for the token; repeatable.")
 @client_command
 @answer_options
 def create(client: Client, printer: Printer, role: str, meta: tuple[str, ...], **given: Any) -> None:
-    """Make a token, with the policies of the one in use when none is named."""
+    """Create a token. Without -policy, it gets the policies of the current token."""
     body = {name: value for name, value in given.items() if value not in (None, False, ())}
     body |= {"renewable": given["renewable"] and given["type"] != "batch"} | (
         {"meta": pairs.parse(meta)} if meta else {}
@@ -53,13 +60,13 @@ def create(client: Client, printer: Printer, role: str, meta: tuple[str, ...], *
     printer.answer(client.send("POST", f"auth/token/create/{role}", body))
 
 
-@token.command("lookup", short_help="Print what is known of a token.")
+@token.command("lookup", short_help="Print the properties of a token.")
 @_TOKEN
 @_ACCESSOR
 @client_command
 @answer_options
 def lookup(client: Client, printer: Printer, token: str, accessor: bool) -> None:
-    """Print what is known of a token."""
+    """Print the properties of a token."""
     if accessor:
         answer = client.put("auth/token/lookup-accessor", {"accessor": _needed(token)})
     elif token:
@@ -69,14 +76,14 @@ def lookup(client: Client, printer: Printer, token: str, accessor: bool) -> None
     printer.answer(answer)
 
 
-@token.command("renew", short_help="Let a token live longer.")
+@token.command("renew", short_help="Extend the lifetime of a token.")
 @_TOKEN
 @_ACCESSOR
-@click.option("--increment", "-i", metavar="TIME", help="For how long.")
+@click.option("--increment", "-i", metavar="TIME", help="The duration.")
 @client_command
 @answer_options
 def renew(client: Client, printer: Printer, token: str, accessor: bool, increment: str | None) -> None:
-    """Let a token live longer."""
+    """Extend the lifetime of a token."""
     body = {"increment": increment} if increment else {}
     if accessor:
         answer = client.put("auth/token/renew-accessor", {"accessor": _needed(token), **body})
@@ -87,17 +94,17 @@ def renew(client: Client, printer: Printer, token: str, accessor: bool, incremen
     printer.answer(answer)
 
 
-@token.command("revoke", short_help="End a token, and those that it has made.")
+@token.command("revoke", short_help="Revoke a token and its children.")
 @_TOKEN
 @_ACCESSOR
-@click.option("--self", "own", is_flag=True, help="The token in use.")
-@click.option("--mode", type=click.Choice(["orphan"]), help="orphan: those that it has made live on.")
+@click.option("--self", "own", is_flag=True, help="Revoke the current token.")
+@click.option("--mode", type=click.Choice(["orphan"]), help="With orphan, the token's children stay valid.")
 @client_command
 def revoke(client: Client, token: str, accessor: bool, own: bool, mode: str | None) -> None:
-    """End a token, and those that it has made."""
+    """Revoke a token and its children."""
     if own:
         if token or accessor or mode:
-            raise click.UsageError("-self stands alone")
+            raise click.UsageError("-self cannot be combined with a TOKEN, -accessor or -mode")
         client.put("auth/token/revoke-self")
     elif accessor:
         client.put("auth/token/revoke-accessor", {"accessor": _needed(token)})
@@ -106,14 +113,14 @@ def revoke(client: Client, token: str, accessor: bool, own: bool, mode: str | No
     click.echo("Success! Revoked token (if it existed)")
 
 
-@token.command("capabilities", short_help="Print what a token may do at a path.")
+@token.command("capabilities", short_help="Print a token's capabilities on a path.")
 @click.argument("words", nargs=-1, metavar="[TOKEN] PATH")
 @client_command
 @format_option
 def capabilities(client: Client, words: tuple[str, ...], form: str) -> None:
-    """Print what a token may do at PATH."""
+    """Print a token's capabilities on PATH."""
     if len(words) not in (1, 2):
-        raise click.UsageError("a PATH is needed, and a TOKEN before it when another one than that in use is meant")
+        raise click.UsageError("give a PATH, or a TOKEN and a PATH")
     body: dict[str, Any] = {"paths": [words[-1]]}
     if len(words) == 2:
         answer = client.put("sys/capabilities", {**body, "token": _given(words[0])})
@@ -128,19 +135,19 @@ def capabilities(client: Client, words: tuple[str, ...], form: str) -> None:
 
 def _needed(text: str) -> str:
     if not text:
-        raise click.UsageError("say which token")
+        raise click.UsageError("a TOKEN is needed")
     return text
 
 
-@click.command(cls=Command, short_help="Log in, and keep the token for the next commands.")
+@click.command(cls=Command, short_help="Log in, and store the token for later commands.")
 @click.argument("words", nargs=-1, metavar="[TOKEN | username=NAME [password=-]]")
 @click.option(
     "--method", type=click.Choice(["token", "userpass"]), default="token", help="For AppRole: write auth/approle/login."
 )
-@click.option("--path", default="", help="Where the method is below auth/; as its name when it is not given.")
-@click.option("--no-store", is_flag=True, help="Do not keep it.")
-@click.option("--no-print", is_flag=True, help="Do not show it.")
-@click.option("--token-only", is_flag=True, help="Print nothing else, and keep nothing.")
+@click.option("--path", default="", help="The method's mount path below auth/. The default is its name.")
+@click.option("--no-store", is_flag=True, help="Do not store the token.")
+@click.option("--no-print", is_flag=True, help="Do not print the token.")
+@click.option("--token-only", is_flag=True, help="Print only the token, and do not store it.")
 @client_command
 @answer_options
 def login(
@@ -153,16 +160,16 @@ def login(
     no_print: bool,
     token_only: bool,
 ) -> None:
-    """Look a TOKEN up, or get one for a password, and keep it in ~/.vault-token (BAO_TOKEN_PATH) for the next commands.
+    """Verify a TOKEN, or get one with a password, and store it in ~/.vault-token (BAO_TOKEN_PATH) for later commands.
 
-    A token or password that is not given is asked for without echo; `-` reads it from standard input.
+    A missing token or password is prompted for without echo. `-` reads it from standard input.
     """
     if no_store and no_print:
         raise click.UsageError("-no-store and -no-print together do nothing")
     keep = not (no_store or token_only)
     if method == "token":
         answer = _by_token(client.but(wrap_ttl=""), words)
-    else:  # a token that is kept has to be unwrapped
+    else:  # A token that is stored must not be wrapped.
         answer = _by_password(
             client.but(token="", wrap_ttl="" if keep else client.settings.wrap_ttl), path or method, words
         )
@@ -182,8 +189,8 @@ def login(
 
 
 def _by_token(client: Client, words: tuple[str, ...]) -> dict[str, Any]:
-    """What is known of a token, as the answer to a login. Raises ClickException."""
-    if words and words[0].startswith(("username=", "password=")):  # or it would be sent as a token
+    """Look up a token, and return its properties as a login response. Raise ClickException on failure."""
+    if words and words[0].startswith(("username=", "password=")):  # Do not send a password as a token.
         raise click.UsageError("a name and a password need -method=userpass")
     given = _given(words[0].removeprefix("token=")) if words else ""
     given = given or click.prompt("Token (will be hidden)", hide_input=True, err=True).strip()
@@ -202,11 +209,14 @@ def _by_token(client: Client, words: tuple[str, ...]) -> dict[str, Any]:
 
 
 def _by_password(client: Client, path: str, words: tuple[str, ...]) -> dict[str, Any]:
-    """The answer to a login by userpass. Raises ClickException, which shows no word: any may be the password."""
+    """Log in with userpass and return the response.
+
+    No error quotes an argument, because any of them may be the password.
+    """
     known = all(word == "-" or word.startswith(("username=", "password=", "mount=", "@")) for word in words)
     given = pairs.parse(words) if known else {}
     if not given.get("username") or not all(isinstance(value, str) for value in given.values()):
-        raise click.UsageError("userpass takes username=NAME, and password=- unless it is to ask; each of them once")
+        raise click.UsageError("userpass takes username=NAME and optionally password=-, each only once")
     password = given.get("password") or click.prompt("Password (will be hidden)", hide_input=True, err=True)
     place = f"auth/{given.get('mount', path).strip('/')}/login/{given['username']}"
     try:
@@ -237,14 +247,14 @@ def _keep(text: str) -> None:
         ) from None
 
 
-@click.group("print", cls=Group, short_help="Print the token in use.")
+@click.group("print", cls=Group, short_help="Print the current token.")
 def print_group() -> None:
-    """Print what the commands use."""
+    """Print values that the commands use."""
 
 
-@print_group.command("token", short_help="Print the token in use.")
+@print_group.command("token", short_help="Print the current token.")
 @any_format
 @client_command
 def print_token(client: Client) -> None:
-    """Print the token that the commands use."""
+    """Print the current token."""
     click.echo(client.settings.token)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Answers as YAML, laid out as bao prints them: sorted, and quoted only where a reader could take a text for something else."""
+"""YAML output as bao prints it: sorted, with quotes only around strings that could be read as another type."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from typing import Any
 from holdfast.logical import numbers
 
 _WORD = r"[A-Za-z/_][\w./+=@,-]*(?:[: ][\w./+=@,-]+)*"
-_TIME, _VERSION = r"(?:\d+(?:h|m|s|ms))+", r"\d+(?:\.\d+){2,}(?::\d+)?"  # an address has the form of a version
+_TIME, _VERSION = r"(?:\d+(?:h|m|s|ms))+", r"\d+(?:\.\d+){2,}(?::\d+)?"  # An IPv4 address looks like a version.
 _UUID = r"[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}"
 _PLAIN = re.compile("|".join((_WORD, _TIME, _VERSION, _UUID)), re.ASCII)
 _MEANS_MORE = re.compile(r"y|n|yes|no|on|off|true|false|null", re.IGNORECASE)
@@ -18,7 +18,7 @@ _HIDDEN = re.compile("[\x7f-\x9f\u2028\u2029\ufeff\ufffe\uffff]")
 
 
 def yaml_text(value: Any) -> str:
-    """YAML of what the API answers, without a last line end."""
+    """Return an API response as YAML, without a final newline."""
     return "\n".join(_lines(value))
 
 
@@ -44,7 +44,7 @@ def _below(key: str, value: Any, indent: str) -> Iterator[str]:
 
 
 def _scalar(value: Any) -> str:
-    """A JSON text is one of YAML too, but for the signs that YAML wants to see escaped."""
+    """Format a scalar. A JSON string is valid YAML, except for a few characters that YAML requires to be escaped."""
     if isinstance(value, str) and _PLAIN.fullmatch(value) and not _MEANS_MORE.fullmatch(value):
         return value
     return _HIDDEN.sub(lambda sign: f"\\u{ord(sign[0]):04x}", numbers.encode(value).decode())

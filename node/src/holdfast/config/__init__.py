@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Configuration: files and environment to one frozen tree of dataclasses.
+"""Loading of the server's configuration from files and the environment into frozen dataclasses.
 
-Keys of the top level and of listeners are read here; the blocks of storage and seal are read by `storage.registry` and
-`seals.registry`. May import those, `http.listener` and `hcl`. Doors: `load_config`, `Config`.
+Top-level and listener settings are parsed here. `storage.registry` and `seals.registry` parse their own blocks. This
+package may import those, `http.listener` and `hcl`. Its entry points are `load_config` and `Config`.
 """
 
 from holdfast.config.load import load_config

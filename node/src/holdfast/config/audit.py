@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""`audit "TYPE" "NAME" { options { … } }`, and the settings of the top level that are about audit devices."""
+"""Parsing of `audit "TYPE" "NAME" { options { … } }` blocks and of the top-level audit settings."""
 
 from __future__ import annotations
 
@@ -18,14 +18,17 @@ SETTINGS: dict[str, Reader] = {"type": v.string, "path": v.string, "description"
 
 
 def parse(raw: Block, warnings: list[str], *, by_api: bool, prefixing: bool) -> AuditSettings:
-    """The devices of a configuration. Raises ConfigError: what protects is not left out."""
+    """Return the configured audit devices.
+
+    An invalid device raises ConfigError, because skipping it would leave requests unaudited.
+    """
     kinds = AuditSettings(kinds=DEVICES)
     found: dict[str, DeviceConfig] = {}
     for label, name, block in _blocks(raw):
         device = _device(label, name, block, warnings)
         where = f"{block.where()}: the audit device {device.path}"
         if device.path in found:
-            raise ConfigError(f"{where} is there twice; give each its own name")
+            raise ConfigError(f"{where} is declared twice; give each its own name")
         if "prefix" in device.options and not prefixing:
             raise ConfigError(f"{where} has a prefix, which needs {PREFIXING} = true")
         try:
@@ -37,7 +40,7 @@ def parse(raw: Block, warnings: list[str], *, by_api: bool, prefixing: bool) -> 
 
 
 def _blocks(raw: Block) -> Iterator[tuple[str, str, Block]]:
-    """Type, name and block. The keys `type` and `path` in a block may stand for its labels."""
+    """Yield the type, name and block of each device. The keys `type` and `path` in a block may replace its labels."""
     for label, outer in labelled(raw, "audit", "type"):
         outer.fold([*SETTINGS, "options"])
         if outer.unset:
@@ -78,5 +81,5 @@ def _option(block: Block, key: str) -> str:
         return v.string(value)
     except ValueError:
         raise ConfigError(
-            f"{block.where(key)}: the option {key} of an audit device must be a text or a number"
+            f"{block.where(key)}: the option {key} of an audit device must be a string or a number"
         ) from None

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Blocks to dataclasses: which keys exist, and what type each has."""
+"""Conversion of parsed blocks into a `Config`, with the table of top-level settings and their types."""
 
 from __future__ import annotations
 
@@ -41,7 +41,7 @@ _BLOCKS = ("storage", "ha_storage", "listener", "seal", "audit", "telemetry", "u
 
 
 _OLD_NAMES = {"backend": "storage", "ha_backend": "ha_storage"}
-# In a storage block these stand for keys of the top level, which win.
+# In a storage block, these keys are aliases of top-level settings. The top-level setting wins.
 _IN_STORAGE = {
     "redirect_addr": "api_addr",
     "advertise_addr": "api_addr",
@@ -51,19 +51,19 @@ _IN_STORAGE = {
 
 
 def fold(raw: Block) -> Block:
-    """One file, with the names of settings and blocks as they are known here."""
+    """Normalize the case of the setting and block names in one file."""
     raw.fold([*TOP, *_BLOCKS, *_OLD_NAMES, *unsupported.TOP])
     return raw
 
 
 def build(raw: Block, environ: Mapping[str, str]) -> Config:
-    """The `Config` of a parsed file and the environment. Raises ConfigError on the first thing that is wrong."""
+    """Build the `Config` from a parsed file and the environment. Raise ConfigError at the first error."""
     warnings: list[str] = []
     for old, new in _OLD_NAMES.items():
         if old in raw and new not in raw:
             raw[new] = raw.pop(old)
             raw.places[new] = raw.where(old)
-    for key in (audit.BY_API, audit.PREFIXING):  # earlier versions start with any value
+    for key in (audit.BY_API, audit.PREFIXING):  # Earlier versions start with any value here.
         if key in raw and not leniently(raw, key, v.boolean, warnings):
             del raw[key]
     top = scalars(raw, TOP, environment.overrides(environ, environment.TOP_LEVEL))
@@ -84,7 +84,7 @@ def build(raw: Block, environ: Mapping[str, str]) -> Config:
         raise ConfigError(f'{raw.source}: there is no listener "tcp" block')
     seal, old_seal = _seals(raw, environ, warnings)
     devices = audit.parse(raw, warnings, by_api=top.pop(audit.BY_API, False), prefixing=top.pop(audit.PREFIXING, False))
-    top = {key: value for key, value in top.items() if value or not key.endswith("_lease_ttl")}  # 0: the default
+    top = {key: value for key, value in top.items() if value or not key.endswith("_lease_ttl")}  # 0 means the default.
     if "max_lease_ttl" in top:
         top.setdefault("default_lease_ttl", min(TtlLimits().default, top["max_lease_ttl"]))
     return Config(
@@ -101,9 +101,11 @@ def build(raw: Block, environ: Mapping[str, str]) -> Config:
 
 
 def _seals(raw: Block, environ: Mapping[str, str], warnings: list[str]) -> tuple[AutoSeal | None, AutoSeal | None]:
-    """The seal that the cluster is to have, and the `disabled` one that it is to leave; None for unseal shares. Raises ConfigError.
+    """Return the current seal, and the disabled seal to migrate from.
 
-    The environment names the first.
+    None means Shamir for the first, and no migration for the second.
+
+    The environment can select the type of the current seal. Raise ConfigError for invalid seal blocks.
     """
     wanted: list[tuple[str, Block]] = []
     old: list[tuple[str, Block]] = []
@@ -112,8 +114,8 @@ def _seals(raw: Block, environ: Mapping[str, str], warnings: list[str]) -> tuple
         block.pop("disabled", None)
         (old if disabled else wanted).append((label, block))
     for found, what in (
-        (wanted, "seal blocks; leave one, and set disabled = true in that of a seal which the cluster leaves"),
-        (old, "seal blocks with disabled = true; leave one"),
+        (wanted, "seal blocks; keep one, or set disabled = true in the seal to migrate from"),
+        (old, "seal blocks with disabled = true; keep only one"),
     ):
         if len(found) > 1:
             raise ConfigError(f"{found[1][1].where()}: there are {len(found)} {what}")
@@ -128,7 +130,7 @@ def _seals(raw: Block, environ: Mapping[str, str], warnings: list[str]) -> tuple
             raise ConfigError(f"{block.where()}: the seal {SHAMIR} cannot be disabled; remove the block")
         if seals[0] is not None and seals[0].kind == label:
             raise ConfigError(
-                f'{block.where()}: two blocks seal "{label}" are not possible: change the key of one, or have another kind in between'
+                f'{block.where()}: two blocks seal "{label}" are not possible: rotate its key, or migrate through another type'
             )
     return seals[0], seals[1] if old else None
 

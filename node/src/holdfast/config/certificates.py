@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Whether a server can use the certificates that its configuration names, and why not. The collection judges by the same table."""
+"""Checks of the certificate files that the configuration names. The collection uses the same table of file formats."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from cryptography.hazmat.primitives import serialization
 from holdfast.config.tree import Config
 from holdfast.hcl.errors import ConfigError
 
-# What begins or is within a file that is neither a certificate nor a key in PEM.
+# Patterns that identify a file that is not a usable PEM certificate or key, each with its explanation.
 _FORMS = (
     (r"\A\s*\Z", "is empty"),
     (
@@ -41,7 +41,10 @@ _FORMS = (
 
 
 def with_certificates(config: Config) -> Config:
-    """The configuration, which warns where clients would miss a certificate. Raises ConfigError for files that cannot be used."""
+    """Return the configuration with a warning for each incomplete certificate chain.
+
+    Raise ConfigError for unusable files.
+    """
     anchors = [one for stanza in config.storage.retry_join for one in _all(stanza.leader_ca_cert.encode())]
     warnings = []
     for listener in config.listeners:
@@ -50,7 +53,7 @@ def with_certificates(config: Config) -> Config:
             continue
         try:
             ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER).load_cert_chain(certificate, key, password=lambda: b"")
-        except (OSError, ValueError):  # of ssl too
+        except (OSError, ValueError):  # This includes ssl.SSLError.
             if reason := _reason(certificate, key):
                 raise ConfigError(f"cannot use tls_cert_file {certificate} with tls_key_file {key}: {reason}") from None
         else:
@@ -64,7 +67,7 @@ def with_certificates(config: Config) -> Config:
 
 
 def _reason(certificate: str, key: str) -> str:
-    """What OpenSSL does not say; "" where nothing is found."""
+    """Explain why OpenSSL rejects these files, or return "" if no cause is found."""
     try:
         contents = {path: Path(path).read_bytes() for path in (certificate, key)}
     except OSError:
@@ -94,7 +97,9 @@ def _all(pem: bytes) -> list[x509.Certificate]:
 
 
 def _missing(chain: Sequence[x509.Certificate], anchors: Sequence[x509.Certificate]) -> str:
-    """The issuer at which the way from the first certificate to an anchor ends; "" when it gets there."""
+    """Return the name of the issuer that is missing between the first certificate and a trust anchor, or "" if the
+    chain is complete.
+    """
     current = chain[0]
     for _ in chain:
         if current in anchors or any(_issued(current, anchor) for anchor in anchors):

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""`listener "tcp"` blocks."""
+"""Parsing of `listener "tcp"` blocks."""
 
 from __future__ import annotations
 
@@ -58,14 +58,14 @@ _HEADER_VALUE = re.compile(r"[\t\x20-\x7e\x80-\xff]*")
 
 
 def parse(label: str, block: Block, warnings: list[str], **defaults: Any) -> Listener:
-    """A listener; `defaults` are what the top level says. Raises ConfigError."""
+    """Parse a listener block, with `defaults` from the top level. Raise ConfigError if it is invalid."""
     if label != "tcp":
         raise ConfigError(f'{block.where()}: listener "{label}" is not supported, use "tcp"')
     known = {*_KEYS, *_PROXIES, "custom_response_headers", "telemetry"}
     block.fold([*known, *unsupported.LISTENER])
     unsupported.check(block, known, unsupported.LISTENER, 'listener "tcp"', warnings)
     metrics = telemetry.of_listener(block, warnings)
-    # 0 is the default of a number, as in OpenBao: never "nothing", and never "no limit".
+    # As in OpenBao, 0 selects the default. It never means "none" or "no limit".
     found = defaults | {key: value for key, value in scalars(block, _KEYS).items() if value or not _is_number(value)}
     if found.get("max_request_size", 0) < 0:
         found["max_request_size"] = BODIES_LIMIT
@@ -73,7 +73,7 @@ def parse(label: str, block: Block, warnings: list[str], **defaults: Any) -> Lis
             f"{block.where('max_request_size')}: max_request_size: there is always a limit; it is {BODIES_LIMIT}"
         )
     if found.get("tls_cipher_suites") == "" and block["tls_cipher_suites"]:
-        found["tls_min_version"] = "tls13"  # only suites of TLS 1.3 are wanted, which OpenSSL always offers
+        found["tls_min_version"] = "tls13"  # Only TLS 1.3 suites are listed, which OpenSSL always offers.
     elif found.get("tls_max_version") == "tls12":
         found.setdefault("tls_min_version", "tls12")
     addresses: dict[str, tuple[str, int]] = {}
@@ -85,7 +85,7 @@ def parse(label: str, block: Block, warnings: list[str], **defaults: Any) -> Lis
                 raise ConfigError(f"{block.where(key)}: {key}: {error}") from None
     host, port = addresses.setdefault("address", ("127.0.0.1", 8200))
     cluster_host, cluster_port = addresses.get("cluster_address", (host, port + 1 if port else 0))
-    if cluster_host in ("", "::"):  # the cluster port listens on exactly the addresses that it is given
+    if cluster_host in ("", "::"):  # The cluster port binds exactly the addresses that it is given.
         cluster_host = "" if socket.has_dualstack_ipv6() else "0.0.0.0"  # noqa: S104
     addresses["cluster_address"] = cluster_host, cluster_port
     return replace(
@@ -101,7 +101,7 @@ def _is_number(value: Any) -> bool:
 
 
 def _addresses(value: Any) -> tuple[Network, ...]:
-    """Addresses and networks, as a list or with commas between them; ports do not matter."""
+    """Parse addresses and networks from a list or a comma-separated string. Ports are ignored."""
     parts = value if isinstance(value, list) else v.string(value).split(",")
     found = []
     for part in parts:
@@ -125,7 +125,10 @@ _PROXIES: dict[str, Reader] = {
 
 
 def _proxies(block: Block) -> Proxies | None:
-    """Without authorized addresses OpenBao ignores the rest; what asks for a rejection then is refused here."""
+    """Parse the X-Forwarded-For settings.
+
+    Without authorized addresses, OpenBao ignores the others, but here setting one is an error.
+    """
     found = {key.removeprefix(_FORWARDED_FOR): value for key, value in scalars(block, _PROXIES).items()}
     authorized = found.pop("authorized_addrs", ())
     if authorized:

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""From a path (a file, or a directory of *.hcl and *.json) and the environment to a checked `Config`."""
+"""Loading of a validated `Config` from a file, or from a directory of *.hcl and *.json files."""
 
 from __future__ import annotations
 
@@ -16,11 +16,14 @@ from holdfast.hcl.commas import without_last_commas
 from holdfast.hcl.errors import ConfigError
 from holdfast.hcl.parser import parse_hcl
 
-_ONE = ("storage", "backend", "ha_storage", "ha_backend")  # of these blocks the last file's counts
+_ONE = ("storage", "backend", "ha_storage", "ha_backend")  # For these blocks, the last file replaces the earlier ones.
 
 
 def load_config(paths: Path | Sequence[Path], environ: Mapping[str, str] | None = None) -> Config:
-    """Read, parse and check files or directories. Raises ConfigError with one sentence; changes nothing."""
+    """Read, parse and validate files or directories, without changing anything.
+
+    Raise ConfigError with a one-sentence message.
+    """
     environ = os.environ if environ is None else environ
     given = [paths] if isinstance(paths, Path) else list(paths)
     raw = _read(given[0])
@@ -56,7 +59,7 @@ def _read_file(path: Path) -> Block:
 
 
 def parse_json(text: str, source: str) -> Block:
-    """Decode a JSON configuration. Raises ConfigError with file and line."""
+    """Decode a JSON configuration. Raise ConfigError with the file and line."""
     try:
         value = json.loads(without_last_commas(text), object_pairs_hook=lambda pairs: _object(pairs, source))
     except json.JSONDecodeError as error:
@@ -74,10 +77,10 @@ def _object(pairs: list[tuple[str, object]], source: str) -> dict[str, object]:
     found: dict[str, object] = {}
     for key, value in pairs:
         here = found.get(key)
-        if value is None:  # not set
+        if value is None:  # null means not set.
             found.setdefault(key)
             continue
-        if isinstance(here, dict | list) and isinstance(value, dict | list):  # blocks add up, as in HCL
+        if isinstance(here, dict | list) and isinstance(value, dict | list):  # Repeated blocks accumulate, as in HCL.
             value = [*_listed(here), *_listed(value)]
         elif here is not None:
             raise ConfigError(f"{source}: {key} is set twice")

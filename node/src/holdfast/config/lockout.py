@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The `user_lockout` blocks. What cannot be read is a warning, and the default counts: earlier versions start with any."""
+"""Parsing of `user_lockout` blocks.
+
+An invalid value causes a warning and the default is used, because earlier versions start with any value.
+"""
 
 from __future__ import annotations
 
@@ -24,7 +27,7 @@ _LABELS = ("all", "approle", "userpass")
 
 
 def parse(raw: Block, environ: Mapping[str, str], warnings: list[str]) -> LockoutConfig:
-    """The rule of each label; what its block leaves out is as in that of "all"."""
+    """Return the lockout rule for each label. Settings that a block leaves out come from the block "all"."""
     found: dict[str, dict[str, Any]] = {}
     try:
         blocks = labelled(raw, "user_lockout", "type")

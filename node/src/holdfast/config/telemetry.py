@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The `telemetry` blocks, of the top level and of a listener.
+"""Parsing of the `telemetry` blocks at the top level and in listeners.
 
-A value that cannot be read is a warning and no error: versions without metrics start with it, and so must their successor.
+An invalid value causes only a warning. Versions without metrics start with it, so later versions must start too.
 """
 
 from __future__ import annotations
@@ -37,7 +37,7 @@ KEYS: dict[str, Reader] = {
 }
 LISTENER_KEYS: dict[str, Reader] = {"unauthenticated_metrics_access": v.boolean, "disallow_metrics": v.boolean}
 _ALIASES = {"UnauthenticatedMetricsAccess": "unauthenticated_metrics_access", "DisallowMetrics": "disallow_metrics"}
-_IN_DOUBT = {"disallow_metrics": True}  # what protects holds when its value cannot be read
+_IN_DOUBT = {"disallow_metrics": True}  # An invalid value of this security setting counts as true.
 
 _SINKS = (
     "statsite_address statsd_address dogstatsd_addr dogstatsd_tags stackdriver_project_id stackdriver_location "
@@ -61,7 +61,7 @@ _MISSING: Mapping[str, UnsupportedSetting] = {
 
 
 def parse(top: Block, warnings: list[str]) -> Telemetry:
-    """What the blocks of the top level say; of several the last counts for each key."""
+    """Parse the top-level telemetry blocks. If a key is repeated, the last value counts."""
     try:
         blocks = as_blocks(top, "telemetry")
     except ConfigError as error:
@@ -71,7 +71,10 @@ def parse(top: Block, warnings: list[str]) -> Telemetry:
 
 
 def of_listener(listener: Block, warnings: list[str]) -> dict[str, Any]:
-    """The fields of a `Listener` that its blocks set. Raises ConfigError for what asks for a protection that is not here."""
+    """Return the `Listener` fields that its telemetry blocks set.
+
+    Raise ConfigError for an unsupported security setting.
+    """
     blocks = as_blocks(listener, "telemetry")
     for block in blocks:
         for alias in _ALIASES.keys() & block.keys():

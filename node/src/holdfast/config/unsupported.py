@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What OpenBao and Vault can be told and this server cannot: each key, and what becomes of a configuration that has it.
+"""The OpenBao and Vault settings that this server does not support, and how each is handled.
 
-What asks for a protection refuses the start; anything else is a warning, unless the server does so anyway.
+An unsupported security setting prevents the start. Any other causes a warning, unless the server already behaves that
+way.
 """
 
 from __future__ import annotations
@@ -18,7 +19,10 @@ _OFF: tuple[Any, ...] = (None, False, "false", 0, "0", "", [])
 
 @dataclass(frozen=True, slots=True)
 class UnsupportedSetting:
-    """A setting without an effect. `why`: the end of a sentence. `off`: values that ask for nothing."""
+    """A setting that has no effect here.
+
+    `why` completes the message, and `off` lists the values that leave the feature disabled.
+    """
 
     refused: bool
     why: str = ""
@@ -36,7 +40,7 @@ def _refused(why: str, *off: Any) -> UnsupportedSetting:
 _PLAIN = _warned()
 _ANYWAY = UnsupportedSetting(
     False, off=()
-)  # it is so whatever the setting says, or has no meaning here: nothing is told
+)  # The server behaves this way anyway, or the setting is meaningless here. No warning is needed.
 
 TOP: Mapping[str, UnsupportedSetting] = {
     "initialize": _refused("a server cannot initialise itself; use sys/init"),
@@ -121,7 +125,7 @@ LISTENER_TELEMETRY: Mapping[str, UnsupportedSetting] = {
 def check(
     block: Block, known: Container[str], missing: Mapping[str, UnsupportedSetting], name: str, warnings: list[str]
 ) -> None:
-    """Warn of every key of `block` that is not `known`. Raises ConfigError for what asks for a protection."""
+    """Warn about each key of `block` that is not in `known`. Raise ConfigError for an unsupported security setting."""
     where = f" in {name}" if name else ""
     for key, value in block.items():
         if key in known:

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Checks that need more than one key, and the addresses that follow from others. Reads files, changes nothing."""
+"""Checks that involve several settings, and the derivation of default addresses. This reads files but changes nothing."""
 
 from __future__ import annotations
 
@@ -19,7 +19,10 @@ TLS_VERSIONS = ("tls12", "tls13")
 
 
 def validate(config: Config, source: str) -> Config:
-    """The configuration with its derived addresses. Raises ConfigError; `source` names the file in messages."""
+    """Validate the configuration, and return it with its derived addresses.
+
+    Raise ConfigError, naming `source` as the file.
+    """
     level = _LEVEL_NAMES.get(config.log_level.lower(), config.log_level.lower())
     if level not in LOG_LEVELS:
         raise ConfigError(f"{source}: log_level must be one of {', '.join(LOG_LEVELS)}, not {config.log_level}")
@@ -35,7 +38,7 @@ def validate(config: Config, source: str) -> Config:
 
 
 def _check_seals(config: Config, source: str) -> None:
-    """Whoever copies the data must not get the key with them."""
+    """Refuse a seal key inside the data directory, where a copy of the data would include it."""
     for seal in (config.seal, config.old_seal):
         for file in seal.secret_files if seal is not None else ():
             for directory in config.storage.directories:
@@ -71,13 +74,15 @@ def _check_listener(listener: Listener, source: str) -> None:
 
 
 def _scheme(listeners: Sequence[Listener], port: int | None) -> str:
-    """Of an address without one: as the listener of that port speaks, or else the first. 443 is TLS everywhere."""
+    """Return the scheme for an address that has none: https on port 443, else that of the listener on that port or of
+    the first one.
+    """
     listener = next((listener for listener in listeners if listener.address[1] == port), listeners[0])
     return "https" if port == 443 else listener.scheme
 
 
 def _addresses(config: Config, source: str) -> Config:
-    """Fill in api_addr from the listener and cluster_addr from api_addr (port + 1), and check both."""
+    """Derive api_addr from the listener and cluster_addr from api_addr (port + 1), and validate both."""
     listener = config.listeners[0]
     api_addr = config.api_addr
     if not api_addr:
@@ -103,7 +108,7 @@ def _addresses(config: Config, source: str) -> Config:
         if config.cluster_addr:
             _, cluster_host, given = v.url(config.cluster_addr, 8201)
             cluster_port = given or 8201
-        elif api_port is None:  # api_addr is that of a load balancer, or of a server on the port of its scheme
+        elif api_port is None:  # api_addr names a load balancer, or a server on its scheme's default port.
             cluster_host, cluster_port = api_host if v.is_unspecified(own_host) else own_host, own_port
         else:
             cluster_host, cluster_port = api_host, api_port + 1

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Finding servers of a cluster for `auto_join`, one file per provider.
+"""Discovery of a cluster's servers for `auto_join`, with one file for each provider.
 
-A new provider is one file with a PROVIDER (`types.Provider`) and one line in `registry`, or a package of its own with an entry
-point. Nothing here knows joining or storage. Door: `registry.search`.
+To add a provider, write a file that defines PROVIDER (`types.Provider`) and list it in `registry`, or ship a package
+with an entry point. This package knows nothing about joining or storage. Its entry point is `registry.search`.
 """

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The provider aws: running EC2 instances with a tag (auto-join.md: aws)."""
+"""The aws provider, which finds running EC2 instances by a tag (auto-join.md: aws)."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ from botocore.utils import IMDSRegionProvider
 from holdfast.discovery.threads import Check, in_thread
 from holdfast.discovery.types import DiscoveryError, Finder, Provider
 
-PAGE = 500  # instances of one answer
+PAGE = 500  # instances in one response
 
 _TYPES = ("private_v4", "public_v4", "public_v6")
 _CREDENTIALS = frozenset(
@@ -45,7 +45,7 @@ _CREDENTIALS = frozenset(
 
 @dataclass(frozen=True, slots=True)
 class Instances:
-    """The running instances with the tag `tag_key` = `tag_value`. Empty settings are found as boto3 finds them."""
+    """A search for running instances whose tag `tag_key` is `tag_value`. boto3's defaults apply to empty settings."""
 
     tag_key: str
     tag_value: str
@@ -57,11 +57,14 @@ class Instances:
     session_token: str = field(repr=False)
 
     async def addresses(self) -> list[str]:
-        """One address of each instance that has one of the type (every IPv6 address), in the order of AWS. Raises DiscoveryError."""
+        """Return the instances' addresses of the configured type, in the order that AWS lists them.
+
+        Raise DiscoveryError on failure.
+        """
         return await in_thread(self._ask, "AWS")
 
     def _ask(self, check: Check) -> list[str]:
-        # What botocore says about an error may quote the request, so none of its texts is shown.
+        # botocore's error messages may quote the request, so they are never shown.
         region = self.region
         try:
             core = botocore.session.get_session()
@@ -142,9 +145,9 @@ def _refusal(code: str) -> str:
 
 
 class Aws:
-    """`provider=aws region=eu-central-1 tag_key=cluster tag_value=secrets`."""
+    """The provider for `provider=aws region=eu-central-1 tag_key=cluster tag_value=secrets`."""
 
-    # It may hold up a thread and fill the memory, and whoever calls join has shown no token.
+    # A hostile endpoint could block a thread and fill the memory, and join requests are unauthenticated.
     guarded: ClassVar[tuple[str, ...]] = ("endpoint",)
     keys: ClassVar[Mapping[str, bool]] = {
         "region": False,
@@ -159,7 +162,7 @@ class Aws:
     }
 
     def parse(self, settings: Mapping[str, str]) -> Finder:
-        """Raises DiscoveryError for missing keys and for values that are not offered."""
+        """Return the search for these settings. Raise DiscoveryError if a key is missing or a value is unsupported."""
         get = {key: settings.get(key, "") for key in self.keys}
         if get["service"] == "ecs":
             raise DiscoveryError(
@@ -178,7 +181,8 @@ class Aws:
         if get["session_token"] and not get["access_key_id"]:
             raise DiscoveryError("session_token belongs to access_key_id and secret_access_key: give them too")
         if get["endpoint"] and not get["access_key_id"]:
-            # Anybody may call join: no one is to send the host's own credentials to an address of their choice.
+            # Join requests are unauthenticated, so they must not send the host's own credentials to an address of their
+            # choice.
             raise DiscoveryError(
                 "endpoint needs access_key_id and secret_access_key beside it: "
                 "for the credentials of the host set AWS_ENDPOINT_URL_EC2 in its environment"

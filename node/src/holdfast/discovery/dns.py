@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The provider dns: the addresses of one name, as the resolver of this host gives them (auto-join.md: dns)."""
+"""The dns provider, which resolves one name with this host's resolver (auto-join.md: dns)."""
 
 from __future__ import annotations
 
@@ -15,12 +15,15 @@ from holdfast.discovery.types import DiscoveryError, Finder, Provider
 
 @dataclass(frozen=True, slots=True)
 class Addresses:
-    """Every IPv4 and IPv6 address of `host`."""
+    """A search for all IPv4 and IPv6 addresses of `host`."""
 
     host: str
 
     async def addresses(self) -> list[str]:
-        """The addresses in the order of getaddrinfo. Raises DiscoveryError, also for a name that does not exist."""
+        """Return the addresses in the order of getaddrinfo.
+
+        Raise DiscoveryError on failure, or if the name does not exist.
+        """
         return await in_thread(functools.partial(_resolve, self.host), f"the name {self.host}")
 
 
@@ -37,12 +40,12 @@ def _resolve(host: str, _check: Check) -> list[str]:
 
 
 class Dns:
-    """`provider=dns host=NAME`."""
+    """The provider for `provider=dns host=NAME`."""
 
     keys: ClassVar[Mapping[str, bool]] = {"host": False}
 
     def parse(self, settings: Mapping[str, str]) -> Finder:
-        """Raises DiscoveryError when `host` is missing."""
+        """Return the search for these settings. Raise DiscoveryError if `host` is missing."""
         host = settings.get("host")
         if not host:
             raise DiscoveryError("the provider dns needs host, the name whose addresses are asked for")

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The syntax of an `auto_join` expression, as go-discover 1.3.0 reads it: `key=value key="quoted value" …`. Pure.
+"""A parser for `auto_join` expressions such as `key=value key="quoted value"`, compatible with go-discover 1.3.0.
 
-Errors name keys and never words that follow a value: these may be the rest of a secret that should have been quoted.
+Errors name keys, but never the words after a value. Those may be the rest of a secret that should have been quoted.
 """
 
 from __future__ import annotations
@@ -22,10 +22,10 @@ _NEEDS_QUOTES = re.compile(r'[ "\\=]|[^\x21-\x7e]')
 
 
 def parse(expression: str) -> dict[str, str]:
-    """Keys and values in their order. Values with spaces, backslashes, double quotes or = are in double quotes, in which
-    Go's escapes count (backslash and one of a b f n r t v \\ ", \\x41, \\101, \\u0041, \\U00000041). Only spaces separate.
+    r"""Return the keys and values of an expression, in order. Raise DiscoveryError if it is invalid.
 
-    Raises DiscoveryError.
+    Only spaces separate pairs. A value with spaces, backslashes, double quotes or = must be in double quotes. Go's
+    escapes apply there, such as \n, \\, \x41, \101, \u0041 and \U00000041.
     """
     text = expression.strip()
     if len(text) > _MAX:
@@ -42,7 +42,7 @@ def parse(expression: str) -> dict[str, str]:
 
 
 def quoted(text: str) -> str:
-    """A key or value as it may stand in an expression."""
+    """Quote a key or value for an expression, if it needs quotes."""
     if text and not _NEEDS_QUOTES.search(text):
         return text
     return '"' + "".join(_escaped(char) for char in text) + '"'
@@ -55,21 +55,21 @@ def _escaped(char: str) -> str:
 
 
 class _Tokens:
-    """Takes words and equals signs off the front of `text`."""
+    """A tokenizer that reads words and equals signs from `text`."""
 
     def __init__(self, text: str) -> None:
         self._text = text
         self._at = 0
 
     def _next(self) -> re.Match[str] | None:
-        """None at the end, and for quotes that do not end, which leave the rest where it is."""
+        """Return the next token. Return None without advancing at the end of the text or at an unterminated quote."""
         match = _TOKEN.match(self._text, self._at)
         if match is not None:
             self._at = match.end()
         return match
 
     def key(self, last: str) -> str | None:
-        """The next key, whose equals sign is taken too; None at the end. `last`: the key before it."""
+        """Return the next key and consume its equals sign, or return None at the end. `last` is the previous key."""
         match = self._next()
         if match is None:
             if self._at < len(self._text):
@@ -86,7 +86,7 @@ class _Tokens:
         return key
 
     def value(self, key: str) -> str:
-        """The value of `key`."""
+        """Return the value of `key`."""
         match = self._next()
         if match is None and self._at < len(self._text):
             raise DiscoveryError(f"the double quotes around the value of {key} do not end")
@@ -102,7 +102,7 @@ def _broken(last: str) -> str:
 
 
 def _word(match: re.Match[str], key: str) -> str:
-    """The text of a token; `key` is named when its escapes cannot be read."""
+    """Return the unquoted text of a token. An error names `key` instead of quoting the text."""
     if match["quoted"] is None:
         return match["text"].strip()
     about = f"the value of {key}" if key else "the expression"
@@ -116,7 +116,10 @@ def _word(match: re.Match[str], key: str) -> str:
 
 
 def _pieces(text: str) -> list[bytes]:
-    """UTF-8 of a quoted text whose escapes are replaced; some name bytes. Raises ValueError or KeyError."""
+    """Return the UTF-8 parts of a quoted string with its escapes resolved.
+
+    Raise ValueError or KeyError for an invalid escape.
+    """
     pieces: list[bytes] = []
     at = 0
     for match in _ESCAPE.finditer(text):

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The provider k8s: pods of a Kubernetes cluster, as its API lists them (auto-join.md: k8s)."""
+"""The k8s provider, which lists pods through the Kubernetes API (auto-join.md: k8s)."""
 
 from __future__ import annotations
 
@@ -19,19 +19,19 @@ from holdfast.discovery.types import DiscoveryError, Finder, Provider
 from holdfast.hcl import values
 
 ANNOTATION = "consul.hashicorp.com/auto-join-port"
-PAGE = 200  # pods of one answer
+PAGE = 200  # pods in one response
 
 _TIMEOUT = urllib3.Timeout(connect=3.0, read=6.0)
-_MAX_ANSWER = 32 * 1024 * 1024  # bytes of one answer; a pod has a few KiB
+_MAX_ANSWER = 32 * 1024 * 1024  # bytes in one response; a pod takes a few KiB
 
 log = logging.getLogger("holdfast.discovery")
-# A kubeconfig that wants no verification says so in every round; urllib3's warning would go to stderr beside the log.
+# With verification turned off in the kubeconfig, urllib3 would warn on standard error in every search.
 urllib3.disable_warnings(urllib3.exceptions.InsecureRequestWarning)
 
 
 @dataclass(frozen=True, slots=True)
 class Pods:
-    """The pods of a namespace that match the selectors."""
+    """A search for the pods of a namespace that match the selectors."""
 
     kubeconfig: str
     namespace: str
@@ -40,7 +40,7 @@ class Pods:
     host_network: bool
 
     async def addresses(self) -> list[str]:
-        """The address of every ready pod, in the order of the API. Raises DiscoveryError."""
+        """Return the address of each ready pod, in the API's order. Raise DiscoveryError on failure."""
         return await in_thread(self._ask, "the Kubernetes API")
 
     def _ask(self, check: Check) -> list[str]:
@@ -66,7 +66,7 @@ class Pods:
 
 
 class _Api:
-    """GET requests to one API server; a context manager that closes the connection."""
+    """A client for GET requests to one API server. As a context manager, it closes its connections."""
 
     def __init__(self, to: Access, check: Check) -> None:
         options: dict[str, Any] = {"timeout": _TIMEOUT, "retries": False}
@@ -85,13 +85,13 @@ class _Api:
         self._pool.clear()
 
     def get(self, path: str, fields: Mapping[str, str], namespace: str) -> Mapping[str, Any]:
-        """The JSON object of a 200. Raises DiscoveryError."""
+        """Return the JSON object of a 200 response. Raise DiscoveryError for any other status."""
         headers = {"Accept": "application/json"}
         if self._to.token:
             headers["Authorization"] = f"Bearer {self._to.token}"
         self._check()
         try:
-            # No redirect is followed: the token is for this server.
+            # Redirects are not followed, because the token is meant only for this server.
             response = self._pool.request(
                 "GET",
                 self._to.server + path,
@@ -138,13 +138,15 @@ def _refusal(status: int, namespace: str) -> str:
     if status == 403:
         return f"the Kubernetes API refuses to list the pods of {namespace} (403): allow the account the verb list on pods there"
     if status == 400:
-        return "the Kubernetes API cannot read the question (400): check label_selector and field_selector"
+        return "the Kubernetes API rejects the request (400): check label_selector and field_selector"
     return f"the Kubernetes API answered {status} when asked for the pods of {namespace}"
 
 
 def pod_address(pod: Mapping[str, Any], host_network: bool) -> str:
-    """host or host:port of a pod (a Pod of the API), "" for one that is not to be asked: not running, not ready, without an
-    address, or with a port annotation that names no port of it.
+    """Return a pod's host or host:port.
+
+    Return "" if the pod is not running, is not ready, has no address, or has a port annotation that names none of its
+    ports.
     """
     status = _part(pod, "status")
     name = _part(pod, "metadata").get("name")
@@ -165,7 +167,7 @@ def pod_address(pod: Mapping[str, Any], host_network: bool) -> str:
 
 
 def _port(pod: Mapping[str, Any], annotation: str, host_network: bool) -> int:
-    """The port that the containers give this name, else the number; 0 for neither."""
+    """Return the container port that has the annotation as its name, else the annotation as a number, else 0."""
     for container in _part(pod, "spec").get("containers") or []:
         for port in container.get("ports") or []:
             number = port.get("hostPort" if host_network else "containerPort")
@@ -184,9 +186,9 @@ def _part(document: Mapping[str, Any], name: str) -> Mapping[str, Any]:
 
 
 class K8s:
-    """`provider=k8s label_selector="app=holdfast"`."""
+    """The provider for `provider=k8s label_selector="app=holdfast"`."""
 
-    # It may name files that only this process can read, and a server to send them to.
+    # A kubeconfig can name files that only this process may read, and a server to send them to.
     guarded: ClassVar[tuple[str, ...]] = ("kubeconfig",)
     keys: ClassVar[Mapping[str, bool]] = {
         "kubeconfig": False,
@@ -197,7 +199,10 @@ class K8s:
     }
 
     def parse(self, settings: Mapping[str, str]) -> Finder:
-        """Raises DiscoveryError for a host_network that cannot be read. No file is read here: a token is renewed at any time."""
+        """Return the search for these settings. Raise DiscoveryError if host_network is invalid.
+
+        Files are read later, in each search, because a token may be renewed at any time.
+        """
         try:
             host_network = values.boolean(settings.get("host_network", "false"))
         except ValueError:

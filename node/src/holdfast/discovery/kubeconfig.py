@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""How the API of a Kubernetes cluster is reached: from a kubeconfig file, or from the account of the pod that this server runs in."""
+"""Credentials for the Kubernetes API, from a kubeconfig file or from the service account of this server's pod."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ _NO_MATTER = {"extensions", "disable-compression"}
 
 @dataclass(frozen=True, slots=True)
 class Access:
-    """The URL of an API server, and what it and this server show each other. `context` is None for http://."""
+    """The URL of an API server, with the TLS context and token for it. `context` is None for http://."""
 
     server: str
     context: ssl.SSLContext | None
@@ -44,8 +44,10 @@ class Access:
 
 
 def access(path: str) -> Access:
-    """That of the kubeconfig `path`; without one of $KUBECONFIG, else of ~/.kube/config where that exists, else of the pod's
-    account. Reads files. Raises DiscoveryError, which shows nothing that is in them but names.
+    """Load the credentials from `path`, else $KUBECONFIG, else ~/.kube/config if it exists, else the pod's service
+    account.
+
+    Raise DiscoveryError on failure. It quotes names from the files, but no other content.
     """
     chosen = path or os.environ.get("KUBECONFIG", "")
     if chosen:
@@ -89,7 +91,7 @@ class _File:
     document: Mapping[str, Any] = field(repr=False)
 
     def entry(self, kind: str, name: object) -> Mapping[str, Any]:
-        """The entry `name` of the list `kind`s."""
+        """Return the context, user or cluster with this name."""
         if not name:
             raise DiscoveryError(f"{self.path} names no {kind} to use: choose one with kubectl config use-context")
         listed = self.document.get(f"{kind}s")
@@ -153,7 +155,7 @@ class _File:
         return Access(server, context, str(cluster.get("tls-server-name") or ""), token)
 
     def _pem(self, entry: Mapping[str, Any], key: str) -> str:
-        """The text of `key`-data, or of the file that `key` names; "" when there is neither."""
+        """Return the PEM text from the field `<key>-data` or from the file that `key` names, or "" if neither is set."""
         data = entry.get(f"{key}-data")
         if data:
             try:
@@ -168,7 +170,11 @@ class _File:
 
 
 def _text(path: Path, subject: str) -> str:
-    """The text of a regular file. Anybody may call join and name any path: no pipe may hold the thread, no device fill the memory."""
+    """Read a regular file of limited size.
+
+    The path may come from an unauthenticated join, so a pipe must not block the thread and a device must not fill the
+    memory.
+    """
     try:
         with open(path, "rb", opener=lambda name, flags: os.open(name, flags | os.O_NONBLOCK)) as file:
             data = file.read(_MAX_FILE + 1) if stat.S_ISREG(os.fstat(file.fileno()).st_mode) else b""
@@ -183,26 +189,30 @@ def _text(path: Path, subject: str) -> str:
 
 
 def _context(ca: str, subject: str) -> ssl.SSLContext:
-    """A verifying context that trusts `ca` only, or what this host trusts."""
+    """Return a TLS context that trusts only `ca`, or the system's CAs if it is empty."""
     try:
         context = ssl.create_default_context(cadata=ca or None)
     except (ssl.SSLError, ValueError):
         raise DiscoveryError(f"{subject} is not a PEM certificate") from None
     context.minimum_version = ssl.TLSVersion.TLSv1_2
-    # As in Go: any given certificate is an anchor, and key identifiers may be missing, which Python 3.13 refuses by default.
+    # As in Go, any given certificate is a trust anchor, and key identifiers may be missing. Python 3.13 refuses that by
+    # default.
     context.verify_flags = ssl.VERIFY_X509_TRUSTED_FIRST | ssl.VERIFY_X509_PARTIAL_CHAIN
     return context
 
 
 def _load_pair(context: ssl.SSLContext, certificate: str, key: str, path: Path) -> None:
-    """The ssl module reads files only: a private directory (0700), gone at once."""
+    """Load a client certificate and key.
+
+    The ssl module reads only files, so they are briefly written to a private directory.
+    """
     with tempfile.TemporaryDirectory(prefix="holdfast-") as directory:
         pair = Path(directory) / "pair.pem"
         descriptor = os.open(pair, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600)
         with os.fdopen(descriptor, "w") as file:
             file.write(f"{certificate.strip()}\n{key.strip()}\n")
         try:
-            # An empty password keeps OpenSSL from asking a terminal for that of an encrypted key.
+            # An empty password keeps OpenSSL from prompting for that of an encrypted key.
             context.load_cert_chain(pair, password=bytes)
         except (ssl.SSLError, ValueError):
             raise DiscoveryError(f"client-certificate and client-key of {path} cannot be used together") from None

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The provider mdns: services that announce themselves on the local network, RFC 6762 and 6763 (auto-join.md: mdns)."""
+"""The mdns provider, which finds services on the local network with RFC 6762 and 6763 (auto-join.md: mdns)."""
 
 from __future__ import annotations
 
@@ -27,15 +27,15 @@ from holdfast.discovery.types import DiscoveryError, Finder, Provider
 from holdfast.hcl import values
 
 INTERFACES: InterfacesType = InterfaceChoice.All
-LONGEST = 60.0  # seconds
+LONGEST = 60.0
 
 _IN, _A, _PTR, _AAAA, _SRV = 1, 1, 12, 28, 33
-_FIRST_WAIT = 0.25  # seconds until the second question; then twice as long each time
+_FIRST_WAIT = 0.25  # The delay before the second query. It doubles each time.
 
 
 @dataclass(frozen=True, slots=True)
 class Announced:
-    """The instances of a service, for instance "_vault._tcp.local."."""
+    """A search for the instances of a service, such as "_vault._tcp.local."."""
 
     service: str
     seconds: float
@@ -43,8 +43,11 @@ class Announced:
     v6: bool
 
     async def addresses(self) -> list[str]:
-        """host:port of all that answer within `seconds`, which it always takes: nobody knows how many there are. Of an
-        instance first the IPv6 and then the IPv4 addresses. Raises DiscoveryError when nothing can be asked.
+        """Return the host:port of all instances that answer within `seconds`, with each instance's IPv6 addresses
+        first.
+
+        This always takes the full time, because the number of instances is unknown. Raise DiscoveryError if no query
+        can be sent.
         """
         try:
             zeroconf = _open()
@@ -68,7 +71,7 @@ class Announced:
             await zeroconf.async_close()
 
     def _open_questions(self, cache: DNSCache) -> Iterator[tuple[str, int]]:
-        """Name and type of what is not known yet; the list of instances is never complete."""
+        """Yield the name and type of each record that is still missing. The list of instances is always queried again."""
         yield self.service, _PTR
         for instance in self._instances(cache):
             services = list(_services(cache, instance))
@@ -93,7 +96,7 @@ class Announced:
             records = cache.get_all_by_details(host, kind, _IN) if wanted else []
             found = sorted(record.address for record in records if isinstance(record, DNSAddress))
             for address in map(ipaddress.ip_address, found):
-                # A link-local IPv6 address is of use only with the name of an interface, which no URL has.
+                # A link-local IPv6 address needs an interface name, which a URL does not have.
                 if address.version == 4 or not address.is_link_local:
                     yield address
 
@@ -105,7 +108,7 @@ def _services(cache: DNSCache, instance: str) -> Iterator[tuple[str, int]]:
 
 
 def _open() -> AsyncZeroconf:
-    """On IPv4 and IPv6, or on IPv4 where a host has no IPv6. Raises OSError."""
+    """Open mDNS on IPv4 and IPv6, or only on IPv4 if the host has no IPv6. Raise OSError on failure."""
     try:
         return AsyncZeroconf(interfaces=INTERFACES, ip_version=IPVersion.All)
     except OSError:
@@ -116,19 +119,19 @@ def _question(wanted: Iterator[tuple[str, int]], first: bool) -> DNSOutgoing:
     message = DNSOutgoing(0)
     for name, kind in wanted:
         question = DNSQuestion(name, kind, _IN)
-        # The first is answered to this server alone, and so without the pause that protects the others (RFC 6762, 5.4).
+        # The first query asks for a unicast response, which comes without the multicast delay (RFC 6762, 5.4).
         question.unicast = first
         message.add_question(question)
     return message
 
 
 class Mdns:
-    """`provider=mdns service=_vault._tcp`."""
+    """The provider for `provider=mdns service=_vault._tcp`."""
 
     keys: ClassVar[Mapping[str, bool]] = {"service": False, "domain": False, "timeout": False, "v4": False, "v6": False}
 
     def parse(self, settings: Mapping[str, str]) -> Finder:
-        """Raises DiscoveryError for a missing service and for values that cannot be read."""
+        """Return the search for these settings. Raise DiscoveryError if the service is missing or a value is invalid."""
         service = settings.get("service", "").strip(".")
         domain = settings.get("domain", "local").strip(".")
         if not service:

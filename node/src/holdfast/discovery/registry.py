@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The providers by the name that `provider=` gives: those of this room, and entry points of the group `holdfast.discovery`.
+"""The registry of providers: the built-in ones, and the entry points of the group `holdfast.discovery`.
 
-Nothing of a provider is imported before an expression names it.
+A provider is imported only when an expression names it.
 """
 
 from __future__ import annotations
@@ -18,13 +18,13 @@ from holdfast.discovery.types import DiscoveryError, Finder, Provider
 
 GROUP = "holdfast.discovery"
 HIDDEN = "<hidden>"
-LIMIT = 60.0  # seconds for one search of any provider
+LIMIT = 60.0  # for one search with any provider
 _NAME = re.compile(r"[A-Za-z0-9_.-]{1,40}")
-_SHORT = 4  # characters; a shorter secret cannot be told from other text
+_SHORT = 4  # A shorter secret cannot be told apart from other text.
 
 
 def _file(name: str, extra: str = "") -> Callable[[], Provider]:
-    """Loads PROVIDER of the file `name` in this package; `extra`: what installs the packages that it imports."""
+    """Return a loader for the built-in provider `name`. `extra` is the Python extra that installs its dependencies."""
 
     def load() -> Provider:
         try:
@@ -52,18 +52,18 @@ PROVIDERS: dict[str, Callable[[], Provider]] = {
 
 
 def provider(name: str) -> Provider:
-    """The provider of this name. The first call imports it, which may take a second. Raises DiscoveryError."""
+    """Return the provider with this name, or raise DiscoveryError. The first call imports it, which may take a second."""
     load = PROVIDERS.get(name)
     if load is not None:
         return load()
     for entry in entry_points(group=GROUP, name=name):
         try:
             return cast(Provider, entry.load())
-        except Exception as error:  # whatever a package of others raises when it is imported
+        except Exception as error:  # A third-party package may raise anything on import.
             raise _cannot_be_loaded(name, error) from None
     shown = f"the provider {name}" if _NAME.fullmatch(name) else "a provider of this name"
     raise DiscoveryError(
-        f"there is not {shown} here: use one of {', '.join(sorted(PROVIDERS))}, "
+        f"{shown} does not exist here: use one of {', '.join(sorted(PROVIDERS))}, "
         f"or install a package with an entry point of the group {GROUP}"
     )
 
@@ -73,7 +73,7 @@ def _cannot_be_loaded(name: str, error: Exception) -> DiscoveryError:
 
 
 class Search:
-    """An expression that can be used. `shown` is the expression with its secrets hidden, for logs."""
+    """A validated `auto_join` expression. `shown` is the expression with its secrets hidden, for logs."""
 
     def __init__(self, name: str, keys: Mapping[str, bool], settings: Mapping[str, str], finder: Finder) -> None:
         self._name = name
@@ -86,7 +86,7 @@ class Search:
         self.shown = " ".join(f"{key}={value}" for key, value in words)
 
     async def addresses(self) -> list[str]:
-        """See `Finder.addresses`. Raises DiscoveryError, whatever the provider raises."""
+        """Run the search (see `Finder.addresses`). Any error of the provider is raised as DiscoveryError."""
         try:
             async with asyncio.timeout(LIMIT):
                 return [str(address) for address in await self._finder.addresses()]
@@ -94,14 +94,17 @@ class Search:
             raise DiscoveryError(_without(str(error), self._secrets)) from None
         except TimeoutError:
             raise DiscoveryError(f"the provider {self._name} found nothing within {LIMIT:g} s") from None
-        except Exception as error:  # its text may hold anything
+        except Exception as error:  # Its message may contain secrets.
             raise DiscoveryError(f"the provider {self._name} failed: {type(error).__name__}") from None
 
 
 async def search(expression: str, *, configured: bool = True) -> Search:
-    """The search that an `auto_join` expression stands for; nobody is asked yet. Raises DiscoveryError.
+    """Validate an `auto_join` expression and return its search, without running it.
 
-    Not `configured`: it comes from a join, which anybody may ask for; `Provider.guarded` keys are refused then.
+    Raise DiscoveryError if it is invalid.
+
+    If `configured` is false, the expression comes from an unauthenticated join request, so `Provider.guarded` keys are
+    refused.
     """
     settings = parse(expression)
     name = settings.pop("provider", "")
@@ -127,11 +130,11 @@ async def search(expression: str, *, configured: bool = True) -> Search:
 
 
 def _check(name: str, keys: Mapping[str, bool], settings: Mapping[str, str]) -> None:
-    """Raises DiscoveryError for a key that the provider does not know."""
+    """Raise DiscoveryError for a key that the provider does not know."""
     before = ""
     for key in settings:
         if key not in keys:
-            if keys.get(before) or not _NAME.fullmatch(key):  # it may be a piece of the value before it
+            if keys.get(before) or not _NAME.fullmatch(key):  # It may be part of the previous value.
                 reason = f"after {before or 'provider'} comes a key that the provider {name} does not know"
                 raise DiscoveryError(f"{reason}: put values with spaces in double quotes")
             raise DiscoveryError(f"the provider {name} does not know the key {key}: it knows {', '.join(sorted(keys))}")
@@ -139,7 +142,7 @@ def _check(name: str, keys: Mapping[str, bool], settings: Mapping[str, str]) -> 
 
 
 def _secrets(keys: Mapping[str, bool], settings: Mapping[str, str]) -> list[str]:
-    """Longest first, so that none is cut by one that is a part of it."""
+    """Return the secret values, longest first, so that hiding one never leaves part of a longer one visible."""
     found = {value for key, value in settings.items() if keys.get(key) and len(value) >= _SHORT}
     return sorted(found, key=len, reverse=True)
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The provider srv: names and ports from DNS SRV records, RFC 2782 (auto-join.md: srv)."""
+"""The srv provider, which reads names and ports from DNS SRV records, RFC 2782 (auto-join.md: srv)."""
 
 from __future__ import annotations
 
@@ -14,21 +14,24 @@ import dns.resolver
 
 from holdfast.discovery.types import DiscoveryError, Finder, Provider
 
-SECONDS = 8.0  # for one search, all name servers and tries included
+SECONDS = 8.0  # for one search, including all name servers and retries
 
 
 @dataclass(frozen=True, slots=True)
 class Records:
-    """The SRV records of a name such as "_vault._tcp.example.com"."""
+    """A search for the SRV records of a name such as "_vault._tcp.example.com"."""
 
     name: str
 
     async def addresses(self) -> list[str]:
-        """host:port of every record: lower priority first, then higher weight. All are asked at once, so nothing is drawn by
-        lot as RFC 2782 does it. Raises DiscoveryError, also when there is no record.
+        """Return the host:port of each record, by lower priority and then higher weight.
+
+        Raise DiscoveryError if there is none.
+
+        All servers are contacted at once, so the random selection of RFC 2782 is not needed.
         """
         try:
-            # With the search list of resolv.conf, as other programs of this host look names up.
+            # Use the search list of resolv.conf, as other programs on this host do.
             answer = await _resolver().resolve(self.name, "SRV", search=True, lifetime=SECONDS)
         except (dns.resolver.NXDOMAIN, dns.resolver.NoAnswer):
             raise DiscoveryError(f"there is no SRV record {self.name}: check service, proto and domain") from None
@@ -46,17 +49,17 @@ class Records:
 
 
 def _resolver() -> dns.asyncresolver.Resolver:
-    """The resolver of this host; it reads /etc/resolv.conf anew. Raises NoResolverConfiguration."""
+    """Return a resolver that has just read /etc/resolv.conf. Raise NoResolverConfiguration if that fails."""
     return dns.asyncresolver.Resolver()
 
 
 class Srv:
-    """`provider=srv service=vault proto=tcp domain=example.com`."""
+    """The provider for `provider=srv service=vault proto=tcp domain=example.com`."""
 
     keys: ClassVar[Mapping[str, bool]] = {"service": False, "proto": False, "domain": False}
 
     def parse(self, settings: Mapping[str, str]) -> Finder:
-        """Raises DiscoveryError for a missing key, and for what makes no domain name."""
+        """Return the search for these settings. Raise DiscoveryError if a key is missing or the domain name is invalid."""
         missing = [key for key in ("service", "domain") if not settings.get(key)]
         if missing:
             raise DiscoveryError(f"the provider srv needs {' and '.join(missing)}")

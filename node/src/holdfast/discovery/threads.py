@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Blocking searches, each in a thread of its own that holds up neither the event loop nor the end of the process."""
+"""Threads for blocking searches, which delay neither the event loop nor the exit of the process."""
 
 from __future__ import annotations
 
@@ -12,27 +12,29 @@ from typing import TypeVar
 from holdfast.discovery.types import DiscoveryError, configured
 
 T = TypeVar("T")
-Check = Callable[[], None]  # raises Ended when nobody waits any more
+Check = Callable[[], None]  # Raises SearchCancelled once the result is no longer wanted.
 SECONDS = 10.0  # for one search
 
-# Anybody may ask for a search with a join: such searches never take the places of those that the configuration has.
+# Searches from unauthenticated join requests have their own limit, so they cannot starve the configured ones.
 _FREE = {True: threading.BoundedSemaphore(8), False: threading.BoundedSemaphore(4)}
 
 
 class SearchCancelled(Exception):
-    """The search was cancelled or has taken too long; its thread ends with this."""
+    """The search was cancelled or timed out. This ends its thread."""
 
 
 async def in_thread(call: Callable[[Check], T], subject: str) -> T:
-    """What `call` returns or raises; it is given a check to call between its steps.
+    """Run `call` in a thread and return its result.
 
-    Ends after SECONDS, and at once when it is cancelled: `call` then ends at its next step. Raises DiscoveryError, whose
-    sentence begins with `subject`, when the time is over, or when too many earlier searches have not ended.
+    It receives a function to call between its steps, which stops it when cancelled.
+
+    Raise DiscoveryError if the search times out, or if too many earlier searches are still running. The message begins
+    with `subject`.
     """
     free = _FREE[configured.get()]
     if not free.acquire(blocking=False):
         raise DiscoveryError(
-            f"{subject} is not asked, because earlier searches still wait: check the network of this server"
+            f"{subject} was not queried, because earlier searches are still running: check the network of this server"
         )
     loop = asyncio.get_running_loop()
     future: asyncio.Future[T] = loop.create_future()
@@ -55,24 +57,24 @@ async def in_thread(call: Callable[[Check], T], subject: str) -> T:
         failure: Exception | None = None
         try:
             result = call(check)
-        except Exception as error:  # for the one who waits, whatever it is
+        except Exception as error:  # Every error is passed to the caller.
             failure = error
         finally:
             free.release()
-        with contextlib.suppress(RuntimeError):  # the loop is closed
+        with contextlib.suppress(RuntimeError):  # The loop may be closed.
             loop.call_soon_threadsafe(settle, result, failure)
 
     try:
         threading.Thread(target=run, name="discovery", daemon=True).start()
     except RuntimeError:
         free.release()
-        raise DiscoveryError(f"{subject} is not asked, because this system has no room for another thread") from None
+        raise DiscoveryError(f"{subject} is not asked, because this system cannot start another thread") from None
     try:
-        # Not asyncio.timeout: a TimeoutError of the call itself would look the same.
+        # With asyncio.timeout, a TimeoutError from the call itself would look the same.
         done, _ = await asyncio.wait([future], timeout=SECONDS)
     finally:
         ended.set()
-        future.cancel()  # unless it is done, so that nobody misses what it is set to later
+        future.cancel()  # Otherwise a late exception would be logged as never retrieved.
     if not done:
         raise DiscoveryError(f"{subject} gave no answer within {SECONDS:g} s")
     return future.result()

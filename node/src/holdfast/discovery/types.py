@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What a provider of addresses offers to `auto_join` (reference/api.md: Joins)."""
+"""The interface of an address provider for `auto_join` (reference/api.md: Joins)."""
 
 from __future__ import annotations
 
@@ -8,35 +8,40 @@ from contextvars import ContextVar
 from typing import Protocol
 
 configured: ContextVar[bool] = ContextVar("configured", default=False)
-"""Whether the configuration asks for the search that is under way; else anybody may have done it, with a join."""
+"""True if the current search comes from the configuration, and False if it comes from an unauthenticated join request."""
 
 
 class DiscoveryError(Exception):
-    """The expression cannot be used, or the search failed. One sentence, without secrets."""
+    """The expression is invalid, or the search failed. The message is one sentence without secrets."""
 
 
 class Finder(Protocol):
-    """A provider with its settings."""
+    """A search that a provider has built from its settings."""
 
     async def addresses(self) -> list[str]:
-        """Hosts, or host:port, of servers that may be in the cluster; [] when there are none. Called anew for every round.
+        """Return the host or host:port of each server that may be in the cluster, in order of preference.
 
-        IPv6 literals are in brackets only with a port. The order is that of preference. It ends within 10 s, unless a key
-        of the expression sets another time, and leaves nothing running when it is cancelled. Raises DiscoveryError.
+        This is called again for every join attempt. IPv6 addresses have brackets only if they have a port. The call
+        must end within 10 s, unless the expression sets another time, and must leave nothing running when it is
+        cancelled. Raise DiscoveryError on failure.
         """
 
 
 class Provider(Protocol):
-    """What a file in `discovery` defines as PROVIDER, or an entry point of the group `holdfast.discovery` names.
+    """A provider: PROVIDER in a file of this package, or an entry point of the group `holdfast.discovery`.
 
-    It may have `guarded`, a tuple of keys that only the configuration may set: anybody may ask for a join.
+    It may have `guarded`, a tuple of keys that only the configuration may set, because join requests are
+    unauthenticated.
     """
 
     @property
     def keys(self) -> Mapping[str, bool]:
-        """The keys that an expression may have besides `provider`; True: the value is a secret, never to be shown."""
+        """Return the keys that an expression may have besides `provider`. A key maps to True if its value is secret."""
 
     def parse(self, settings: Mapping[str, str]) -> Finder:
-        """The finder of an expression without its `provider`, asking nobody. Keys other than `keys` have been refused
-        already; empty values count as absent and are left out. Raises DiscoveryError.
+        """Return the search for an expression's settings, without contacting anything.
+
+        Raise DiscoveryError if they are invalid.
+
+        `provider` and empty values have been removed, and keys that are not in `keys` have already been refused.
         """

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Configuration text as blocks: the HCL and JSON readers, checked values, and the refusals. Knows no setting.
+"""Parsing of HCL and JSON configuration text into blocks, and of single values. This package knows no specific setting.
 
-Imports nothing of ours. Doors: `parser.parse_hcl`, `block.Block`, `read.scalars`, `errors.ConfigError`.
+It imports only `durations`. Its entry points are `parser.parse_hcl`, `block.Block`, `read.scalars` and
+`errors.ConfigError`.
 """

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What HCL and JSON have in common: nested mappings that remember where their keys were written. Pure."""
+"""The common form of HCL and JSON configurations: nested mappings that record where each key was written."""
 
 from __future__ import annotations
 
@@ -10,10 +10,10 @@ from holdfast.hcl.errors import ConfigError
 
 
 class Block(dict[str, Any]):
-    """One block of a configuration file: its keys and values, and the line of each key (JSON: no lines).
+    """One block of a configuration file, with the line number of each key. JSON has no line numbers.
 
-    A block within it is a list of `Block`, as it may be repeated; a label is one more level (`storage "raft" {…}` is
-    storage → raft → …). JSON has a `Block` where there is one only.
+    A nested block is stored as a list of `Block`, because it may be repeated. In JSON, a single nested block is a plain
+    `Block`. A label adds one level, so `storage "raft" {…}` is stored under storage and then raft.
     """
 
     def __init__(self, source: str, line: int = 0) -> None:
@@ -21,21 +21,21 @@ class Block(dict[str, Any]):
         self.source = source
         self.line = line
         self.lines: dict[str, int] = {}
-        self._blocks: set[str] = set()  # keys that `add` has given blocks
-        self.unset = False  # all that it has in JSON is null
-        self.places: dict[str, str] = {}  # where a key came from that another file has contributed
+        self._blocks: set[str] = set()  # keys for which `add` received blocks
+        self.unset = False  # True if all of its JSON values are null.
+        self.places: dict[str, str] = {}  # the location of each key that was merged from another file
 
     def where(self, key: str = "") -> str:
-        """The place of `key` (or of the block itself) for a message: "file" or "file:line"."""
+        """Return the location of `key`, or of the block itself, as "file" or "file:line"."""
         if key in self.places:
             return self.places[key]
         line = self.lines.get(key, self.line)
         return f"{self.source}:{line}" if line else self.source
 
     def fold(self, names: Iterable[str]) -> None:
-        """Give keys that are one of `names` but for their case that name, as OpenBao reads most settings.
+        """Rename the keys that match one of `names` ignoring case, since OpenBao reads most settings that way.
 
-        Of a value in two spellings the last one counts; blocks add up.
+        If a setting appears in two spellings, the last value counts. Blocks accumulate.
         """
         known = set(names)
         order = {key: (self.lines.get(key, 0), position) for position, key in enumerate(self)}
@@ -53,9 +53,11 @@ class Block(dict[str, Any]):
                 self._blocks.add(name)
 
     def add(self, key: str, value: Any, line: int) -> None:
-        """One more value of `key`, as OpenBao counts them: blocks and lists add up, of anything else the last one stays.
+        """Add a value for `key`.
 
-        Raises ConfigError when one is a block and the other is not.
+        As in OpenBao, blocks and lists accumulate, and any other value replaces the earlier one.
+
+        Raise ConfigError if the key is used for both a block and a value.
         """
         here = self.get(key, [])
         if here != [] and value != [] and (key in self._blocks) != _blocks(value):
@@ -74,7 +76,7 @@ def _blocks(value: Any) -> bool:
 
 
 def from_plain(value: Any, source: str) -> Any:
-    """Turn decoded JSON into blocks, lists and scalars. null is what is not set, as if it were not there."""
+    """Convert decoded JSON into blocks, lists and scalars. A null is treated as absent."""
     if isinstance(value, dict):
         block = Block(source)
         for key, item in value.items():
@@ -88,7 +90,7 @@ def from_plain(value: Any, source: str) -> Any:
 
 
 def as_blocks(parent: Block, key: str) -> list[Block]:
-    """The blocks stored at `key`: one, several or none. Raises ConfigError when something else is there."""
+    """Return the blocks stored at `key`, which may be none. Raise ConfigError if it holds a plain value."""
     value = parent.get(key)
     if value is None:
         return []
@@ -100,9 +102,9 @@ def as_blocks(parent: Block, key: str) -> list[Block]:
 
 
 def labelled(parent: Block, key: str, inside: str = "") -> list[tuple[str, Block]]:
-    """The blocks at `key` that carry a label, as (label in lower case, block). Raises ConfigError when a label is missing.
+    """Return the labelled blocks at `key` as (lower-case label, block). Raise ConfigError if a label is missing.
 
-    `inside`: the key in a block that may stand for its label.
+    `inside` is a key within the block that may replace the label.
     """
     found: list[tuple[str, Block]] = []
     for outer in as_blocks(parent, key):
@@ -120,7 +122,10 @@ def labelled(parent: Block, key: str, inside: str = "") -> list[tuple[str, Block
 
 
 def merge(into: Block, other: Block, replaced: Iterable[str] = ()) -> None:
-    """Add the blocks and values of a further file of a directory, whose values win; so do its blocks for keys in `replaced`."""
+    """Merge a later file into `into`.
+
+    Its values win, and its blocks are appended, except that those in `replaced` replace earlier ones.
+    """
     for key, value in other.items():
         here = into.get(key)
         if isinstance(here, Block | list) and isinstance(value, Block | list) and key not in replaced:

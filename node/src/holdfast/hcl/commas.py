@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""JSON as HCL 1 reads it: a comma may stand before a closing bracket."""
+"""Support for trailing commas in JSON, which HCL 1 allows."""
 
 from __future__ import annotations
 
@@ -9,5 +9,5 @@ _COMMA = re.compile(r'"[^"\\]*(?:\\.[^"\\]*)*"?|,(?=\s*[\]}])', re.DOTALL)
 
 
 def without_last_commas(text: str) -> str:
-    """The text without the commas that JSON does not know; lines stay where they are."""
+    """Return the text without trailing commas. Line numbers do not change."""
     return _COMMA.sub(lambda match: "" if match[0] == "," else match[0], text)

@@ -1,11 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Environment variables: every name is looked up as BAO_… first, then as VAULT_… (reference/api.md: Configuration)."""
+"""Settings from environment variables. BAO_… is tried before VAULT_… (reference/api.md: Configuration)."""
 
 from __future__ import annotations
 
 from collections.abc import Mapping
 
-# variable (without its prefix) -> key at the top level of the configuration; the environment wins over the file
+# The top-level setting for each variable, without its prefix. The environment overrides the file.
 TOP_LEVEL = {
     "API_ADDR": "api_addr",
     "REDIRECT_ADDR": "api_addr",
@@ -14,7 +14,7 @@ TOP_LEVEL = {
     "LOG_LEVEL": "log_level",
     "LOG_FORMAT": "log_format",
 }
-# the same for storage "raft"
+# The same for storage "raft".
 RAFT = {
     "RAFT_PATH": "path",
     "RAFT_NODE_ID": "node_id",
@@ -23,7 +23,7 @@ RAFT = {
 
 
 def lookup(environ: Mapping[str, str], name: str) -> tuple[str, str] | None:
-    """(full variable name, value) of BAO_<name> or else VAULT_<name>; None when neither has a value."""
+    """Return the name and value of BAO_<name> or else VAULT_<name>, or None if neither has a value."""
     for prefix in ("BAO_", "VAULT_"):
         if value := environ.get(prefix + name):
             return prefix + name, value
@@ -31,7 +31,10 @@ def lookup(environ: Mapping[str, str], name: str) -> tuple[str, str] | None:
 
 
 def overrides(environ: Mapping[str, str], table: Mapping[str, str]) -> dict[str, tuple[str, str]]:
-    """Key → (variable, value) for every variable of `table` that is set; the first name of a key wins."""
+    """Return the variable name and value for each setting in `table` that the environment sets.
+
+    The first matching variable wins.
+    """
     found: dict[str, tuple[str, str]] = {}
     for name, key in table.items():
         hit = lookup(environ, name)

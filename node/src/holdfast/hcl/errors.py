@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The one exception of everything that reads a configuration."""
+"""The exception that all configuration parsers raise."""
 
 from __future__ import annotations
 
 
 class ConfigError(Exception):
-    """The configuration cannot be used. The text is one sentence that names the file, and the line or the key."""
+    """The configuration is invalid. The message is one sentence that names the file, and the line or key."""

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""HCL in its usual form, comments included: that of hashicorp/hcl's printer, which `bao policy fmt` uses. Pure."""
+"""A formatter for HCL that keeps comments. It matches hashicorp/hcl's printer, which `bao policy fmt` uses."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from typing import NamedTuple
 from holdfast.hcl.syntax import tokens
 
 _COMMENT = re.compile(r"#[^\n]*|//[^\n]*|/\*.*?\*/", re.DOTALL)
-_KEPT = "\0"  # a line break within a token: what follows is not indented
+_KEPT = "\0"  # Marks a line break inside a token, after which nothing is indented.
 
 
 class _Token(NamedTuple):
@@ -24,18 +24,21 @@ class _Token(NamedTuple):
 
 @dataclass(slots=True)
 class _Entry:
-    """An item and the comments right above it, or (`head` "") comments that stand alone. `line` is that of the first key."""
+    """An item with the comments directly above it, or standalone comments if `head` is empty.
+
+    `line` is the line of its first key.
+    """
 
     above: list[str]
     line: int
     head: str = ""
     mark: str = " "  # or " = "
     value: str = ""
-    behind: str = ""  # a comment
+    behind: str = ""  # a trailing comment
     last: int = 0
 
     def text(self, head: int = 0, value: int = 0) -> str:
-        """Its lines; the numbers are widths of its parts."""
+        """Return the entry's lines, with its head and value padded to these widths."""
         if not self.head:
             return "\n".join(self.above)
         behind = f"{self.value:{value}} {self.behind}" if self.behind else self.value
@@ -46,7 +49,7 @@ class _Entry:
 
 
 def formatted(text: str) -> str:
-    """The text, which means the same. Raises HclError."""
+    """Return the formatted text, which has the same meaning. Raise HclError if it is invalid."""
     text = text.replace("\r\n", "\n")
     entries = _Reader(text).entries()
     lines = [
@@ -56,13 +59,13 @@ def formatted(text: str) -> str:
 
 
 def _apart(entry: _Entry, after: _Entry | None) -> bool:
-    """Whether an empty line stands between two entries of a file."""
+    """Return whether an empty line separates two top-level entries."""
     empty = all(one is not None and not one.above and one.value == "{}" for one in (entry, after))
     return after is not None and not (empty and after.line == entry.line + 1)
 
 
 def _block(entries: list[_Entry]) -> str:
-    """What stands between braces: neighbours of one line each are aligned, everything else is apart."""
+    """Format the body of a block. Adjacent one-line entries are aligned, and all others are separated by empty lines."""
     if not entries:
         return "{}"
     groups: list[list[_Entry]] = []
@@ -83,7 +86,7 @@ class _Reader:
     def __init__(self, text: str) -> None:
         self._tokens: list[_Token] = []
         self._at = 0
-        self._astray: list[str] = []  # comments inside of an item
+        self._astray: list[str] = []  # comments inside an item
         end, line = 0, 1
         for start, stop in [*tokens(text), (len(text), len(text))]:
             spans = [(*comment.span(), True) for comment in _COMMENT.finditer(text, end, start)]
@@ -94,7 +97,7 @@ class _Reader:
                 line, end = line + text.count("\n", first, last), last
 
     def _word(self) -> _Token:
-        """The next token that is no comment."""
+        """Return the next token that is not a comment."""
         while (token := self._tokens[self._at]).comment:
             self._astray.append(token.text)
             self._at += 1
@@ -102,7 +105,7 @@ class _Reader:
         return token
 
     def entries(self) -> list[_Entry]:
-        """Up to a closing brace or the end, which is left."""
+        """Read entries up to a closing brace or the end of the text, without consuming that token."""
         found: list[_Entry] = []
         above: list[_Token] = []
         while True:

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The addresses of this host, as Linux tells them without netlink, which the service's unit does not allow."""
+"""The network addresses of this host. They are read without netlink, which the systemd unit forbids."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ Address = ipaddress.IPv4Interface | ipaddress.IPv6Interface
 
 @dataclass(frozen=True, slots=True)
 class Interface:
-    """One address of an interface. `default`: the default route leaves by it."""
+    """One address of an interface. `default` is true if the default route uses the interface."""
 
     name: str
     address: Address
@@ -32,7 +32,7 @@ class Interface:
 
 
 def interfaces() -> list[Interface]:
-    """Every address, interface by interface in the kernel's order, IPv4 first. Raises OSError."""
+    """Return all addresses in the kernel's order of interfaces, with IPv4 first. Raise OSError on failure."""
     numbers = {name: number for number, name in socket.if_nameindex()}
     default = next((fields[0] for fields in _table("route") if fields[1] == fields[7] == "00000000"), "")
     with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as sock:
@@ -44,7 +44,7 @@ def interfaces() -> list[Interface]:
 
 
 def _table(name: str) -> list[list[str]]:
-    """The rows of a file in /proc/net; none where the kernel lacks what it is about."""
+    """Return the rows of a file in /proc/net, or none if the kernel does not provide it."""
     try:
         return [line.split() for line in (_NET / name).read_text(encoding="ascii").splitlines()]
     except FileNotFoundError:
@@ -57,7 +57,7 @@ def _version_4(sock: socket.socket) -> Iterator[tuple[str, Address]]:
     length = struct.unpack("iL", answer)[0]
     for start in range(0, length, _REQUEST):
         request = buffer[start : start + _REQUEST].tobytes()
-        mask = int.from_bytes(fcntl.ioctl(sock, _MASK, request)[20:24], "big")  # of exactly this address
+        mask = int.from_bytes(fcntl.ioctl(sock, _MASK, request)[20:24], "big")  # the mask of exactly this address
         name = request[:16].partition(b"\0")[0].decode().partition(":")[0]  # eth0:1 is a second address of eth0
         yield name, ipaddress.IPv4Interface((request[20:24], mask.bit_count()))
 

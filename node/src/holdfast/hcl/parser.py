@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""HCL files to blocks."""
+"""Conversion of HCL text into blocks."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from holdfast.hcl.syntax import HclError, Object, parse
 
 
 def parse_hcl(text: str, source: str) -> Block:
-    """Parse HCL `text`; `source` is the file name for messages. Raises ConfigError with file and line."""
+    """Parse HCL `text`. Raise ConfigError with the file name `source` and the line."""
     try:
         found = parse(text)
     except HclError as error:
@@ -20,14 +20,14 @@ def parse_hcl(text: str, source: str) -> Block:
 
 
 def _near(text: str, line: int) -> str:
-    """The first word of the line, so that a message never shows a value (which may be secret)."""
+    """Return a hint with only the first word of the line, so that no message shows a value, which may be secret."""
     lines = text.splitlines()
     words = lines[line - 1].split() if 0 < line <= len(lines) else []
     return f" near {words[0]!r}" if words and words[0].replace("_", "").isalnum() and len(words[0]) < 40 else ""
 
 
 def to_block(items: Object, source: str, line: int) -> Block:
-    """What stands between two braces. Raises ConfigError for a key that is both a value and a block."""
+    """Convert the items between two braces into a block. Raise ConfigError if a key is both a value and a block."""
     block = Block(source, line)
     for (name, *labels), value, at in items:
         found = _value(value, source, at)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What every block's parser needs: its scalars, read and checked, and a warning for unknown keys."""
+"""Helpers for block parsers: reading validated scalar values, and warning about unknown keys."""
 
 from __future__ import annotations
 
@@ -15,7 +15,10 @@ Reader = Callable[[Any], Any]
 def scalars(
     block: Block, readers: Mapping[str, Reader], env: Mapping[str, tuple[str, str]] | None = None
 ) -> dict[str, Any]:
-    """The values of `block` that `readers` knows, read and checked; the environment wins. "" counts only where it is a value."""
+    """Return the validated values of the keys in `readers`. The environment overrides the block.
+
+    An empty string counts as unset if the key's reader rejects it.
+    """
     found: dict[str, Any] = {}
     for key, reader in readers.items():
         if env and key in env:
@@ -28,7 +31,7 @@ def scalars(
         try:
             found[key] = reader(value)
         except ValueError as error:
-            if value == "":  # a template left it empty: as if it were not there
+            if value == "":  # A template left it empty, so treat it as unset.
                 continue
             raise ConfigError(f"{where}: {key}: {error}") from None
     return found
@@ -37,7 +40,7 @@ def scalars(
 def leniently(
     block: Block, key: str, reader: Reader, warnings: list[str], variable: tuple[str, str] | None = None
 ) -> dict[str, Any]:
-    """As `scalars` for one key; what cannot be read is a warning, and is left out."""
+    """Read one key like `scalars`, but leave out an invalid value and add a warning."""
     try:
         return scalars(block, {key: reader}, {key: variable} if variable else None)
     except ConfigError as error:
@@ -46,7 +49,7 @@ def leniently(
 
 
 def unknown(block: Block, known: Iterable[str], name: str, warnings: list[str]) -> None:
-    """Warn of every key of the block `name` that is not `known`."""
+    """Add a warning for each key of the block that is not in `known`."""
     for key in block:
         if key not in known:
             warnings.append(f"{block.where(key)}: unknown or unsupported key {key} in {name}")

@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
-"""HCL 1, the language of OpenBao's and Vault's configurations and policies, to items. Pure; linear in the length of the text.
+"""A parser for HCL 1, the language of OpenBao's and Vault's configurations and policies. It runs in linear time.
 
-What is taken follows hashicorp/hcl 1.0: items need no separator, a comma or a line break may stand between them; keys may be
-quoted; `a {…}`, `a = {…}` and `a` with the brace on the next line are the same; words stand for themselves as keys only.
+It accepts what hashicorp/hcl 1.0 accepts. Items need no separator, but may have a comma or line break between them.
+Keys may be quoted. `a {…}`, `a = {…}` and `a` with the brace on the next line mean the same. Bare words are allowed
+only as keys.
 """
 
 from __future__ import annotations
@@ -21,13 +22,16 @@ _TOKEN = re.compile(
     |(?P<heredoc><<-?(?P<end>\w+)\n)""",
     re.VERBOSE,
 )
-_BRACES = re.compile(r'\$\{|[{}"\n]|\\.', re.DOTALL)  # what matters in a string that has ${…}
+_BRACES = re.compile(r'\$\{|[{}"\n]|\\.', re.DOTALL)  # the significant characters in a string with ${…}
 _ESCAPE = re.compile(r"\\(?:([abfnrtv\\\"])|([0-7]{3})|x([0-9a-fA-F]{2})|u([0-9a-fA-F]{4})|U([0-9a-fA-F]{8})|(.?))")
 _SIMPLE = {"a": "\a", "b": "\b", "f": "\f", "n": "\n", "r": "\r", "t": "\t", "v": "\v", "\\": "\\", '"': '"'}
 
 
 class Item(NamedTuple):
-    """`a "b" = value`: at least one key, and the line of the first. `value` is a string, bool, int, float, list, or an `Object`."""
+    """An item such as `a "b" = value`, with at least one key and the line of the first.
+
+    `value` is a string, bool, int, float, list or `Object`.
+    """
 
     keys: tuple[str, ...]
     value: Any
@@ -35,15 +39,18 @@ class Item(NamedTuple):
 
 
 class Object(list[Item]):
-    """What stands between braces, in order; keys may repeat."""
+    """The items between two braces, in order. Keys may repeat."""
 
 
 class Octal(int):
-    """A number that was written with a leading zero, such as the mode of a file."""
+    """A number that was written with a leading zero, such as a file mode."""
 
 
 class HclError(ValueError):
-    """Not HCL. The text says what was expected, and quotes nothing: a value may be secret. `line` and `column` count from 1."""
+    """The text is not valid HCL. The message quotes nothing, because a value may be secret.
+
+    `line` and `column` start at 1.
+    """
 
     def __init__(self, text: str, source: str, position: int) -> None:
         super().__init__(text)
@@ -53,12 +60,15 @@ class HclError(ValueError):
 
 
 def parse(text: str) -> Object:
-    """The items of a file or a policy. Raises HclError."""
+    """Return the items of a configuration or policy. Raise HclError if it is invalid."""
     return _Parser(text.replace("\r\n", "\n")).whole()
 
 
 def tokens(text: str) -> Iterator[tuple[int, int]]:
-    """Where each word and mark of a text that can be parsed begins and ends; the rest is space and comments. Raises HclError."""
+    """Yield the start and end offset of each token.
+
+    Whitespace and comments lie between them. Raise HclError if the text is invalid.
+    """
     parse(text)
     parser = _Parser(text)
     while parser.step():
@@ -66,8 +76,11 @@ def tokens(text: str) -> Iterator[tuple[int, int]]:
 
 
 class _Parser:
-    """`kind` and `value` are the present token's; "" is the end of the text. Kinds: the marks themselves, "key" for words,
-    "string", "value" for what can only be a value."""
+    """A recursive descent parser. `kind` and `value` describe the current token.
+
+    `kind` is the character itself for punctuation, "key" for a word, "string", "value" for any other literal, or "" at
+    the end.
+    """
 
     def __init__(self, text: str) -> None:
         self.text = text
@@ -78,7 +91,7 @@ class _Parser:
         self._counted = self._before = 0
 
     def whole(self) -> Object:
-        """The text as one object without braces."""
+        """Parse the whole text as one object without braces."""
         self.step()
         found = self.items(0)
         if self.kind:
@@ -86,7 +99,7 @@ class _Parser:
         return found
 
     def items(self, depth: int) -> Object:
-        """Up to a closing brace or the end."""
+        """Parse items up to a closing brace or the end of the text."""
         found = Object()
         while self.kind in ("key", "string"):
             line, keys = self.line, [self.value]
@@ -102,7 +115,7 @@ class _Parser:
         return found
 
     def element(self, depth: int) -> Any:
-        """One value, which begins at the present token."""
+        """Parse the value that begins at the current token."""
         if depth >= MAX_DEPTH:
             raise self.error("the text is nested too deeply")
         if self.kind in ("string", "value"):
@@ -123,12 +136,13 @@ class _Parser:
         return value
 
     def elements(self, depth: int) -> list[Any]:
-        """A list, up to its closing bracket."""
+        """Parse list elements up to the closing bracket."""
         found = []
         while self.kind != "]":
             if self.kind != ",":
                 found.append(self.element(depth))
-                if self.kind not in (",", "]") and type(found[-1]) is not list:  # none is needed after a list in a list
+                # A nested list needs no comma after it.
+                if self.kind not in (",", "]") and type(found[-1]) is not list:
                     raise self.error('"," or "]" is expected in a list')
             if self.kind == ",":
                 self.step()
@@ -168,7 +182,7 @@ class _Parser:
         return self.kind
 
     def _long_string(self) -> int:
-        """The end of a string with ${…}, in which quotes and line breaks are a part of it."""
+        """Return the end offset of a string with ${…}, inside which quotes and line breaks are allowed."""
         braces = 0
         for match in _BRACES.finditer(self.text, self.start + 1):
             mark = match[0]
@@ -187,7 +201,7 @@ class _Parser:
         if "\\" not in text:
             return text
         found, position = [], 0
-        while (start := text.find("${", position)) >= 0:  # an escape means nothing in there
+        while (start := text.find("${", position)) >= 0:  # Escapes are not processed inside ${…}.
             end, braces = start + 2, 1
             while braces and end < len(text):
                 braces += {"{": 1, "}": -1}.get(text[end], 0)
@@ -210,7 +224,7 @@ class _Parser:
             number = int(octal, 8) if octal else int(byte, 16)
             if number > 255:
                 raise self.error("a string has an unknown escape")
-            return chr(number) if number < 128 else chr(0xDC00 + number)  # a byte of UTF-8
+            return chr(number) if number < 128 else chr(0xDC00 + number)  # one byte of a UTF-8 sequence
         number = int(short or long, 16)
         if number > 0x10FFFF:
             raise self.error("a string has an unknown escape")
@@ -230,7 +244,7 @@ class _Parser:
         return Octal(value) if word[0] == "0" and word.isdecimal() else -value if word[0] == "-" else value
 
     def _heredoc(self, start: re.Match[str]) -> str:
-        """The lines up to the one with the word; after "<<-" without the indentation of that one, if all have it."""
+        """Return the content of a heredoc. With "<<-", the end marker's indentation is removed if every line has it."""
         text, word = self.text, start["end"]
         end = re.compile(rf"^([^\S\n]*){word}\n", re.MULTILINE).search(text, self.position)
         if end is None:
@@ -245,5 +259,5 @@ class _Parser:
         return found
 
     def error(self, text: str) -> HclError:
-        """`text`, at the present token."""
+        """Return an error with the message `text` at the current token."""
         return HclError(text, self.text, self.start)

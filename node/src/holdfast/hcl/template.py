@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""go-sockaddr's templates, by which an address is found when the server starts: `{{ GetPrivateIP }}:8200`.
+"""go-sockaddr templates, which select an address when the server starts, such as `{{ GetPrivateIP }}:8200`.
 
-Supported: every source of addresses; `include` and `exclude` by name, address, network, type, flag, size and rfc; `sort`,
-`limit`, `offset`, `unique`, `attr`, `join`. Not `math`.
+All address sources are supported, as are `sort`, `limit`, `offset`, `unique`, `attr` and `join`. `include` and
+`exclude` select by name, address, network, type, flag, size and rfc. `math` is not supported.
 """
 
 from __future__ import annotations
@@ -41,7 +41,10 @@ _STAYS_HERE = _networks(
 
 
 def expand(text: str, known: Callable[[], Found] = interfaces) -> str:
-    """`text` with its templates replaced. Raises ValueError when one finds no address, or several, or cannot be read."""
+    """Return `text` with its templates expanded.
+
+    Raise ValueError if a template is invalid or does not find exactly one address.
+    """
 
     def replace(match: re.Match[str]) -> str:
         value = _evaluate(match[1], known())
@@ -51,7 +54,8 @@ def expand(text: str, known: Callable[[], Found] = interfaces) -> str:
             raise ValueError(f"the template {match[0]} finds no address on this host")
         if " " in value:
             raise ValueError(f"the template {match[0]} finds several addresses: {value}")
-        bare = ":" in value and text[match.end() : match.end() + 1] == ":"  # before a port IPv6 needs brackets
+        # An IPv6 address needs brackets before a port.
+        bare = ":" in value and text[match.end() : match.end() + 1] == ":"
         return f"[{value}]" if bare else value
 
     if "{{" not in text:
@@ -71,14 +75,14 @@ def _evaluate(text: str, all_of_them: Found) -> Any:
         try:
             value = function(*arguments, value if index else all_of_them)
         except (TypeError, AttributeError):
-            raise ValueError(f"the template function {name} has other arguments") from None
+            raise ValueError(f"the template function {name} has wrong arguments") from None
         except re.error:
             raise ValueError(f"the template function {name} has an invalid regular expression") from None
     return value
 
 
 def _calls(text: str) -> list[list[str]]:
-    """The words of each function of a pipeline."""
+    """Split a template pipeline into the words of each function call."""
     calls: list[list[str]] = [[]]
     position = 0
     text = text.strip()
@@ -109,7 +113,7 @@ def _travels(item: Interface) -> bool:
 
 _FLAGS: dict[str, Callable[[Interface], bool]] = {
     "up": lambda item: item.up,
-    "down": lambda item: True,  # as go-sockaddr has it
+    "down": lambda item: True,  # as in go-sockaddr
     "forwardable": _travels,
     "loopback": lambda item: item.address.ip.is_loopback,
     "global unicast": lambda item: (
@@ -120,7 +124,7 @@ _FLAGS: dict[str, Callable[[Interface], bool]] = {
 
 
 def _picked(selector: str, text: str, found: Found) -> Found:
-    """What matches one of the alternatives in `text`, which have "|" between them."""
+    """Return the addresses that match one of the alternatives in `text`, which are separated by "|"."""
     parts = text.lower().split("|")
     selector = selector.lower()
     if selector == "name":

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Reading single values of a configuration: durations, booleans, numbers, addresses. Raises ValueError."""
+"""Parsers for single configuration values: durations, booleans, numbers and addresses. Each raises ValueError."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ _FALSE = {"false", "0", "f", "no"}
 
 
 def duration(value: Any) -> float:
-    """Seconds of any form of a duration (durations.py) that is not negative."""
+    """Return a non-negative duration in seconds. See durations.py for the accepted forms."""
     try:
         seconds = durations.parse(value)
     except ValueError:
@@ -26,7 +26,7 @@ def duration(value: Any) -> float:
 
 
 def boolean(value: Any) -> bool:
-    """True or false, also written as "true", "false", 1 or 0 (OpenBao takes them all)."""
+    """Return a boolean. As in OpenBao, "true", "false", 1 and 0 are accepted too."""
     if isinstance(value, bool):
         return value
     text = str(value).strip().lower()
@@ -38,7 +38,7 @@ def boolean(value: Any) -> bool:
 
 
 def integer(value: Any) -> int:
-    """A whole number, also as a string, or as a program writes it into JSON: 2.0, 1e3."""
+    """Return an integer. A string is accepted, as are forms that programs write into JSON, such as 2.0 and 1e3."""
     if isinstance(value, float) and value.is_integer():
         return int(value)
     if isinstance(value, bool) or not isinstance(value, int | str):
@@ -50,7 +50,7 @@ def integer(value: Any) -> int:
 
 
 def natural(value: Any) -> int:
-    """A whole number that is not negative."""
+    """Return a non-negative integer."""
     number = integer(value)
     if number < 0:
         raise ValueError("the number must not be negative")
@@ -58,7 +58,7 @@ def natural(value: Any) -> int:
 
 
 def string(value: Any) -> str:
-    """A text; numbers are taken as they are written."""
+    """Return a string. A number is converted to one."""
     if isinstance(value, str):
         return value
     if isinstance(value, int | float) and not isinstance(value, bool):
@@ -67,9 +67,9 @@ def string(value: Any) -> str:
 
 
 def host_port(value: str, default_port: int | None = None) -> tuple[str, int]:
-    """("host", port) from "host:port" or "[ipv6]:port"; a name or address without port takes `default_port`.
+    """Parse "host:port" or "[ipv6]:port", after expanding templates (hcl/template.py).
 
-    ":port" is every address of the host, which is "". Templates are replaced (hcl/template.py).
+    An address without a port gets `default_port`. ":port" means all addresses, and gives an empty host.
     """
     text = expand(value.strip())
     try:
@@ -87,15 +87,16 @@ def host_port(value: str, default_port: int | None = None) -> tuple[str, int]:
 
 
 def join_host_port(host: str, port: int | None) -> str:
-    """The reverse of `host_port`; IPv6 addresses get their brackets."""
+    """Join a host and a port, with brackets around an IPv6 address."""
     shown = f"[{host}]" if ":" in host else host
     return shown if port is None else f"{shown}:{port}"
 
 
 def url(value: str, default_port: int) -> tuple[str, str, int | None]:
-    """(scheme, host, port) of an advertised address such as https://10.0.0.1:8200; the scheme of "host:port" is "".
+    """Return the scheme, host and port of an advertised address such as https://10.0.0.1:8200.
 
-    The port is None where a URL has none: it is then that of the scheme. `default_port` is for a host alone.
+    For "host:port", the scheme is "". A bare host gets `default_port`. A URL without a port gives None, which means its
+    scheme's port.
     """
     text = expand(value.strip())
     scheme, separator, rest = text.partition("://")
@@ -112,7 +113,7 @@ def url(value: str, default_port: int) -> tuple[str, str, int | None]:
 
 
 def is_unspecified(host: str) -> bool:
-    """True for 0.0.0.0, :: and "", which nobody can connect to."""
+    """Return True for 0.0.0.0, :: and "", which no client can connect to."""
     if not host:
         return True
     try:

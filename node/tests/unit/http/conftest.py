@@ -117,7 +117,7 @@ class FakePipeline(Pipeline):
     def __init__(self, core: Any) -> None:
         super().__init__(core, router())
 
-    async def _known(self, opened: Any, request: Request) -> Any:
+    async def _look_up_token(self, state: Any, request: Request) -> Any:
         tokens = self.core.tokens  # type: ignore[attr-defined]
         if tokens is not None and request.token not in tokens:
             raise denied()
@@ -130,7 +130,6 @@ class FakePipeline(Pipeline):
             answer: Response | None = await self.core.handle(request)  # type: ignore[attr-defined]
             if self.core.restorer is None or "raft/snapshot" not in route.path:
                 return answer
-        assert request.operation is not None
         return await self._handle(request, route)
 
 
