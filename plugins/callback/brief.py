@@ -2,20 +2,20 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Few lines for a run that goes well, and the reason for one that does not."""
+"""A stdout callback that prints a few lines for a successful run, and the error for a failed one."""
 
 from __future__ import annotations
 
 DOCUMENTATION = r"""
 name: brief
 type: stdout
-short_description: Show the steps of a run and what it says at its end
+short_description: Show only the plays of a run, its messages and its failures
 version_added: 0.2.0
 author:
   - The holdfast developers (@holdfast)
 description:
-  - Shows a line for each play, what tasks print with M(ansible.builtin.debug), differences with C(--diff), and what fails.
-  - The targets of C(make) in a checkout use it, unless C(VERBOSE=1) is set.
+  - Shows one line for each play, the output of M(ansible.builtin.debug) tasks, differences with C(--diff), and failures.
+  - The C(make) targets in a checkout use this callback unless C(VERBOSE=1) is set.
 requirements:
   - Set as C(stdout_callback), or in the environment as C(ANSIBLE_STDOUT_CALLBACK=holdfast.raft.brief).
 """
@@ -26,7 +26,7 @@ from ansible.plugins.callback import CallbackBase
 
 
 class CallbackModule(CallbackBase):
-    """Writes to the terminal, with the colours of Ansible."""
+    """A callback that writes brief output to the terminal in Ansible's colours."""
 
     CALLBACK_VERSION = 2.0
     CALLBACK_TYPE = "stdout"
@@ -37,7 +37,7 @@ class CallbackModule(CallbackBase):
         self._announced = ""
 
     def v2_playbook_on_play_start(self, play: t.Any) -> None:
-        """The line of a play comes with its first task: others have no hosts."""
+        """Remember the play's name. It is printed with the first task, so that plays without hosts print nothing."""
         self._announced = play.get_name().strip()
 
     def v2_playbook_on_task_start(self, task: t.Any, is_conditional: bool) -> None:

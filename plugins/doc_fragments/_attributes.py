@@ -2,13 +2,13 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Attributes of the modules. Private to holdfast.raft."""
+"""Documentation of the attributes that the modules share."""
 
 from __future__ import annotations
 
 
 class ModuleDocFragment:
-    """What each module says about check mode, diff and idempotence."""
+    """Documentation of check mode, diff mode and idempotence."""
 
     DOCUMENTATION = r"""
 options: {}

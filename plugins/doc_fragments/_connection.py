@@ -2,35 +2,37 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Options of every module that talks to an API address. Private to holdfast.raft."""
+"""Documentation of the options of every module that calls the API."""
 
 from __future__ import annotations
 
 
 class ModuleDocFragment:
-    """Mirrors C(connection()) and C(authentication()) of module_utils/_module.py."""
+    """Documentation of the options that `connection()` and `authentication()` in module_utils/_module.py define."""
 
     DOCUMENTATION = r"""
 requirements:
   - requests
 notes:
-  - The module talks to the API from where it runs. Run it on the controller (C(delegate_to=localhost), C(become=false)), where
-    credentials and the CA are.
-  - Where the variable C(holdfast_api) is set, it does so by itself, unless the task has a C(delegate_to). It is a dictionary with C(url),
-    C(ca_cert), C(token), C(token_file), C(token_command), C(shares_file) and C(shares_command). The module takes from it what the task
-    does not name.
-  - Servers name their leader and each other. An address with C(http) that they name gets neither token nor shares, unless O(url) has it
-    or has only such addresses. A leader that cannot be asked for that reason is reached through the server that names it.
-  - Where both are set, E(BAO_ADDR) and its like win over E(VAULT_ADDR) and its like.
+  - The module calls the API from the host where it runs. Run it on the controller (C(delegate_to=localhost), C(become=false)), which has
+    the credentials and the CA.
+  - If the variable C(holdfast_api) is set, the module runs on the controller automatically, unless the task has C(delegate_to). The
+    variable is a dictionary with C(url), C(ca_cert), C(token), C(token_file), C(token_command), C(shares_file) and C(shares_command). It
+    supplies the options that the task does not set.
+  - Servers report the addresses of their leader and of each other. The module sends no token or key to a reported C(http) address, unless
+    O(url) includes that address or has only C(http) addresses. If this rules out the leader, its requests go through the server that
+    reported it.
+  - C(BAO_*) environment variables, such as E(BAO_ADDR), take precedence over their C(VAULT_*) equivalents, such as E(VAULT_ADDR).
 options:
   ca_cert:
     description:
-      - File of the CA certificates that the servers' certificates are checked with.
-      - Default is E(BAO_CACERT) or E(VAULT_CACERT), else the system's CAs (where OpenSSL looks, which E(SSL_CERT_FILE) changes).
+      - A file with the CA certificates that verify the servers' certificates.
+      - Defaults to E(BAO_CACERT) or E(VAULT_CACERT), then to the system's CAs (OpenSSL's default locations, which E(SSL_CERT_FILE)
+        overrides).
     type: path
   decrypted_files:
     description:
-      - Do not set this option. The collection uses it to hand in files of keys and tokens that are encrypted with Ansible Vault.
+      - Do not set this option. The collection uses it to pass in key files and token files that are encrypted with Ansible Vault.
       - Such files are decrypted when the task runs on the controller.
     type: dict
     version_added: 0.3.0
@@ -41,35 +43,35 @@ options:
     type: path
   client_cert:
     description:
-      - File of the client certificate, or of certificate and key together.
-      - Default is E(BAO_CLIENT_CERT) or E(VAULT_CLIENT_CERT).
+      - A file with the client certificate, or with both the certificate and its key.
+      - Defaults to E(BAO_CLIENT_CERT) or E(VAULT_CLIENT_CERT).
     type: path
   client_key:
     description:
-      - File of the client certificate's key, which must not be encrypted.
-      - Default is E(BAO_CLIENT_KEY) or E(VAULT_CLIENT_KEY).
+      - A file with the client certificate's private key. The key must not be encrypted.
+      - Defaults to E(BAO_CLIENT_KEY) or E(VAULT_CLIENT_KEY).
     type: path
   tls_server_name:
     description:
-      - The name that the servers' certificates are checked for, instead of the host in the URL.
-      - Default is E(BAO_TLS_SERVER_NAME) or E(VAULT_TLS_SERVER_NAME).
+      - The name to verify the servers' certificates against, instead of the host in the URL.
+      - Defaults to E(BAO_TLS_SERVER_NAME) or E(VAULT_TLS_SERVER_NAME).
     type: str
   validate_certs:
     description:
-      - Whether the servers' certificates are checked.
-      - Set to V(false) by a true E(BAO_SKIP_VERIFY) or E(VAULT_SKIP_VERIFY).
+      - Whether to verify the servers' certificates.
+      - Defaults to V(false) if E(BAO_SKIP_VERIFY) or E(VAULT_SKIP_VERIFY) is true.
     type: bool
     default: true
   timeout:
     description:
-      - Seconds until a connection stands (never more than 10), and between two parts of an answer.
-      - Default is E(BAO_CLIENT_TIMEOUT) or E(VAULT_CLIENT_TIMEOUT), where C(60s) is understood too.
+      - Seconds to wait for a connection (capped at 10), and for each further part of a response.
+      - Defaults to E(BAO_CLIENT_TIMEOUT) or E(VAULT_CLIENT_TIMEOUT), which also accept a duration such as C(60s).
     type: float
     default: 30.0
   use_proxy:
     description:
-      - Whether proxies of the environment and C(.netrc) are used. API addresses of a cluster are nearly always reached directly.
-      - What is trusted is up to the options here all the same, not to E(REQUESTS_CA_BUNDLE) or E(CURL_CA_BUNDLE).
+      - Whether to use the environment's proxy settings and C(.netrc). A cluster's API addresses are nearly always reached directly.
+      - Either way, only this module's options decide which CAs are trusted. E(REQUESTS_CA_BUNDLE) and E(CURL_CA_BUNDLE) are ignored.
     type: bool
     default: false
 """
@@ -88,9 +90,8 @@ options:
 options:
   url:
     description:
-      - API addresses of members of one cluster, such as C(https://10.0.0.1:8200). One that answers is enough; the leader is
-        found through it.
-      - Default is E(BAO_ADDR) or E(VAULT_ADDR), split at commas.
+      - API addresses of members of one cluster, such as C(https://10.0.0.1:8200). One reachable member is enough to find the leader.
+      - Defaults to E(BAO_ADDR) or E(VAULT_ADDR), split at commas.
     type: list
     elements: str
     required: true
@@ -100,22 +101,24 @@ options:
 options:
   token:
     description:
-      - The token that the requests are made with.
-      - Default is E(BAO_TOKEN) or E(VAULT_TOKEN).
+      - The token that authenticates the requests.
+      - Defaults to E(BAO_TOKEN) or E(VAULT_TOKEN).
     type: str
   token_file:
     description:
-      - A file on the host where the module runs that holds the token, alone or as C(root_token) of what M(holdfast.raft.raft_bootstrap)
-        kept. So it never passes through a variable. Wins over O(token).
+      - A file that contains the token, on the host where the module runs. This keeps the token out of Ansible variables.
+      - The file holds either the token alone or the JSON with C(root_token) that M(holdfast.raft.raft_bootstrap) saved.
+      - Takes precedence over O(token).
     type: path
   token_command:
     description:
-      - A program and its arguments that prints the same when it is called with C(read) as one more argument. Wins over O(token_file).
+      - A command that prints the token in a format that O(token_file) accepts. It is called with the extra argument C(read).
+      - Takes precedence over O(token_file).
     type: list
     elements: str
   namespace:
     description:
-      - The namespace of the requests. Nearly all calls of this collection belong to the root namespace, so it is rarely of use.
-      - M(holdfast.raft.acl_policy) takes it from E(BAO_NAMESPACE) or E(VAULT_NAMESPACE) by default, the other modules from nowhere.
+      - The namespace for the requests. It is rarely needed, because nearly all of this collection's requests go to the root namespace.
+      - In M(holdfast.raft.acl_policy) it defaults to E(BAO_NAMESPACE) or E(VAULT_NAMESPACE). The other modules ignore these variables.
     type: str
 """

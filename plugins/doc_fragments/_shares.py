@@ -2,31 +2,31 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Options that give unseal shares. Private to holdfast.raft."""
+"""Documentation of the options that supply unseal keys."""
 
 from __future__ import annotations
 
 
 class ModuleDocFragment:
-    """Mirrors C(shares()) of module_utils/_module.py."""
+    """Documentation of the options that `shares()` in module_utils/_module.py defines."""
 
     DOCUMENTATION = r"""
 options:
   shares:
     description:
-      - Unseal shares (hexadecimal or base64). No more of them are sent than the server asks for.
-      - No more than one of O(shares), O(shares_file) and O(shares_command) may be given; an empty one is not given.
+      - Unseal keys (key shares), in hexadecimal or base64. The module sends only as many as the server needs.
+      - Set at most one of O(shares), O(shares_file) and O(shares_command). An empty value counts as not set.
     type: list
     elements: str
   shares_file:
     description:
-      - A file on the host where the module runs that holds the shares, as M(holdfast.raft.raft_bootstrap) or
-        C(operator init) writes it (JSON or text), or one share a line.
-      - A share that was encrypted with PGP (O(holdfast.raft.raft_bootstrap#module:share_dir)) is decrypted with C(gpg) and the key there.
+      - A file with the unseal keys, on the host where the module runs. It holds the output of M(holdfast.raft.raft_bootstrap) or
+        C(operator init) (JSON or text), or one key per line.
+      - A PGP-encrypted key (see O(holdfast.raft.raft_bootstrap#module:share_dir)) is decrypted with C(gpg) and the keyring on that host.
     type: path
   shares_command:
-    description:
-      - A program and its arguments that prints the same when it is called with C(read) as one more argument.
+    description: A command that prints the unseal keys in a format that O(shares_file) accepts. It is called with the extra argument
+      C(read).
     type: list
     elements: str
 """

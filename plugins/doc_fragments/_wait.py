@@ -2,24 +2,22 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Options of waiting. Private to holdfast.raft."""
+"""Documentation of the options that control waiting."""
 
 from __future__ import annotations
 
 
 class ModuleDocFragment:
-    """Mirrors C(waiting()) of module_utils/_module.py."""
+    """Documentation of the options that `waiting()` in module_utils/_module.py defines."""
 
     DOCUMENTATION = r"""
 options:
   wait:
-    description:
-      - Whether to wait until what was asked for can be seen.
+    description: Whether to wait until the requested state is reached.
     type: bool
     default: true
   wait_timeout:
-    description:
-      - Seconds that all waits of this call may take together.
+    description: The maximum total time that the task spends waiting, in seconds.
     type: int
     default: 60
 """

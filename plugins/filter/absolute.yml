@@ -2,13 +2,13 @@
 ---
 DOCUMENTATION:
   name: absolute
-  short_description: Make a path absolute, as seen from where ansible-playbook was called
+  short_description: Resolve a path against the directory where ansible-playbook was started
   version_added: 0.1.0
   author:
     - The holdfast developers (@holdfast)
   description:
-    - Modules that run on the controller do so in the directory of the playbook, where a relative path names another file.
-    - A leading C(~) is the home of the user. An empty path stays empty.
+    - Modules on the controller run in the playbook's directory, so a relative path would refer to a different file there.
+    - A leading C(~) expands to the user's home directory. An empty path stays empty.
   options:
     _input:
       description: A path on the controller.

@@ -2,15 +2,14 @@
 ---
 DOCUMENTATION:
   name: argv
-  short_description: Read a command from a list or a text
+  short_description: Convert a list or a string to a command's arguments
   version_added: 0.1.0
   author:
     - The holdfast developers (@holdfast)
-  description:
-    - Extra variables and AWX give a command as text, which is split as a shell does.
+  description: Extra variables and AWX pass a command as a string. This filter splits it by the rules of a shell.
   options:
     _input:
-      description: A list or a text.
+      description: A list or a string.
       type: raw
       required: true
 

@@ -17,31 +17,32 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.command_line i
 
 
 def members(hostvars: t.Mapping[str, t.Any], hosts: t.Sequence[str], playbook: bool = False) -> list[dict[str, t.Any]]:
-    """What the inventory says of every server (no facts, so that --limit is harmless).
+    """Describe each server from the inventory alone. No facts are used, so --limit does not affect the result.
 
-    C(playbook): variables that are for the roles alone are refused."""
+    With `playbook`, reject variables that only apply when the roles are used directly.
+    """
     for host in hosts if playbook else ():
         inventory_hosts.refuse_taken(host, hostvars[host])
     return [dataclasses.asdict(Member.of(host, hostvars[host])) for host in hosts]
 
 
 def conflicts(hostvars: t.Mapping[str, t.Any], hosts: t.Sequence[str]) -> list[str]:
-    """What two servers of the inventory cannot both have: one text for each pair, with both hosts."""
+    """Return one message for each pair of hosts whose node IDs, addresses or directories conflict."""
     return inventory_hosts.conflicts([(Member.of(host, hostvars[host]), hostvars[host]) for host in hosts])
 
 
 def survey(hostvars: t.Mapping[str, t.Any], hosts: t.Sequence[str], present: t.Sequence[str]) -> list[dict[str, t.Any]]:
-    """C(members) and what the role has seen of those that take part in the run (C(present)), for raft_preflight."""
+    """Return `members` for raft_preflight, with what the role found on the hosts that take part in the run (`present`)."""
     return [inventory_hosts.surveyed(Member.of(host, hostvars[host]), hostvars[host], host in present) for host in hosts]
 
 
 def ephemeral(path: str) -> str:
-    """Why C(path) would be gone with the container of an AWX job; empty when it lasts, or is none."""
+    """Return the reason why `path` would be lost with an AWX job's container, or "" if it is persistent or empty."""
     return _ephemeral.fault(path) if path else ""
 
 
 class FilterModule:
-    """Registers the filters."""
+    """The collection's filters."""
 
     def filters(self) -> dict[str, t.Callable[..., t.Any]]:
         return {

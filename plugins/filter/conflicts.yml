@@ -2,13 +2,14 @@
 ---
 DOCUMENTATION:
   name: conflicts
-  short_description: Find what two servers of an inventory cannot both have
+  short_description: Find servers in an inventory whose IDs, addresses or directories conflict
   version_added: 0.1.0
   author:
     - The holdfast developers (@holdfast)
   description:
-    - Compares node_id, API and cluster addresses of all hosts, and the listeners and directories of those on one machine.
-    - Spellings do not matter, and a listener on all addresses is in the way of one on a single address.
+    - Compares the node IDs, API addresses and cluster addresses of all hosts, and the listeners and directories of hosts on the same
+      machine.
+    - Different spellings of one value count as equal. A listener on all addresses conflicts with a listener on a single address.
   positional: _input, hosts
   options:
     _input:
@@ -26,7 +27,7 @@ EXAMPLES: |
 
 RETURN:
   _value:
-    description: One text for each conflict, with both hosts; empty when there is none.
+    description: One message for each conflict, naming both hosts. Empty if there are no conflicts.
     type: list
     elements: str
     sample: ["n1 (node_id x) and n2 (node_id x)"]

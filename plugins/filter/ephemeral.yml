@@ -3,12 +3,12 @@
 DOCUMENTATION:
   name: ephemeral
   version_added: 0.1.0
-  short_description: Why a path on the controller does not last
+  short_description: Explain why a path on the controller would be lost after an AWX job
   author:
     - The holdfast developers (@holdfast)
   description:
-    - AWX runs a job in a container, which it throws away afterwards. What must last belongs on a path that is mounted into it.
-    - Meant for the playbooks of this collection.
+    - AWX runs each job in a container and discards it afterwards. Files that must persist belong on a path that is mounted into it.
+    - Intended for the playbooks of this collection.
   options:
     _input:
       description: The path.
@@ -22,5 +22,5 @@ EXAMPLES: |
 
 RETURN:
   _value:
-    description: The reason; empty for a path that lasts.
+    description: The reason, or an empty string if the path is persistent.
     type: str

@@ -2,20 +2,20 @@
 ---
 DOCUMENTATION:
   name: flag
-  short_description: Read a switch that may be empty
+  short_description: Convert a value to a boolean, with a default for an empty value
   version_added: 0.1.0
   author:
     - The holdfast developers (@holdfast)
-  description:
-    - What is empty was not given. Extra variables such as C(name=$UNSET) and surveys are so, and the filter C(bool) takes them for no.
+  description: Treats an empty value as not set. Surveys and extra variables such as C(name=$UNSET) produce empty values, which the
+    C(bool) filter would turn into false.
   positional: _input, default
   options:
     _input:
-      description: A switch, or an empty text.
+      description: A boolean value, or an empty string.
       type: raw
       required: true
     default:
-      description: What counts when it is empty.
+      description: The result for an empty value.
       type: bool
       required: true
 

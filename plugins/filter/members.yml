@@ -2,13 +2,13 @@
 ---
 DOCUMENTATION:
   name: members
-  short_description: Describe the wanted members of a cluster from the inventory
+  short_description: List the cluster members that the inventory defines
   version_added: 0.1.0
   author:
     - The holdfast developers (@holdfast)
   description:
-    - For every host, its node_id, API address, cluster address and whether it is a non-voter, from the inventory alone. No facts are needed, so
-      C(--limit) does no harm.
+    - Returns each host's node ID, API address and cluster address, and whether it is a non-voter.
+    - Uses only the inventory and no facts, so C(--limit) does not affect the result.
   positional: _input, hosts, playbook
   options:
     _input:
@@ -21,7 +21,7 @@ DOCUMENTATION:
       elements: str
       required: true
     playbook:
-      description: Refuse variables that are for the roles alone, and that the playbooks of this collection would ignore.
+      description: Reject variables that only apply when the roles are used directly, and that this collection's playbooks would ignore.
       type: bool
       default: false
 

@@ -2,15 +2,15 @@
 ---
 DOCUMENTATION:
   name: names
-  short_description: Read a list of names from a list or a text
+  short_description: Convert a list or a string to a list of names
   version_added: 0.1.0
   author:
     - The holdfast developers (@holdfast)
-  description:
-    - Extra variables and AWX surveys give lists as text. A text is split at commas and blanks; an empty one is an empty list.
+  description: Extra variables and AWX surveys pass lists as strings. A string is split at commas and spaces. An empty string gives an
+    empty list.
   options:
     _input:
-      description: A list or a text.
+      description: A list or a string.
       type: raw
       required: true
 

@@ -2,16 +2,16 @@
 ---
 DOCUMENTATION:
   name: options
-  short_description: Tell the options with which a playbook finds the same cluster
+  short_description: Build the command-line options that point another playbook at the same cluster
   version_added: 0.1.0
   author:
     - The holdfast developers (@holdfast)
   description:
-    - Gives the inventories and what this run of C(ansible-playbook) was given with C(-e), quoted for a shell.
-    - Of single variables there are only those that name places, such as O(ignore:holdfast_home); others may be secrets.
+    - Returns the inventories and the C(-e) arguments of the current C(ansible-playbook) run, quoted for a shell.
+    - Individual variables are included only if they name a location, such as O(ignore:holdfast_home). Others may be secrets.
   options:
     _input:
-      description: The inventories, as C(ansible_inventory_sources) has them.
+      description: The inventories, from C(ansible_inventory_sources).
       type: list
       elements: str
       required: true

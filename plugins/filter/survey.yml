@@ -2,13 +2,12 @@
 ---
 DOCUMENTATION:
   name: survey
-  short_description: Describe all servers of an inventory as raft_preflight needs it
+  short_description: Describe all servers of an inventory for raft_preflight
   version_added: 0.1.0
   author:
     - The holdfast developers (@holdfast)
-  description:
-    - What the filter P(holdfast.raft.members#filter) knows of each host, and, of those that take part in the run, what the entry
-      point C(plan) of the role C(node) has seen.
+  description: Returns the result of the filter P(holdfast.raft.members#filter) for each host. For hosts that take part in the run, it
+    adds what the planning step of the role P(holdfast.raft.holdfast_node#role) found there.
   positional: _input, hosts, present
   options:
     _input:

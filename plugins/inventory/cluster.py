@@ -2,28 +2,28 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""An inventory of the members that a cluster has now."""
+"""An inventory plugin that lists the current members of a cluster."""
 
 from __future__ import annotations
 
 DOCUMENTATION = r"""
 name: cluster
-short_description: The members of a live cluster as inventory
+short_description: Use the members of a running cluster as an inventory
 version_added: 0.1.0
 description:
-  - Asks a cluster of holdfast, OpenBao or Vault servers with Raft for its members. Each becomes a host, named by O(host_prefix) and its
-    node_id.
-  - The file must end in C(holdfast.yml) or C(holdfast.yaml).
-  - Every member has the variables C(holdfast_voter), C(holdfast_role) (V(voter), V(learner) or V(non_voter)), C(holdfast_leader),
-    C(holdfast_healthy), C(holdfast_sealed) and C(holdfast_version), and those with which the playbooks of this collection find it.
-  - The groups are O(group) with all members, and below it C(holdfast_leaders), C(holdfast_voters), C(holdfast_non_voters) and
-    C(holdfast_sealed_servers).
+  - Reads the members of a Raft cluster of holdfast, OpenBao or Vault. Each member becomes a host, named O(host_prefix) plus its node ID.
+  - The name of the configuration file must end in C(holdfast.yml) or C(holdfast.yaml).
+  - Every host has the variables C(holdfast_voter), C(holdfast_role) (V(voter), V(learner) or V(non_voter)), C(holdfast_leader),
+    C(holdfast_healthy), C(holdfast_sealed) and C(holdfast_version). It also has the ID and address variables that this collection's
+    playbooks need.
+  - The group O(group) contains all members. The groups C(holdfast_leaders), C(holdfast_voters), C(holdfast_non_voters) and
+    C(holdfast_sealed_servers) contain subsets of them.
 author:
   - The holdfast developers (@holdfast)
 requirements:
   - requests
 notes:
-  - Of the environment variables E(BAO_ADDR) wins over E(VAULT_ADDR), and so on, as in the modules; an empty one counts as not set.
+  - As in the modules, C(BAO_*) environment variables take precedence over C(VAULT_*) ones. An empty variable counts as not set.
 extends_documentation_fragment:
   - constructed
   - inventory_cache
@@ -35,9 +35,9 @@ options:
     choices: [holdfast.raft.cluster]
   url:
     description:
-      - API addresses of members. One that answers is enough.
-      - The cluster does not tell the addresses of members that are sealed or stopped. They are found here by their host; without that,
-        they are taken to have the port of the others.
+      - API addresses of members. One reachable member is enough.
+      - The cluster does not report the API addresses of sealed or stopped members. The plugin looks for their hosts in this list, and
+        otherwise assumes that they use the same port as the other members.
     type: list
     elements: str
     required: true
@@ -51,16 +51,17 @@ options:
       - name: VAULT_TOKEN
       - name: BAO_TOKEN
   token_file:
-    description: A file with the token, alone or as C(root_token) of what M(holdfast.raft.raft_bootstrap) kept. Wins over O(token).
+    description: A file with the token alone, or the JSON with C(root_token) that M(holdfast.raft.raft_bootstrap) saved. Takes precedence
+      over O(token).
     type: path
   ca_cert:
-    description: File of the CA certificates that the servers' certificates are checked with.
+    description: A file with the CA certificates that verify the servers' certificates.
     type: path
     env:
       - name: VAULT_CACERT
       - name: BAO_CACERT
   timeout:
-    description: Seconds until an address counts as silent.
+    description: Seconds to wait for a response before an address counts as unreachable.
     type: float
     default: 10.0
   group:
@@ -69,14 +70,15 @@ options:
     default: holdfast
   host_prefix:
     description:
-      - What the names of the hosts begin with, such as V(production-).
-      - Members of two clusters may have the same node_id, such as C(vault-0). One inventory with both needs it.
+      - A prefix for the host names, such as V(production-).
+      - Set it if one inventory has two clusters whose members share node IDs, such as C(vault-0).
     type: str
     default: ""
   strict:
     description:
-      - Whether it is an error when the members cannot be read (the cluster is sealed, does not answer, or refuses the token), or when an
-        entry of O(compose), O(groups) or O(keyed_groups) cannot be evaluated. Otherwise it is a warning, and the inventory has no hosts.
+      - Whether to fail if the members cannot be read (the cluster is sealed, is unreachable or rejects the token), or if an entry of
+        O(compose), O(groups) or O(keyed_groups) cannot be evaluated.
+      - With V(false), a cluster that cannot be read causes a warning and adds no hosts.
     default: true
 """
 
@@ -114,7 +116,7 @@ RIGHT = "The token needs the capability read on {}, which the policy holdfast-st
 
 
 def _ips(host: str) -> set[str]:
-    """The addresses that the name C(host) stands for; none for a name that nobody knows."""
+    """Return the IP addresses that `host` resolves to, or an empty set if it does not resolve."""
     try:
         return {str(found[4][0]) for found in socket.getaddrinfo(host, None)}
     except OSError:
@@ -122,7 +124,10 @@ def _ips(host: str) -> set[str]:
 
 
 def _read(cluster: Cluster) -> ClusterView:
-    """The membership. Raises RaftError with the way on, which is no playbook: without a leader this inventory has no hosts for one."""
+    """Return the membership, or raise RaftError with the next step.
+
+    The next step is never a playbook: without a leader, this inventory has no hosts to run one on.
+    """
     try:
         return cluster.view()
     except Forbidden as exc:
@@ -139,7 +144,7 @@ def _read(cluster: Cluster) -> ClusterView:
 
 
 class InventoryModule(BaseInventoryPlugin, Constructable, Cacheable):  # type: ignore[misc]
-    """See DOCUMENTATION."""
+    """The inventory plugin; see DOCUMENTATION."""
 
     NAME = "holdfast.raft.cluster"
 
@@ -150,7 +155,7 @@ class InventoryModule(BaseInventoryPlugin, Constructable, Cacheable):  # type: i
         super().parse(inventory, loader, path, cache)
         self._given = self._read_config_data(path)
         urls = [url for text in self._option("url", "ADDR") for url in str(text).split(",") if url]
-        # The file may leave the cluster to the environment.
+        # The addresses may come from the environment, so the file's path alone does not identify the cluster.
         key = f"{self.get_cache_key(path)}_{hashlib.sha256(' '.join(urls).encode()).hexdigest()[:8]}"
         cached = self.get_option("cache") and cache
         hosts: list[Host] | None = self._cache.get(key) if cached else None
@@ -169,14 +174,14 @@ class InventoryModule(BaseInventoryPlugin, Constructable, Cacheable):  # type: i
             self._add(dict(host))
 
     def _option(self, name: str, variable: str) -> t.Any:
-        """As the modules have it: of the file, else of the first environment variable that is not empty."""
+        """Return an option from the file or, as the modules do, from the first environment variable that is not empty."""
         if self._given.get(name):
             return self.get_option(name)
         found = os.environ.get(f"BAO_{variable}") or os.environ.get(f"VAULT_{variable}")
         return [found or ""] if name == "url" else found
 
     def _members(self, urls: list[str]) -> list[Host]:
-        """node_id and variables of each member. Raises RaftError."""
+        """Return the node ID and host variables of each member. Raises RaftError."""
         token = self._option("token", "TOKEN")
         if self.get_option("token_file"):
             path = self.get_option("token_file")
@@ -230,8 +235,10 @@ class InventoryModule(BaseInventoryPlugin, Constructable, Cacheable):  # type: i
         return found
 
     def _refuse_another(self, hosts: t.Mapping[str, Host], path: str) -> None:
-        """Raises AnsibleParserError when this plugin has found a host of the same name in another cluster: one would stand for both. Two
-        clusters in one group are a warning."""
+        """Raise AnsibleParserError if this plugin already added a host of the same name from another cluster.
+
+        The two hosts would be merged into one. Two clusters that only share a group cause a warning.
+        """
         others = {host.name: host for host in self.inventory.hosts.values() if "holdfast_role" in host.vars}
         own = os.path.basename(path).split(".")[0]
         way = f"give each cluster a host_prefix and a group of its own, such as 'host_prefix: {own}-' and 'group: {own}' in {path}"
@@ -239,7 +246,7 @@ class InventoryModule(BaseInventoryPlugin, Constructable, Cacheable):  # type: i
             there, here = (str(found["holdfast_node_api_addr"]) for found in (others[name].vars if name in others else host, host))
             if there != here:
                 raise AnsibleParserError(f"there are two hosts {name}, one at {there} and one at {here}: {way}")
-        group = self.inventory.add_group(self.get_option("group"))  # whose name may be changed by that
+        group = self.inventory.add_group(self.get_option("group"))  # Ansible may sanitise the name.
         if any(name not in hosts and name in others for name in self.inventory.groups[group].host_names):
             self.display.warning(f"the group {group} has the members of two clusters, which the playbooks take for one: {way}")
 
@@ -251,7 +258,7 @@ class InventoryModule(BaseInventoryPlugin, Constructable, Cacheable):  # type: i
             "holdfast_non_voters": not variables["holdfast_voter"],
             "holdfast_sealed_servers": variables["holdfast_sealed"],
         }
-        everyone = self.inventory.add_group(self.get_option("group"))  # whose name may have been changed
+        everyone = self.inventory.add_group(self.get_option("group"))  # Ansible may sanitise the name.
         self.inventory.add_host(name, group=everyone)
         for group, belongs in groups.items():
             self.inventory.add_group(group)

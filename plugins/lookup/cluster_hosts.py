@@ -2,38 +2,38 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""The hosts of a play, or an error when there would be none."""
+"""A lookup that returns the hosts of a play, and fails if there are none."""
 
 from __future__ import annotations
 
 DOCUMENTATION = r"""
 name: cluster_hosts
-short_description: Name the hosts of a play, and fail when there are none
+short_description: Select the hosts of a play, and fail if there are none
 version_added: 0.1.0
 author:
   - The holdfast developers (@holdfast)
 description:
-  - For C(hosts) of a play, where a misspelt group, an empty one or a missing inventory would end in a green run that did nothing.
-  - A C(--limit) that leaves no host is an error too.
-  - So is an ansible-core that is older than this collection supports. It would fail later, in the middle of a change.
+  - Use this lookup in the C(hosts) keyword of a play. Without it, a misspelt or empty group or a missing inventory gives a successful run
+    that does nothing.
+  - It also fails if C(--limit) excludes every host.
+  - It also fails if ansible-core is older than this collection supports, because the run would otherwise fail in the middle of a change.
 options:
   _terms:
     description:
-      - The group that must have hosts, then groups that may be there.
-      - An empty name means C(holdfast), or, where that has no hosts, the only one of C(openbao) and C(vault) that has some.
+      - The group that must contain hosts, followed by optional groups.
+      - An empty name means C(holdfast). If that group has no hosts, it means C(openbao) or C(vault), provided that only one of them has
+        hosts.
     type: list
     elements: str
     required: true
   planned:
-    description:
-      - A key of the plan that M(holdfast.raft.cluster_plan) has made in a play before, such as C(restarting). The play is for the hosts
-        that are named there, in that order, or for nobody.
+    description: A key of the plan that M(holdfast.raft.cluster_plan) made in an earlier play, such as C(restarting). The play runs on the
+      hosts listed under that key, in that order. The list may be empty.
     type: str
     version_added: 0.2.0
   lock:
-    description:
-      - With O(planned), waits until no other playbook on this machine changes the cluster, and holds the lock until
-        C(ansible-playbook) ends.
+    description: With O(planned), wait until no other playbook on this machine is changing the cluster, then hold the lock until
+      C(ansible-playbook) exits.
     type: bool
     default: false
     version_added: 0.2.0
@@ -69,11 +69,11 @@ RUNTIME = pathlib.Path(__file__).parents[2] / "meta" / "runtime.yml"
 PLAYBOOKS = pathlib.Path(__file__).parents[2] / "playbooks"
 BESIDE = "~/.venvs/ansible"
 NOBODY = "all:!all"
-LISTS = ("syntax", "listhosts", "listtasks", "listtags")  # options with which no task runs
+LISTS = ("syntax", "listhosts", "listtasks", "listtags")  # command-line options that run no tasks
 
 
 def outdated(version: str, needed: str) -> str:
-    """Why ansible-core C(version) runs no playbook of a collection that needs C(needed), such as C(>=2.17.0); empty when it does."""
+    """Return an error message if ansible-core `version` does not satisfy `needed` (such as `>=2.17.0`), or "" if it does."""
     found, oldest = (tuple(map(int, re.findall(r"\d+", text)[:2])) for text in (version, needed))
     if found >= oldest:
         return ""
@@ -85,8 +85,11 @@ def outdated(version: str, needed: str) -> str:
 
 
 def _planned(hostvars: t.Mapping[str, t.Any], group: t.Sequence[str], key: str, lock: bool | None) -> str:
-    """The hosts that the newest plan of the C(group) names, as a pattern. A host that could not be reached keeps an older one; where a
-    condition, C(--tags) or C(--start-at-task) has skipped the plan, there is nobody."""
+    """Return a host pattern for the hosts under `key` in the group's newest plan.
+
+    An unreachable host may still hold an older plan. If a condition, `--tags` or `--start-at-task` skipped the planning task, the pattern
+    matches no host.
+    """
     plans = [found for found in (hostvars[host].get("holdfast_plan") for host in group) if found]
     begin = context.CLIARGS.get("start_at_task")
     if not plans and begin and any(f"- name: {begin}\n" in path.read_text() for path in PLAYBOOKS.rglob("*.yml")):
@@ -103,14 +106,16 @@ def _planned(hostvars: t.Mapping[str, t.Any], group: t.Sequence[str], key: str, 
 
 
 class LookupModule(LookupBase):  # type: ignore[misc]
-    """Looks at the groups and at C(--limit)."""
+    """A lookup that checks the inventory's groups and `--limit`."""
 
     def run(self, terms: list[str], variables: dict[str, t.Any] | None = None, **kwargs: t.Any) -> list[str]:
-        """The pattern. Raises AnsibleLookupError when it would match nothing, but not while only the syntax is checked, and always for an
-        ansible-core that is too old."""
+        """Return the host pattern.
+
+        Raises AnsibleLookupError if ansible-core is too old or, except during a syntax check, if the pattern would match no host.
+        """
         if fault := outdated(__version__, yaml.safe_load(RUNTIME.read_text())["requires_ansible"]):
             raise AnsibleLookupError(fault)
-        # Not before: it needs what an outdated ansible-core has not.
+        # Imported after the version check, because these modules need features that an old ansible-core lacks.
         # pylint: disable=import-outside-toplevel
         from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.unmanaged import group_of
         from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.variables import faults

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""One playbook at a time changes a cluster: plugin_utils/_lock.py."""
+"""A lookup that lets only one playbook change a cluster at a time. See plugin_utils/_lock.py."""
 
 from __future__ import annotations
 
@@ -13,32 +13,33 @@ version_added: 0.1.0
 author:
   - The holdfast developers (@holdfast)
 description:
-  - Holds a lock until C(ansible-playbook) ends. Another playbook of the same user that asks for it waits meanwhile, and says so.
-  - Belongs into a keyword that C(ansible-playbook) templates by itself, such as C(run_once). A worker process would give the lock back at
-    once.
-  - Does nothing in check mode, which changes nothing.
+  - Takes a lock and holds it until C(ansible-playbook) exits. Another playbook of the same user that needs the lock prints a message and
+    waits.
+  - Use it in a keyword that the main C(ansible-playbook) process templates, such as C(run_once). A worker process would release the lock
+    immediately.
+  - Does nothing in check mode.
 options:
   _terms:
-    description: What no other cluster shares, such as the directory of its keys. A link is the same as the directory that it leads to.
+    description: A path that is unique to the cluster, such as the directory of its keys. Symbolic links are resolved.
     type: list
     elements: str
     required: true
   holder:
-    description:
-      - Takes no lock, and returns a name for those who share this one. Two runs with one name never change the cluster at the same time.
+    description: Return an identifier of the lock instead of taking it. Two runs with the same identifier never change the cluster at the
+      same time.
     type: bool
     default: false
 """
 
 EXAMPLES = r"""
-- name: Do something that no other playbook may disturb
+- name: Run a task while no other playbook can change the cluster
   ansible.builtin.ping:
   run_once: "{{ lookup('holdfast.raft.cluster_lock', '/var/lib/holdfast-controller/production') == 'locked' }}"
 """
 
 RETURN = r"""
 _raw:
-  description: V(locked), or the name for O(holder).
+  description: V(locked), or the identifier if O(holder) is set.
   type: list
   elements: str
 """
@@ -51,10 +52,10 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._lock import hold, h
 
 
 class LookupModule(LookupBase):  # type: ignore[misc]
-    """Takes the lock."""
+    """A lookup that takes the cluster's lock."""
 
     def run(self, terms: list[str], variables: dict[str, t.Any] | None = None, **kwargs: t.Any) -> list[str]:
-        """Returns when it is held."""
+        """Block until the lock is held, or return its identifier if `holder` is set."""
         if kwargs.get("holder"):
             return [holder(terms[0])]
         hold(terms[0])

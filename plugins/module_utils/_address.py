@@ -2,7 +2,7 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""The addresses of servers, in one spelling. Private to holdfast.raft."""
+"""Normalisation and comparison of server addresses."""
 
 from __future__ import annotations
 
@@ -15,10 +15,10 @@ Endpoint = t.Tuple[str, int]
 
 
 def url(address: t.Any, port: int = DEFAULT_PORT, keep: bool = True) -> str:
-    """The one spelling of an address as an URL, with its port and with an IPv6 address in brackets.
+    """Return `address` as a canonical URL, with a port and with brackets around an IPv6 address.
 
-    C(address): an URL or a host, with or without port, also as C(https://{{ ansible_host }}:8200) makes it of an IPv6 address. C(port)
-    is used where it has none, or always, without C(keep).
+    `address` is a URL or a host, with or without a port. It may contain an IPv6 address without brackets, as `https://{{ ansible_host
+    }}:8200` produces. `port` is the default port. If `keep` is false, it also replaces a given port.
     """
     scheme, _sign, rest = str(address).strip().rpartition("://")
     parts = urlsplit(f"//{_bracketed(rest, bool(scheme))}")
@@ -26,18 +26,18 @@ def url(address: t.Any, port: int = DEFAULT_PORT, keep: bool = True) -> str:
     try:
         port = (parts.port if keep else None) or int(port)
     except ValueError:
-        return str(address)  # the node itself refuses it
+        return str(address)  # the server rejects it later
     return f"{scheme or 'https'}://{f'[{host}]' if ':' in host else host}:{port}{parts.path.rstrip('/')}"
 
 
 def listener(address: t.Any, port: int | None = None) -> str:
-    """Where a server listens by default that others reach at C(address): on all addresses of the same family."""
+    """Return the default listen address for a server that is reached at `address`: the wildcard address of the same IP family."""
     host, found = endpoint(url(address))
     return f"{'[::]' if ':' in host else '0.0.0.0'}:{port or found}"
 
 
 def _bracketed(text: str, has_scheme: bool) -> str:
-    """C(text) with brackets around an IPv6 address that has none. After a scheme a number at the end is the port."""
+    """Add missing brackets around an IPv6 address. If the address had a scheme, a trailing number is the port."""
     authority, slash, path = text.partition("/")
     if authority.count(":") < 2 or "[" in authority:
         return text
@@ -56,13 +56,16 @@ def _is_ip(text: str) -> bool:
 
 
 def endpoint(address: str, port: int = DEFAULT_PORT) -> Endpoint:
-    """Host and port of an URL or of C(HOST:PORT), in one spelling: no case, no brackets, no trailing dot, addresses in short form."""
+    """Return the host and port of a URL or `HOST:PORT`.
+
+    The host is normalised: lower case, no brackets, no trailing dot, and IP addresses in short form.
+    """
     scheme, _sign, rest = str(address).strip().rpartition("://")
     parts = urlsplit(f"//{_bracketed(rest, bool(scheme))}")
     try:
         port = parts.port or port
     except ValueError:
-        port = 0  # the node itself refuses it
+        port = 0  # the server rejects it later
     host = (parts.hostname or "").rstrip(".").lower()
     if host == "localhost":
         return "127.0.0.1", port
@@ -73,7 +76,7 @@ def endpoint(address: str, port: int = DEFAULT_PORT) -> Endpoint:
 
 
 def overlap(one: Endpoint, other: Endpoint) -> bool:
-    """Whether both cannot listen on one machine."""
+    """Return whether two listen addresses would conflict on one machine."""
     if one[1] != other[1]:
         return False
     hosts = {one[0], other[0]}
@@ -81,9 +84,13 @@ def overlap(one: Endpoint, other: Endpoint) -> bool:
 
 
 def located(members: t.Mapping[str, tuple[str, str]], urls: t.Iterable[str], ips: t.Callable[[str], set[str]]) -> dict[str, str]:
-    """Member -> API address, where it can be told. C(members): the API address, empty where the cluster does not know it, and the cluster
-    address. One of C(urls) with the same host is it, else the port is that of all others, or as far from the cluster port as theirs.
-    C(ips): what a name stands for."""
+    """Map each member to its API address, inferring the addresses that the cluster does not report.
+
+    `members` maps each member to its API address ("" if unknown) and its cluster address. `ips` resolves a host name.
+
+    An unknown address is taken from an entry of `urls` on the same host. Failing that, the member is assumed to use the same API port as
+    all the others, or the same offset from its cluster port. Members that remain unknown are left out.
+    """
     found = {name: api for name, (api, _cluster) in members.items() if api}
     taken = {endpoint(api) for api in found.values()}
     free = [address for address in urls if endpoint(address) not in taken]
@@ -91,7 +98,7 @@ def located(members: t.Mapping[str, tuple[str, str]], urls: t.Iterable[str], ips
     hosts = {host: {host} | ips(host) for host in {endpoint(address)[0] for address in free} | {host for host, _port in lost.values()}}
     distances = {_distance(members[name][1], api) for name, api in found.items()}
     usual = distances.pop() if len(distances) == 1 else 1
-    for exactly in (True, False):  # first those whose ports are as far from one another as usual: several may be on one machine
+    for exactly in (True, False):  # Match by the usual port offset first, because several members may share a machine.
         for name, (host, port) in lost.items():
             there = [address for address in free if hosts[host] & hosts[endpoint(address)[0]]]
             there = [address for address in there if endpoint(address)[1] + usual == port] if exactly else there
@@ -111,5 +118,5 @@ def located(members: t.Mapping[str, tuple[str, str]], urls: t.Iterable[str], ips
 
 
 def _distance(cluster: str, api: str) -> int:
-    """Between the two ports of a server."""
+    """Return the offset of a server's cluster port from its API port."""
     return endpoint(cluster)[1] - endpoint(api)[1]

@@ -2,7 +2,7 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""Audit devices as an inventory names them. Pure. Private to holdfast.raft."""
+"""Parsing and comparison of the audit devices in an inventory. This module does no I/O."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ SPEC = {
 
 @dataclasses.dataclass(frozen=True)
 class Device:
-    """One of them. C(options) may hold secrets."""
+    """An audit device. `options` may contain secrets."""
 
     type: str
     path: str
@@ -33,7 +33,7 @@ class Device:
 
     @classmethod
     def of(cls, given: t.Any) -> Device:
-        """Raises RaftError, without any value but the type."""
+        """Parse a device from a dictionary. Raises RaftError, whose message contains no value except the type."""
         if not isinstance(given, dict) or not isinstance(given.get("type"), str) or not given["type"]:
             raise RaftError(
                 "an audit device is a dictionary with a type, such as {type: file, options: {file_path: /var/log/vault-audit/requests.log}}"
@@ -54,22 +54,22 @@ class Device:
 
     @property
     def directory(self) -> str:
-        """Where a file of it is; "" where it has none."""
+        """Return the directory of the device's log file, or "" if it does not write to a regular file."""
         path = self.options.get("file_path", "")
         return os.path.dirname(path) if path.startswith("/") and not path.startswith("/dev/") else ""
 
     def request(self) -> dict[str, t.Any]:
-        """What the API is told."""
+        """Return the body of the request that enables the device."""
         return {"type": self.type, "description": self.description, "options": self.options}
 
     def is_like(self, known: t.Mapping[str, t.Any]) -> bool:
-        """Whether the device that the API has described logs the same to the same place."""
+        """Return whether `known`, a device from sys/audit, has this device's type and all of its options."""
         there = {str(name): str(value) for name, value in (known.get("options") or {}).items()}
         return known.get("type") == self.type and self.options.items() <= there.items()
 
 
 def devices_in(given: t.Any) -> list[Device]:
-    """Raises RaftError for what cannot be meant."""
+    """Parse a list of devices. Raises RaftError for invalid input."""
     if not isinstance(given, list):
         raise RaftError("holdfast_audit must be a list of dictionaries")
     found = [Device.of(device) for device in given]

@@ -2,7 +2,7 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""Durations as options, environment variables and the API spell them. Private to holdfast.raft."""
+"""Parsing of the durations in options, environment variables and API responses."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ UNITS = {"": 1.0, "ms": 0.001, "s": 1.0, "m": 60.0, "h": 3600.0, "us": 1e-6, "µ
 
 
 def seconds(value: t.Any) -> float:
-    """A number of seconds, or a Go duration (C(1h2m3.5s), C(500ms)). Raises RaftError for anything else."""
+    """Convert a number of seconds or a Go duration (`1h2m3.5s`, `500ms`) to seconds. Raises RaftError for anything else."""
     text = str(value).strip()
     parts = re.findall(r"([0-9.]+)(ms|us|µs|ns|h|m|s|)", text)
     if not parts or "".join(number + unit for number, unit in parts) != text.lstrip("+-"):

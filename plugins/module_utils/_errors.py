@@ -2,10 +2,10 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""Exceptions of the collection. Private to holdfast.raft.
+"""The collection's exceptions.
 
-Every message is one sentence for the person who runs the play; no token, share or key is ever part of one.
-Modules turn them into C(fail_json) in one place (``_module.run``).
+Every message is written for the person who runs the play, and never contains a token or a key. `_module.run` converts these exceptions to
+`fail_json`.
 """
 
 from __future__ import annotations
@@ -14,21 +14,21 @@ import typing as t
 
 
 class RaftError(Exception):
-    """Base of all. C(details) are added to the result of the failed task."""
+    """The base class of the collection's exceptions. `details` are added to the failed task's result."""
 
     def __init__(self, message: str, **details: t.Any) -> None:
         super().__init__(message)
         self.details = details
 
     def halfway(self, done: t.Sequence[str], **details: t.Any) -> None:
-        """For a run that has C(done) something by then: the failed task says what, and that it has changed something."""
+        """Add the steps that were already `done` to the message, and mark the failed task as changed. Does nothing if there are none."""
         if done:
             self.args = (f"{self}; done by then: {', '.join(done)}",)
             self.details.update(changed=True, **details)
 
 
 class MissingLibrary(RaftError):
-    """A Python library is not installed where the module runs. C(library) names it, C(trace) says why the import failed."""
+    """A Python library is missing on the host where the module runs. `library` is its name, and `trace` is the import error."""
 
     def __init__(self, library: str, trace: str) -> None:
         super().__init__(f"the Python library {library} is missing")
@@ -37,19 +37,19 @@ class MissingLibrary(RaftError):
 
 
 class Unreachable(RaftError):
-    """No answer: refused, timed out, name not found, or TLS did not come about."""
+    """A request got no response: the connection was refused or timed out, or name resolution or the TLS handshake failed."""
 
 
 class Untrusted(Unreachable):
-    """One side refused the other's certificate, or its absence. Waiting does not mend that."""
+    """One side rejected the other's certificate, or required a missing one. Retrying cannot fix this."""
 
 
 class OutcomeUnknown(Unreachable):
-    """The request went out, the answer did not come in: it may or may not have taken effect."""
+    """A request was sent but no response arrived, so it may or may not have taken effect."""
 
 
 class ApiError(RaftError):
-    """The server answered with an error status. C(status), C(url) and C(errors) are what it said."""
+    """An error status from a server. `status`, `url` and `errors` describe the response."""
 
     def __init__(self, message: str, status: int, url: str, errors: t.Sequence[str] = ()) -> None:
         super().__init__(message, status=status, url=url, errors=list(errors))
@@ -58,7 +58,7 @@ class ApiError(RaftError):
         self.errors = tuple(errors)
 
     def says(self, text: str) -> bool:
-        """Whether one of the server's error texts contains C(text), in any case."""
+        """Return whether one of the server's error messages contains `text`, ignoring case."""
         return any(text.lower() in error.lower() for error in self.errors)
 
 
@@ -67,7 +67,7 @@ class Sealed(ApiError):
 
 
 class Forbidden(ApiError):
-    """403: no token, a bad one, or a policy that does not allow it."""
+    """403: the token is missing or invalid, or its policies do not allow the request."""
 
 
 class NotFound(ApiError):
@@ -75,19 +75,19 @@ class NotFound(ApiError):
 
 
 class TimedOut(RaftError):
-    """A wait ended before what it waited for came about."""
+    """The deadline passed before the awaited state was reached."""
 
 
 class Refused(RaftError):
-    """The step would endanger the cluster, or belongs to another cluster; nothing was changed by it."""
+    """A step was rejected because it is unsafe or concerns another cluster. The step changed nothing."""
 
 
 class SharesRefused(RaftError):
-    """A server did not take the unseal shares."""
+    """A server rejected the unseal keys."""
 
 
 class KeyStoreError(RaftError):
-    """Unseal shares could not be kept or read."""
+    """Keys or a token could not be stored or read."""
 
 
 class ArchiveError(RaftError):

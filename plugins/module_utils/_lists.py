@@ -2,7 +2,7 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""Options that are lists, as people write them: C("n4, n5") is one text to Ansible, which keeps the blank. Private to holdfast.raft."""
+"""Clean-up of list options. Ansible splits the string "n4, n5" at the comma, but keeps the space."""
 
 from __future__ import annotations
 
@@ -12,12 +12,12 @@ import typing as t
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 
 HOMELESS = "{} begins with a home directory that is not known here (HOME is not set, or there is no such user)"
-AS_GIVEN = "_command"  # how options end that are a program with its arguments, where each blank counts
-TOLERANT = ("shares", "extras", "url")  # a survey makes an empty one of an empty field; an empty address is refused as one
+AS_GIVEN = "_command"  # the suffix of options that hold a command, where whitespace matters
+TOLERANT = ("shares", "extras", "url")  # may have empty elements: surveys produce them, and an empty URL has its own error
 
 
 def tidy(params: t.MutableMapping[str, t.Any]) -> None:
-    """Takes the blanks around each element of every list away. Raises RaftError for an element that is empty then."""
+    """Strip whitespace from the elements of every list option. Raises RaftError if an element is then empty."""
     for name, value in params.items():
         if not isinstance(value, list) or name.endswith(AS_GIVEN):
             continue
@@ -30,4 +30,4 @@ def _tidied(element: t.Any) -> t.Any:
     if not isinstance(element, str) or element == element.strip():
         return element
     element = element.strip()
-    return os.path.expanduser(element) if element.startswith("~") else element  # the blank kept Ansible from it
+    return os.path.expanduser(element) if element.startswith("~") else element  # the leading space stopped Ansible from expanding it

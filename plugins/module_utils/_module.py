@@ -2,8 +2,10 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""Argument specifications with their environment variables, and the one place where an exception becomes fail_json.
-Private to holdfast.raft. Each group here has a documentation fragment of the same options."""
+"""Shared argument specs with their environment fallbacks, and the conversion of exceptions to fail_json.
+
+Each group of options has a matching documentation fragment.
+"""
 
 from __future__ import annotations
 
@@ -40,12 +42,12 @@ Spec = t.Dict[str, t.Dict[str, t.Any]]
 
 
 def env(*suffixes: str) -> tuple[t.Any, list[str]]:
-    """The fallback to BAO_X, then VAULT_X, in the order OpenBao's own client reads them."""
+    """Return a fallback to BAO_X and then VAULT_X, the order that OpenBao's own client uses."""
     return env_fallback, [prefix + suffix for suffix in suffixes for prefix in ("BAO_", "VAULT_")]
 
 
 def _verify_from_env(*names: str) -> bool:
-    """C(..._SKIP_VERIFY) has the opposite sense of validate_certs."""
+    """Return the fallback for `validate_certs`, which is the inverse of `*_SKIP_VERIFY`."""
     for name in names:
         if name in os.environ:
             return os.environ[name].strip().lower() not in ("1", "t", "true", "yes", "on")
@@ -53,7 +55,7 @@ def _verify_from_env(*names: str) -> bool:
 
 
 def _timeout_from_env(*names: str) -> float | str:
-    """C(..._CLIENT_TIMEOUT) is a number of seconds or a Go duration. Anything else is left to Ansible, which says that it is no number."""
+    """Parse `*_CLIENT_TIMEOUT` as seconds or a Go duration. An invalid value is returned as it is, for Ansible to reject."""
     for name in names:
         if os.environ.get(name):
             try:
@@ -64,7 +66,7 @@ def _timeout_from_env(*names: str) -> float | str:
 
 
 def connection(many: bool = True) -> Spec:
-    """How to reach the API. C(many): url is a list of members of one cluster instead of one server."""
+    """Return the connection options. With `many`, `url` is a list of cluster members instead of one server."""
     url: dict[str, t.Any] = {"type": "list", "elements": "str"} if many else {"type": "str"}
     return {
         "url": {**url, "fallback": env("ADDR"), "required": True},
@@ -81,7 +83,10 @@ def connection(many: bool = True) -> Spec:
 
 
 def authentication(namespaced: bool = False) -> Spec:
-    """The token and the namespace. Only what is C(namespaced) takes one from the environment: all other calls fail in any but the root."""
+    """Return the token and namespace options.
+
+    Only `namespaced` modules read the namespace from the environment, because the others fail outside the root namespace.
+    """
     return {
         "token": {"type": "str", "no_log": True, "fallback": env("TOKEN")},
         "token_file": {"type": "path", "no_log": False},
@@ -95,7 +100,7 @@ def waiting(timeout: int = 60) -> Spec:
 
 
 def shares() -> Spec:
-    """Where unseal shares are read from."""
+    """Return the options that supply unseal keys."""
     return {
         "shares": {"type": "list", "elements": "str", "no_log": True},
         "shares_file": {"type": "path", "no_log": False},
@@ -104,10 +109,10 @@ def shares() -> Spec:
 
 
 def settings_of(module: AnsibleModule, needs_token: bool = True, given: t.Iterable[str] = ()) -> Settings:
-    """The transport settings; a token that was read is masked in everything the module returns.
+    """Build the connection settings from the module's options, and mask the token in the module's output.
 
-    Where the work C(needs_token) not at all (the file may come to be only by it), a token that is not there is no error. C(given):
-    API addresses in other options than C(url).
+    Without `needs_token`, a missing token is not an error, because the task itself may create the token file. `given` lists API addresses
+    from options other than `url`.
     """
     params = module.params
     if not params["timeout"] > 0:
@@ -117,7 +122,7 @@ def settings_of(module: AnsibleModule, needs_token: bool = True, given: t.Iterab
     if params["client_key"] and not params["client_cert"]:
         raise RaftError("client_key was given without client_cert: give both, or a client_cert that has the key in the same file")
     token, source, found = params.get("token"), "", None
-    if params.get("token_command"):  # both win over the token, which may come from the environment
+    if params.get("token_command"):  # command and file override the token, which may be from the environment
         source, found = params["token_command"][0], from_command(params["token_command"])
     elif params.get("token_file") and (needs_token or os.path.exists(params["token_file"])):
         source = params["token_file"]
@@ -152,7 +157,7 @@ def settings_of(module: AnsibleModule, needs_token: bool = True, given: t.Iterab
 
 
 def from_environment(module: AnsibleModule) -> str:
-    """For the message of a refused token: that it came from the environment, where one of another cluster may be left over."""
+    """Return a note for a permission error if the token came from the environment, where it may be left over from another cluster."""
     token = module.params.get("token")
     if not token or module.params.get("token_file") or module.params.get("token_command"):
         return ""
@@ -161,7 +166,10 @@ def from_environment(module: AnsibleModule) -> str:
 
 
 def awaited(module: AnsibleModule) -> str:
-    """In check mode, the file of shares (and token) that is not there yet: a bootstrap that was only predicted would have written it."""
+    """Return the path of the key file if it is missing in check mode, because a real run's bootstrap would have created it.
+
+    Returns "" otherwise, and also if the keys or the token have another source.
+    """
     params = module.params
     path = params["shares_file"]
     alone = not (params["shares"] or params["shares_command"] or params.get("token") or params.get("token_command"))
@@ -170,13 +178,12 @@ def awaited(module: AnsibleModule) -> str:
 
 
 def shares_of(module: AnsibleModule) -> list[str]:
-    """The unseal shares given, from whichever option holds them, or the recovery shares in their place; [] when there are none.
-    Masked in everything returned."""
+    """Return the unseal keys or recovery keys from whichever option supplies them, or []. They are masked in the module's output."""
     params = module.params
     given = [name for name in ("shares", "shares_file", "shares_command") if params[name]]
     if len(given) > 1:
         raise KeyStoreError(f"{' and '.join(given)} are mutually exclusive")
-    found = [share.strip() for share in params["shares"] or [] if share.strip()]  # a survey makes one of an empty field
+    found = [share.strip() for share in params["shares"] or [] if share.strip()]  # an empty survey field gives an empty element
     source, content = "", None
     if params["shares_file"]:
         source = params["shares_file"]
@@ -195,10 +202,10 @@ def shares_of(module: AnsibleModule) -> list[str]:
             content = pgp.decrypted(content or b"", source)
         found = shares_in(content)
         if has_recovery_keys(content) and not all(map(share_bytes, found)):
-            found = []  # recovery shares that only their keepers can read, and no server asks for
+            found = []  # encrypted recovery keys, which no server needs in order to unseal
     if source and not found and not has_recovery_keys(content):
         raise KeyStoreError(f"{source} {fault_of(content, 'unseal shares')}")
-    if source and not all(map(share_bytes, found)):  # to mask any word would make every message unreadable
+    if source and not all(map(share_bytes, found)):  # masking ordinary words would make messages unreadable
         place = f", in line {line}" if (line := damaged_line(content)) else ""
         raise KeyStoreError(
             f"{source} gives unseal shares that are encrypted or damaged{place}: each is a word in hexadecimal or base64, one a line or "
@@ -209,30 +216,30 @@ def shares_of(module: AnsibleModule) -> list[str]:
 
 
 def waiter_of(module: AnsibleModule) -> Waiter:
-    """The deadline of the module's waits. Raises RaftError for a negative one."""
+    """Return the Waiter for the module's `wait_timeout`. Raises RaftError if that is negative."""
     if module.params["wait_timeout"] < 0:
         raise RaftError(f"wait_timeout must not be negative, not {module.params['wait_timeout']}")
     return Waiter(module.params["wait_timeout"])
 
 
 def cluster_of(module: AnsibleModule) -> Cluster:
-    """The cluster of the option C(url), which may be electing a leader right now."""
+    """Return the Cluster for the option `url`. Its first leader search allows time for an election."""
     waits = module.params.get("wait", True)
     return Cluster(module.params["url"], settings_of(module), min(ELECTION, module.params.get("wait_timeout", ELECTION)) if waits else 0.0)
 
 
 def warn(module: AnsibleModule, text: str) -> None:
-    """A warning in which secrets are masked: Ansible itself masks results only."""
+    """Emit a warning with secrets masked. Ansible itself only masks results."""
     module.warn(remove_values(text, module.no_log_values))
 
 
 def changes(before: t.Mapping[str, t.Any], after: t.Mapping[str, t.Any]) -> dict[str, t.Any]:
-    """C(changed) and C(diff) of a result: whatever differs between two readings. Ansible shows no lists."""
+    """Return `changed` and `diff` for a module's result. The states are mappings, because Ansible cannot diff lists."""
     return {"changed": before != after, "diff": {"before": before, "after": after}}
 
 
 def _check_homes(module: AnsibleModule) -> None:
-    """Raises RaftError for a path whose C(~) nobody could resolve: a directory of that name would be made where the module runs."""
+    """Raise RaftError for a path whose `~` could not be expanded. Using it would create a directory with that literal name."""
     for name, spec in module.argument_spec.items():
         values = module.params.get(name)
         for value in values if isinstance(values, list) else [values]:
@@ -241,7 +248,7 @@ def _check_homes(module: AnsibleModule) -> None:
 
 
 def run(module: AnsibleModule, action: t.Callable[[AnsibleModule], dict[str, t.Any]]) -> t.NoReturn:
-    """Runs C(action) and ends the module with its result, or with one sentence."""
+    """Run `action` and exit the module with its result, or fail with the message of a RaftError."""
     try:
         DECRYPTED.clear()
         DECRYPTED.update({path: base64.b64decode(text) for path, text in (module.params.get("decrypted_files") or {}).items()})

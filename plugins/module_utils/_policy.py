@@ -2,7 +2,7 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""Comparing ACL policies by what they say, not by how they are written. Private to holdfast.raft."""
+"""A tokenizer for comparing ACL policies regardless of their formatting."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ import re
 
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 
-# Text, comments, and the words and signs between them.
+# Strings, comments, punctuation and bare words.
 _TOKEN = re.compile(
     r"""\s* (?:
       (?P<text> "(?:[^"\\\n]|\\.)*" )
@@ -24,8 +24,10 @@ _TOKEN = re.compile(
 
 
 def tokens(policy: str) -> tuple[str, ...]:
-    """The parts of an HCL or JSON policy that mean something: without comments, white space and commas that end a list, and with every key
-    and word in quotes. Two policies of the same tokens are the same. Raises RaftError for what is no policy."""
+    """Return the significant tokens of an HCL or JSON policy. Raises RaftError if it cannot be tokenized.
+
+    Comments, whitespace and commas are dropped, and bare words are quoted. Policies with equal tokens are equivalent.
+    """
     found: list[str] = []
     place, end = 0, len(policy.rstrip())
     while place < end:

@@ -2,7 +2,7 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""The kinds of servers, and what the collection has to know of their differences. Pure. Private to holdfast.raft."""
+"""The supported products, and the differences between them that matter to the collection. This module does no I/O."""
 
 from __future__ import annotations
 
@@ -13,14 +13,17 @@ import typing as t
 
 @dataclasses.dataclass(frozen=True)
 class Product:
-    """One kind of server. C(program) is its command line, which a release file holds.
+    """One server product.
 
-    C(check): the words with which that judges a configuration; none where it cannot. C(settings): what a configuration of it needs.
-    C(reloaded): the settings, of the server and its listener, that a running process takes up when it is told to reload.
-    C(seals_standbys): sys/seal works at every server, not only at the leader. C(leaves_sealed): a server that was removed from its
-    cluster seals itself; others go on answering from the data that they had. C(declares_audit): its configuration names its audit devices;
-    those of others are made by the API. C(rekey): below which path the unseal shares are replaced, and below which the recovery shares.
-    C(oldest): the oldest version with which the playbooks can build a cluster.
+    - `program`: the name of its executable in a release file.
+    - `check`: the arguments that validate a configuration, or none if it cannot do that.
+    - `settings`: settings that its configuration always needs.
+    - `reloaded`: the server and listener settings that it can reload without a restart.
+    - `seals_standbys`: whether sys/seal works on every server, and not only on the leader.
+    - `leaves_sealed`: whether a removed server seals itself. Otherwise it keeps serving its old data.
+    - `declares_audit`: whether audit devices are declared in its configuration instead of through the API.
+    - `rekey`: the API paths for replacing the unseal keys and the recovery keys.
+    - `oldest`: the oldest version with which the playbooks can build a cluster.
     """
 
     name: str
@@ -37,7 +40,7 @@ class Product:
 
     @property
     def word(self) -> str:
-        """What unit, account, directories and configuration of a new installation are called."""
+        """Return the name that a new installation uses for its unit, account, directories and configuration file."""
         return self.name.lower()
 
 
@@ -65,7 +68,7 @@ VAULT = Product(
     oldest=(1, 10),  # the first with sys/ha-status
 )
 KINDS = {kind.name: kind for kind in (HOLDFAST, OPENBAO, VAULT)}
-# The playbooks that work with servers that somebody else has installed.
+# The playbooks that also work with servers that this collection did not install.
 FOR_OTHERS = "status, unseal, seal, rekey, snapshot, restore, policies, shrink and rolling_restart"
 
 
@@ -83,7 +86,7 @@ def kind_of(seal: t.Mapping[str, t.Any]) -> Product | None:
     version = str(seal.get("version") or "")
     if "removed_from_cluster" in seal or "+ent" in version or not (2, 0) <= version_numbers(version) < (2, 6):
         return VAULT
-    # Vault 2 has removed_from_cluster only with Raft. With other storage, it cannot be told from OpenBao 2.0 to 2.3, which has its API.
+    # Vault 2 reports removed_from_cluster only with Raft. With other storage it looks like OpenBao 2.0 to 2.3, whose API is the same.
     return OPENBAO if seal.get("storage_type") == "raft" or version_numbers(version) >= (2, 4) else VAULT
 
 

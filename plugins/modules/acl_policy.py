@@ -11,7 +11,7 @@ module: acl_policy
 short_description: Manage ACL policies of holdfast, OpenBao or Vault
 version_added: 0.1.0
 description:
-  - Writes or deletes policies. One that says the same is left as it is, however it is written.
+  - Writes or deletes ACL policies. A policy that differs only in formatting is left unchanged.
   - Needs a token that may read, update and delete C(sys/policies/acl/NAME).
 author:
   - The holdfast developers (@holdfast)
@@ -23,16 +23,16 @@ extends_documentation_fragment:
   - holdfast.raft._connection.token
 options:
   name:
-    description: Name of the policy. Names have no capital letters. This or O(policies) is required.
+    description: The name of the policy. It is converted to lower case. Either this option or O(policies) is required.
     type: str
   policy:
-    description: Its text, HCL or JSON, or a dictionary. Required with O(name), unless O(state=absent).
+    description: The policy, as an HCL or JSON string or as a dictionary. Required with O(name), unless O(state=absent).
     type: raw
   policies:
-    description: Several policies in one call, each a name with its text or dictionary. All are read before the first is written.
+    description: Several policies, as a mapping from name to string or dictionary. All of them are parsed before the first is written.
     type: dict
   state:
-    description: Whether the policy is there.
+    description: Whether the policy should exist.
     type: str
     choices: [present, absent]
     default: present
@@ -41,7 +41,7 @@ seealso:
 """
 
 EXAMPLES = r"""
-- name: Who may save snapshots
+- name: Write a policy that allows saving snapshots
   holdfast.raft.acl_policy:
     url: https://10.0.0.1:8200
     token_file: ~/.holdfast/init.json
@@ -52,7 +52,7 @@ EXAMPLES = r"""
       }
   delegate_to: localhost
 
-- name: One for each file of a directory
+- name: Write one policy for each file in a directory
   holdfast.raft.acl_policy:
     url: https://10.0.0.1:8200
     token_file: ~/.holdfast/init.json
@@ -61,7 +61,7 @@ EXAMPLES = r"""
     files: "{{ query('ansible.builtin.fileglob', 'policies/*.hcl') }}"
   delegate_to: localhost
 
-- name: Nobody needs it any more
+- name: Delete a policy
   holdfast.raft.acl_policy:
     url: https://10.0.0.1:8200
     token_file: ~/.holdfast/init.json
@@ -72,12 +72,12 @@ EXAMPLES = r"""
 
 RETURN = r"""
 policy:
-  description: The text of the policy now; empty when there is none.
+  description: The text of the policy after the task. Empty if the policy does not exist.
   returned: with O(name)
   type: str
   sample: 'path "sys/storage/raft/snapshot" { capabilities = ["read"] }'
 written:
-  description: The names of the policies that were not as wanted.
+  description: The names of the policies that were written or deleted.
   returned: success, and failure after a change
   type: list
   elements: str
@@ -98,7 +98,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._policy import token
 
 
 def wishes(params: dict[str, t.Any]) -> dict[str, str | None]:
-    """Name -> text, None for one that is to go. Raises RaftError for what cannot be a policy."""
+    """Map each policy name to its desired text, or to None if it should be deleted. Raises RaftError for invalid input."""
     given = params["policies"] if params["name"] is None else {params["name"]: params["policy"]}
     absent, found = params["state"] == "absent", {}
     for given_name, text in given.items():
@@ -109,7 +109,7 @@ def wishes(params: dict[str, t.Any]) -> dict[str, str | None]:
             raise RaftError(f"the policy {name} is given twice: names have no capital letters")
         if name in ("root", "default") and absent:
             raise RaftError(f"the policy {name} cannot be removed")
-        if isinstance(text, dict):  # ansible-core before 2.19 makes one of a text that is JSON
+        if isinstance(text, dict):  # ansible-core before 2.19 converts a JSON string to a dictionary
             text = json.dumps(text)
         if not absent and not isinstance(text, str):
             raise RaftError(f"the policy {name} has no text: give it as HCL or JSON")
@@ -118,7 +118,7 @@ def wishes(params: dict[str, t.Any]) -> dict[str, str | None]:
 
 
 class Plan(t.NamedTuple):
-    """The text of a policy before and after; None where there is none."""
+    """The text of a policy before and after the change. None means that the policy does not exist."""
 
     name: str
     before: str | None
@@ -130,7 +130,7 @@ class Plan(t.NamedTuple):
 
 
 def planned(leader: Client, name: str, wanted: str | None) -> Plan:
-    """What there is, and what is C(wanted), unless they say the same."""
+    """Return the plan for one policy. An existing policy that is equivalent to `wanted` keeps its text."""
     plan = Plan(name, None, wanted)
     try:
         before = str(leader.get(plan.path).data["policy"])
@@ -141,7 +141,7 @@ def planned(leader: Client, name: str, wanted: str | None) -> Plan:
 
 
 def write(leader: Client, todo: list[Plan]) -> None:
-    """Writes and deletes. What was done is part of an error."""
+    """Write and delete policies. On failure, the error lists those that were already changed."""
     done: list[str] = []
     for plan in todo:
         try:
@@ -158,11 +158,11 @@ def write(leader: Client, todo: list[Plan]) -> None:
 def run(module: AnsibleModule) -> dict[str, object]:
     wanted = wishes(module.params)
     for text in wanted.values():
-        tokens(text or "")  # what cannot be read is refused before anything is written
+        tokens(text or "")  # reject a policy that cannot be parsed before anything is written
     leader = _module.cluster_of(module).leader()
     plans = [planned(leader, name, text) for name, text in wanted.items()]
     todo = [plan for plan in plans if plan.before != plan.after]
-    if module.check_mode or len(todo) > 1:  # else a refusal comes before anything is done
+    if module.check_mode or len(todo) > 1:  # a single denied request cannot leave a partial change
         capabilities.check(
             leader, {unquote(plan.path): capabilities.DELETE if plan.after is None else capabilities.UPDATE for plan in todo}
         )

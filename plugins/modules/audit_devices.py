@@ -8,12 +8,12 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: audit_devices
-short_description: Have a cluster log its requests
+short_description: Enable audit devices through the API
 version_added: 0.2.0
 description:
-  - Enables audit devices by the API, as Vault needs it. OpenBao and holdfast have them in their configuration, and refuse this unless
-    that allows it.
-  - A device that is there stays as it is. Others are left alone.
+  - Enables audit devices through the API, as Vault requires. OpenBao and holdfast declare audit devices in their configuration, and
+    reject these requests unless the configuration allows them.
+  - Devices that are already enabled, and devices that are not listed, are left unchanged.
   - Needs a token that may read and update C(sys/audit) with the capability C(sudo).
 author:
   - The holdfast developers (@holdfast)
@@ -25,23 +25,23 @@ extends_documentation_fragment:
   - holdfast.raft._connection.token
 options:
   devices:
-    description: The devices that there are to be.
+    description: The devices to enable.
     type: list
     elements: dict
     required: true
     suboptions:
       type:
-        description: The kind of device, such as V(file), V(syslog) or V(socket).
+        description: The type of the device, such as V(file), V(syslog) or V(socket).
         type: str
         required: true
       path:
-        description: Its name in the API. Without one it is called like its type.
+        description: The device's path in the API. Defaults to its type.
         type: str
       description:
-        description: What it is for.
+        description: A description of the device.
         type: str
       options:
-        description: What the device is told, such as C(file_path). No value of it is shown, for it may be a secret.
+        description: The device's options, such as C(file_path). Their values are never shown, because they may be secrets.
         type: dict
 seealso:
   - module: holdfast.raft.holdfast_node
@@ -60,7 +60,7 @@ EXAMPLES = r"""
 
 RETURN = r"""
 enabled:
-  description: The paths of the devices that were not there before.
+  description: The paths of the devices that this task enabled.
   returned: success
   type: list
   elements: str

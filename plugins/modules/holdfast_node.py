@@ -11,15 +11,15 @@ module: holdfast_node
 short_description: Install, configure and run a node of holdfast, OpenBao or Vault
 version_added: 0.1.0
 description:
-  - Brings one node on a host to the state that the options describe, in one call.
-  - A node that runs with an older configuration or version keeps both until it is restarted (O(restart), O(state=restarted)). The new
-    version checks the configuration first, and a node that does not start with it runs with the old files again.
-  - What O(archive) holds decides which server it is, and the server gives its name to the unit, the account and the directories
-    of a new installation, such as C(openbao.service) and C(/etc/openbao).
-  - It leaves alone what others have on the host. When a port that the node needs is held by another process, or there is a systemd unit of
-    its name or a directory of another program, it refuses before anything changes.
-  - Under systemd the server sees nothing below C(/home), C(/root), C(/run/user), C(/tmp) and C(/var/tmp), and writes only to its data
-    directory. An interpreter, directory or file that it could not use is refused, too, unless the unit has a drop-in of yours.
+  - Brings one node on a host to the state that the options describe, in a single task.
+  - A running node keeps its old configuration and version until it is restarted (O(restart), O(state=restarted)). The new version
+    validates the configuration first. If the node then fails to start, it is rolled back to the old files.
+  - The contents of O(archive) determine the product. A new installation names its unit, account and directories after the product, such
+    as C(openbao.service) and C(/etc/openbao).
+  - Other software on the host is left alone. The task fails before it changes anything if another process holds a port that the node
+    needs, or if its systemd unit or one of its directories belongs to another program.
+  - Under systemd, the server cannot see C(/home), C(/root), C(/run/user), C(/tmp) or C(/var/tmp), and can write only to its data
+    directory. An interpreter, directory or file that it could not use is rejected, unless you have added a drop-in to the unit.
   - The role P(holdfast.raft.holdfast_node#role) has a variable for each option.
 author:
   - The holdfast developers (@holdfast)
@@ -28,44 +28,44 @@ extends_documentation_fragment:
 options:
   state:
     description:
-      - V(present) installs, configures and starts it.
-      - V(planned) changes nothing. RV(planned) names what V(present) would do.
-      - V(restarted) does the same as V(present), and restarts a node that runs. Make sure that the cluster can do without it.
-      - V(previous) has a node that was switched to another configuration or version run with those before.
-      - V(absent) stops it and removes its configuration, data and logs; with the last instance of a host also the installed versions and
-        the account.
+      - V(present) installs, configures and starts the node.
+      - V(planned) changes nothing. RV(planned) lists what V(present) would do.
+      - V(restarted) is like V(present), but also restarts a running node. Make sure first that the cluster keeps its quorum without the
+        node.
+      - V(previous) rolls back to the previous configuration and version.
+      - V(absent) stops the node and removes its configuration, data and logs. Removing the last instance on a host also removes the
+        installed versions and the account.
     type: str
     choices: [present, planned, restarted, previous, absent]
     default: present
   restart:
-    description: Whether V(present) restarts a node that runs with an older configuration or version.
+    description: Whether V(present) restarts a node that is running an outdated configuration or version.
     type: bool
     default: false
   way_back:
-    description:
-      - Whether a server that does not start with another configuration or version runs with those before again. Not to be when
-        M(holdfast.raft.raft_gate) says so.
+    description: Roll back if the server fails to start with a new configuration or version. Disable this when M(holdfast.raft.raft_gate)
+      reports that rollback is unsafe.
     type: bool
     default: true
     version_added: 0.2.0
   seen:
-    description:
-      - What the task with O(state=planned) has returned in the same run. When it found nothing to do, and this task is given the same, the
-        host is not asked again.
+    description: The result of an earlier task with O(state=planned) in the same run. If that task had the same options and found nothing
+      to do, the host is not contacted again.
     type: dict
   instance:
     description: Name of the instance. Instances on one host need different names and ports.
     type: str
     default: default
   node_id:
-    description: The identity of the server in its cluster. It must never change. Required unless O(state) is V(previous) or V(absent).
+    description: The server's ID in its cluster. It must never change. Required unless O(state) is V(previous) or V(absent).
     type: str
   api_addr:
-    description:
-      - The API address at which clients and other servers reach it. Required unless O(state) is V(previous) or V(absent).
+    description: The API address that clients and other servers use to reach the node. Required unless O(state) is V(previous) or
+      V(absent).
     type: str
   cluster_addr:
-    description: The cluster address at which other servers reach it. By default the host of O(api_addr), one port higher.
+    description: The cluster address that other servers use to reach the node. Defaults to the host of O(api_addr) and the next higher
+      port.
     type: str
   listen_address:
     description: Listen address of the API. By default all addresses, on the port of O(api_addr).
@@ -79,8 +79,9 @@ options:
     default: holdfast
   remove_only:
     description:
-      - With O(state=absent), which servers may be removed. V(cluster) is one that O(cluster_name) names, V(left) besides one that is no
-        member any more. Another server stays with its data, and RV(kept) says why.
+      - With O(state=absent), limits which servers may be removed. V(any) sets no limit. V(cluster) requires that the server belongs to
+        O(cluster_name). V(left) also requires that it is no longer a member.
+      - Any other server is kept with its data, and RV(kept) gives the reason.
     type: str
     choices: [any, cluster, left]
     default: any
@@ -90,47 +91,49 @@ options:
     default: false
   archive:
     description:
-      - What to install, a file on the controller. A release of OpenBao or Vault as its makers publish it (C(.tar.gz), C(.zip) or C(.deb),
-        under its own name), or the archive of a holdfast node.
-      - V(auto) builds the archive of holdfast there (pip and a package index are needed) for the Python of the host.
-      - A file that is damaged, for another processor than the host's, or of another server than the data there, is refused before
-        anything changes.
+      - The file on the controller to install. It is either an official release of OpenBao or Vault (C(.tar.gz), C(.zip) or C(.deb), with
+        its original file name) or a holdfast node archive.
+      - V(auto) builds a holdfast archive on the controller for the host's Python. This needs pip and a package index.
+      - The task fails before it changes anything if the file is damaged, is built for another CPU architecture, or contains a different
+        product from the one that wrote the host's data.
     type: path
     default: auto
   extras:
-    description:
-      - The extras that V(auto) builds the archive with, such as V(aws) or V(postgresql), what a provider of C(auto_join), a storage or a
-        seal needs beside the node itself. A configuration that needs another one is refused before anything changes.
+    description: The optional dependencies to include when V(auto) builds the archive, such as V(aws) or V(postgresql). Some C(auto_join)
+      providers, storage backends and seals need one. A configuration that needs a missing extra is rejected before anything changes.
     type: list
     elements: str
     default: []
   archive_cache:
-    description: Where V(auto) caches the archives that it built, on the controller. What was read of a release file is kept there, too.
+    description: The directory on the controller that caches the archives built by V(auto) and the metadata of release files.
     type: path
     default: ~/.cache/holdfast
   python:
-    description: The Python interpreter on the host that runs the node; 3.11 or later. One in a home directory is hidden from it.
+    description: The Python interpreter on the host that runs the node, version 3.11 or later. Under systemd it must not be in a home
+      directory.
     type: str
     default: python3
   prefix:
-    description: Where versions of the node are installed; C(current) points to the last one. With another server than holdfast the default
-      is C(/opt/openbao) or C(/opt/vault), and so for the directories and the account below.
+    description:
+      - The directory for the installed versions. The link C(current) points to the one that was installed last.
+      - For OpenBao and Vault, the default is C(/opt/openbao) or C(/opt/vault). The defaults of the other directories and of the account
+        change in the same way.
     type: path
     default: /opt/holdfast
   config_dir:
-    description: Directory of the configurations.
+    description: The configuration directory.
     type: path
     default: /etc/holdfast
   data_dir:
-    description: Directory of the data.
+    description: The data directory.
     type: path
     default: /var/lib/holdfast
   run_dir:
-    description: Directory of the supervisor's state, without systemd.
+    description: The directory for the supervisor's state. Used only without systemd.
     type: path
     default: /run/holdfast
   log_dir:
-    description: Directory of the logs, without systemd.
+    description: The log directory. Used only without systemd.
     type: path
     default: /var/log/holdfast
   user:
@@ -138,31 +141,30 @@ options:
     type: str
     default: holdfast
   group:
-    description: Group of the account. By default one of the same name.
+    description: The account's group. Defaults to a group with the same name as the account.
     type: str
   create_user:
     description: Whether to create the account. Otherwise the node runs as the user of the task.
     type: bool
     default: true
   tls_cert_src:
-    description:
-      - Certificate of the API listener, a file on the controller; without one the listener has no TLS. It is refused when it is not valid
-        now, or does not fit key and CA.
+    description: A file on the controller with the API listener's certificate. Without a certificate, the listener does not use TLS. The
+      certificate must be currently valid and must match the key and the CA.
     type: path
   tls_key_src:
-    description: Key of the certificate, a file on the controller.
+    description: A file on the controller with the certificate's private key.
     type: path
   tls_ca_src:
-    description: CA of the API, a file on the controller.
+    description: A file on the controller with the CA certificate of the API.
     type: path
   tls_cert_content:
-    description: As O(tls_cert_src), but the text itself.
+    description: The certificate as a PEM string, instead of O(tls_cert_src).
     type: str
   tls_key_content:
-    description: As O(tls_key_src), but the text itself.
+    description: The private key as a PEM string, instead of O(tls_key_src).
     type: str
   tls_ca_content:
-    description: As O(tls_ca_src), but the text itself.
+    description: The CA certificate as a PEM string, instead of O(tls_ca_src).
     type: str
   tls_min_version:
     description: Minimum TLS version.
@@ -180,41 +182,40 @@ options:
     choices: [json, standard]
     default: json
   settings:
-    description: Further keys of the configuration. A change of C(default_lease_ttl) or C(max_lease_ttl) needs no restart.
+    description: Additional top-level configuration keys. Changing C(default_lease_ttl) or C(max_lease_ttl) needs no restart.
     type: dict
     default: {}
   storage:
-    description:
-      - Where the data is. V(raft) keeps it on every server; with V(postgresql) it is in a database, and Raft says which server serves
-        (C(ha_storage)). A server that has data is never moved to another storage.
+    description: The storage backend. V(raft) stores the data on every server. V(postgresql) stores it in a database, and uses Raft only
+      to elect the active server (C(ha_storage)). A server that has data is never moved to another backend.
     type: str
     choices: [raft, postgresql]
     default: raft
   storage_settings:
-    description: Further keys of the stanza C(storage).
+    description: Additional keys for the C(storage) stanza.
     type: dict
     default: {}
   postgresql_url:
-    description:
-      - With V(postgresql), where the database is, as for libpq. It goes to the process like O(service_environment), and is shown nowhere.
+    description: With V(postgresql), the libpq connection string. It is passed to the process in the same way as O(service_environment),
+      and is never shown.
     type: str
   postgresql_table:
-    description: With V(postgresql), the table; also C(schema.table). Clusters that share a database need different ones.
+    description: With V(postgresql), the name of the table, optionally as C(schema.table). Clusters that share a database need different
+      tables.
     type: str
     default: openbao_kv_store
   ha_storage_settings:
-    description: With V(postgresql), further keys of the stanza C(ha_storage).
+    description: With V(postgresql), additional keys for the C(ha_storage) stanza.
     type: dict
     default: {}
   listener_settings:
-    description: Further keys of the stanza C(listener). A change of C(custom_response_headers),
+    description: Additional keys for the C(listener) stanza. Changing C(custom_response_headers),
       C(disable_unauthed_generate_root_endpoints) or C(disable_unauthed_rekey_endpoints) needs no restart.
     type: dict
     default: {}
   retry_join:
-    description:
-      - Stanzas C(retry_join) of the configuration; a server that is not initialised asks all of them, again and again. A stanza without a
-        CA trusts that of O(tls_ca_src). Secrets must not stand in an expression; see O(service_environment).
+    description: The C(retry_join) stanzas of the configuration. An uninitialised server keeps trying all of them. A stanza without a CA
+      trusts O(tls_ca_src). Do not put secrets in an C(auto_join) expression; use O(service_environment).
     type: list
     elements: dict
     default: []
@@ -223,70 +224,68 @@ options:
         description: The API address of a server of the cluster.
         type: str
       auto_join:
-        description: An expression that finds servers, such as C(provider=dns host=vault.example).
+        description: A discovery expression, such as C(provider=dns host=vault.example).
         type: str
       auto_join_scheme:
-        description: The scheme of the addresses that it finds.
+        description: The URL scheme for discovered addresses.
         type: str
       auto_join_port:
-        description: Their port.
+        description: The port for discovered addresses.
         type: int
       leader_tls_servername:
-        description: The name that their certificate must have.
+        description: The name to verify the leader's certificate against.
         type: str
       leader_ca_cert:
-        description: Their CA, as PEM.
+        description: The CA certificate that verifies the leader, as PEM.
         type: str
       leader_ca_cert_file:
-        description: Their CA, a file on the host.
+        description: A file on the host with the CA certificate that verifies the leader.
         type: path
       leader_client_cert:
         description: A client certificate, as PEM.
         type: str
       leader_client_cert_file:
-        description: A client certificate, a file on the host.
+        description: A file on the host with a client certificate.
         type: path
       leader_client_key:
-        description: Its key, as PEM.
+        description: The client certificate's private key, as PEM.
         type: str
       leader_client_key_file:
-        description: Its key, a file on the host.
+        description: A file on the host with the client certificate's private key.
         type: path
   service_environment:
-    description:
-      - Environment variables of the node's process, such as V(AWS_SECRET_ACCESS_KEY), what must not stand in the configuration. A
-        dictionary. They are kept in a file that only root may read (only the user of the task, without O(create_user)) and shown nowhere.
-        A change is a reason to restart, as one of the configuration is.
+    description: A dictionary of environment variables for the node's process. Use it for secrets that must not be in the configuration,
+      such as V(AWS_SECRET_ACCESS_KEY). The values are never shown, and are stored in a file that only root can read (or only the task's
+      user, without O(create_user)). A change needs a restart.
     type: json
     default: '{}'
   seal:
-    description:
-      - What protects the root key, by kind, such as V(transit) or V(awskms), with the keys of the block C(seal) in the server's own
-        configuration. Nobody but the server can read that then, and no value is shown anywhere. Without it, shares unseal the servers.
+    description: The auto-unseal configuration. It maps a seal type, such as V(transit) or V(awskms), to the keys of the server's C(seal)
+      block. Only the server can read the resulting configuration, and no value is ever shown. Without this option, the servers need
+      unseal keys.
     type: json
     default: '{}'
   seal_key_src:
-    description: A file on the controller with the key of the seal V(static), in hex or base64, where O(seal) gives none.
+    description: A file on the controller with the key for the V(static) seal, in hex or base64. Used if O(seal) contains no key.
     type: path
   previous_seal_key_src:
     description:
-      - A file on the controller with the key that was used before that of O(seal_key_src). The server opens what either key has sealed.
-      - It is ignored while it does not exist.
+      - A file on the controller with the key that preceded O(seal_key_src). The server can decrypt data that was sealed with either key.
+      - Ignored if the file does not exist.
     type: path
     version_added: 0.3.0
   audit:
-    description:
-      - Where the server logs all requests, a list of dictionaries with C(type), C(path), C(description) and C(options), as in the
-        API. The directory of a file is made. What Vault logs has to be enabled by M(holdfast.raft.audit_devices) besides.
+    description: The audit devices, as a list of dictionaries with C(type), C(path), C(description) and C(options), as in the API. The
+      directory of a log file is created. On Vault, also enable the devices with M(holdfast.raft.audit_devices).
     type: json
     default: '[]'
   service_manager:
-    description: What runs the node. V(auto) is systemd where that is PID 1, else a supervised process.
+    description: How the node is run. V(auto) uses systemd if it is PID 1, and a supervised process otherwise.
     type: str
     choices: [auto, systemd, process]
     default: auto
   _given:
-    description: What the action plugin has found out on the controller. Not for tasks, which cannot set it.
+    description: Internal. The action plugin uses it to pass in data from the controller. Tasks cannot set it.
     type: dict
 seealso:
   - ref: ansible_collections.holdfast.raft.holdfast_node_role
@@ -295,7 +294,7 @@ seealso:
 """
 
 EXAMPLES = r"""
-- name: A server with certificates from elsewhere
+- name: Install a server with your own certificates
   holdfast.raft.holdfast_node:
     node_id: vault1
     api_addr: https://vault1.example:8200
@@ -312,19 +311,19 @@ EXAMPLES = r"""
   become: true
   register: result
 
-- name: A server of OpenBao
+- name: Install an OpenBao server
   holdfast.raft.holdfast_node:
     archive: /srv/openbao_2.6.2_linux_amd64.tar.gz
     node_id: vault1
     api_addr: https://vault1.example:8200
   become: true
 
-- name: Remove it, with its data
+- name: Remove the server and its data
   holdfast.raft.holdfast_node:
     state: absent
   become: true
 
-- name: A server that searches its cluster by itself, with settings of its own
+- name: Install a server that discovers its cluster and has custom settings
   holdfast.raft.holdfast_node:
     node_id: vault2
     api_addr: https://vault2.example:8200
@@ -339,7 +338,7 @@ EXAMPLES = r"""
           X-Zone: [b]
   become: true
 
-- name: A second server on the same host, with its own ports
+- name: Install a second server on the same host, with its own ports
   holdfast.raft.holdfast_node:
     instance: test
     node_id: test1
@@ -347,7 +346,7 @@ EXAMPLES = r"""
     cluster_addr: https://vault1.example:8301
   become: true
 
-- name: A server that has its data in PostgreSQL
+- name: Install a server that stores its data in PostgreSQL
   holdfast.raft.holdfast_node:
     node_id: vault1
     api_addr: https://vault1.example:8200
@@ -358,22 +357,22 @@ EXAMPLES = r"""
 
 RETURN = r"""
 server:
-  description: Which server it is, and its version when O(archive) is a release file. With O(state=absent) the one that is there.
+  description: The product, with its version if O(archive) is a release file. With O(state=absent), the product that was installed.
   returned: success
   type: str
   sample: OpenBao 2.6.2
 configuration:
-  description: The configuration on the host.
+  description: The path of the configuration file on the host.
   returned: success
   type: str
   sample: /etc/openbao/default/openbao.hcl
 digest:
-  description: Tells the next task of the same run, as O(seen), whether it asks for the same.
+  description: A hash of the request. A later task that gets this result as O(seen) uses it to check that its options are the same.
   returned: O(state) is V(present), V(planned) or V(restarted)
   type: str
   sample: 9b1c…
 planned:
-  description: What O(state=present) would do, a text each.
+  description: The changes that O(state=present) would make, one string each.
   returned: O(state=planned)
   type: list
   elements: str
@@ -385,55 +384,54 @@ done:
   elements: str
   sample: ["file /etc/holdfast/default/tls.pem", "reload"]
 restart:
-  description: Whether it runs with an older configuration or version than the options say.
+  description: Whether the node is running an outdated configuration or version, and so needs a restart.
   returned: O(state) is V(present), V(planned) or V(restarted)
   type: bool
   sample: false
 version:
-  description: The installation that it runs from, or will after a restart.
+  description: The installed version that the node runs, or will run after a restart.
   returned: O(state) is V(present), V(planned) or V(restarted)
   type: str
   sample: 0.1.0-1f2e3d4c-cpython-311-x86_64-linux-gnu
 kept:
-  description:
-    - Why nothing was removed, for the sake of O(remove_only) or of another program that has the unit or a directory of that name; empty
-      when there is no server any more.
+  description: The reason why nothing was removed. Either O(remove_only) prevented it, or the unit or a directory belongs to another
+    program. Empty if the server is gone.
   returned: O(state) is V(absent)
   type: str
   sample: "the server on this host belongs to the cluster test, not to production: it and its data stay"
 running:
-  description: Whether the node ran when the task began.
+  description: Whether the node was running when the task began.
   returned: success
   type: bool
   sample: true
 has_data:
-  description: Whether its data directory held Raft state then.
+  description: Whether the data directory held Raft state when the task began.
   returned: success
   type: bool
   sample: true
 storage:
-  description: Where its configuration had the data.
+  description: The storage backend in the configuration that the host had.
   returned: success
   type: str
   sample: raft
 seal:
-  description: The seal blocks that the host had and those that it gets, without their secrets, for M(holdfast.raft.raft_preflight).
+  description: The host's existing and desired seal blocks, without their secrets, for M(holdfast.raft.raft_preflight).
   returned: O(state) is V(present), V(planned) or V(restarted)
   type: dict
   sample: {configured: {}, wanted: {transit: {disabled: false, fingerprints: {}, key_name: unseal}}, missing: [transit.mount_path]}
   version_added: 0.3.0
 ca:
-  description: The CA that the host had, as PEM.
+  description: The CA certificate that was on the host before the task, as PEM.
   returned: success
   type: str
   sample: "-----BEGIN CERTIFICATE-----…"
 certificate:
-  description: The certificate that the host had, as PEM.
+  description: The server certificate that was on the host before the task, as PEM.
   returned: success
   type: str
   sample: "-----BEGIN CERTIFICATE-----…"
 log_command:
-  description: What shows the log of the node on its host.
+  description: The command that shows the node's log on its host.
   returned: success
   type: str
   sample: journalctl -u holdfast
@@ -455,7 +453,7 @@ TABLE = {"type": "dict", "default": {}}
 
 
 def text(default: str, *choices: str, kind: str = "str") -> dict[str, t.Any]:
-    """An option with a default, and the values that it may have."""
+    """Return the spec of an option that has a default and, optionally, choices."""
     return {"type": kind, "default": default, **({"choices": list(choices)} if choices else {})}
 
 
@@ -497,23 +495,25 @@ SPEC = {
     "ha_storage_settings": TABLE,
     "listener_settings": TABLE,
     "retry_join": {"type": "list", "elements": "dict", "default": [], "options": JOIN},
-    # As one text, since the values of a dictionary would be masked one by one, also where they only look like a secret.
+    # These are JSON strings because Ansible would mask each value of a dictionary separately, even in unrelated output.
     "service_environment": {"type": "json", "default": "{}", "no_log": True},
     "seal": {"type": "json", "default": "{}", "no_log": True},
     **{name: {"type": "path", "no_log": False} for name in ("seal_key_src", "previous_seal_key_src")},
     "audit": {"type": "json", "default": "[]", "no_log": True},
     "service_manager": text("auto", "auto", "systemd", "process"),
-    # From the action plugin: {version, extras, path, release, supervisor, tls, ca, looks}. No path while the archive is not on this host;
-    # release: what _host.release.read found, null for holdfast; tls and ca tell whether there will be such files, where a prediction
-    # cannot read them yet; looks: no server will be installed, in somebody's way.
+    # Set by the action plugin: {version, extras, path, release, supervisor, tls, ca, looks}.
+    # - path: missing until the archive is on this host.
+    # - release: the result of _host.release.read, or null for holdfast.
+    # - tls, ca: whether these files will exist. A dry run may not be able to read them yet.
+    # - looks: the run only inspects the host, so no new server can conflict with other software.
     "_given": {"type": "dict"},
 }
 
 
 def run(module: AnsibleModule) -> dict[str, t.Any]:
-    """The result. Raises RaftError."""
+    """Bring the node to the requested state and return the module's result. Raises RaftError."""
     state = module.params["state"]
-    os.umask(0o022)  # that of root may close new directories to the server's account
+    os.umask(0o022)  # root's umask could make new directories unreadable for the server's account
     node = Node(module, dry=module.check_mode or state == "planned")
     if state == "absent":
         found = node.absent()

@@ -8,11 +8,12 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: holdfast_pki
-short_description: Keep the CA and the certificates of a cluster's API, in one directory
+short_description: Manage the CA and the API certificates of a cluster in one directory
 version_added: 0.1.0
 description:
-  - Makes and renews a CA, a certificate for each server, and those of clients, as M(holdfast.raft.raft_certificate) does it for one.
-  - Meant for the controller. The cluster port has a CA of its own, which the servers keep themselves.
+  - Creates and renews a CA, a certificate for each server, and client certificates. M(holdfast.raft.raft_certificate) does the same for a
+    single certificate.
+  - Intended to run on the controller. The cluster port has a separate CA, which the servers manage themselves.
 author:
   - The holdfast developers (@holdfast)
 extends_documentation_fragment:
@@ -21,13 +22,15 @@ requirements:
   - cryptography >= 3.4
 options:
   path:
-    description: The directory. The CA is C(ca.pem) there, and each key beside its certificate (C(ca.key)).
+    description: The directory for the files. The CA certificate is C(ca.pem). Each key is stored next to its certificate, such as
+      C(ca.key).
     type: path
     required: true
   state:
     description:
-      - V(absent) removes the certificates and keys of O(servers). When no other server has one here, the CA and those of clients go too,
-        and the directory if it is empty then. A certificate for other addresses than the first of C(names) is another server's, and stays.
+      - V(absent) removes the certificates and keys of O(servers). If no other server has files here, it also removes the CA, the client
+        certificates and the directory, if that is then empty.
+      - A certificate that does not cover the first entry of C(names) belongs to another server, and is kept.
     type: str
     choices: [present, absent]
     default: present
@@ -48,9 +51,8 @@ options:
     type: int
     default: 30
   servers:
-    description:
-      - The servers, as the filter P(holdfast.raft.members#filter) gives them. Of each only C(host) counts, which names the file, and
-        C(names), what the certificate is for.
+    description: The servers, in the format of the filter P(holdfast.raft.members#filter). Two keys are used. C(host) names the files, and
+      C(names) lists the subject alternative names.
     type: list
     elements: dict
     default: []
@@ -60,27 +62,25 @@ options:
     elements: str
     default: []
   new_keys:
-    description: A certificate that is made anew gets a new key too. Otherwise keys are kept.
+    description: Generate a new key whenever a certificate is reissued. By default, the key is reused.
     type: bool
     default: false
   older_than:
-    description:
-      - Also make the certificates of O(servers) and O(clients) anew that were made at least so many days ago, or for another time than
-        O(valid_days). With V(0) all of them.
+    description: Also reissue the certificates of O(servers) and O(clients) that are at least this many days old, or whose lifetime
+      differs from O(valid_days). V(0) reissues all of them.
     type: int
   ca_rotation:
     description:
-      - Replaces the CA in three stages, each in a run of its own, so that clients can go on meanwhile.
-      - V(begin) makes the next CA. From then on C(ca.pem) holds both; give it to all clients.
-      - V(switch) has the next CA sign, and makes all certificates anew.
-      - V(finish) takes the CA before out of C(ca.pem), once every client has the new one. It is refused while a server does
-        not show a certificate of the new CA at its C(url).
+      - Replaces the CA in three stages, without interrupting clients. Run each stage separately.
+      - V(begin) creates the new CA. C(ca.pem) then contains both CAs; distribute it to all clients.
+      - V(switch) reissues all certificates from the new CA.
+      - V(finish) removes the old CA from C(ca.pem). Run it once every client has the new CA. It fails unless every server presents a
+        certificate from the new CA at its C(url).
     type: str
     choices: [begin, switch, finish]
   allow_ephemeral:
-    description:
-      - Keys and certificates may be made inside an execution environment of AWX on a path that is not mounted into it. They are gone
-        after the job, the key of the CA with them.
+    description: Allow creating keys and certificates on a path that is not mounted into the AWX execution environment. They are lost when
+      the job ends, including the CA's key.
     type: bool
     default: false
 seealso:
@@ -88,7 +88,7 @@ seealso:
 """
 
 EXAMPLES = r"""
-- name: Certificates for all hosts of the play
+- name: Issue certificates for all hosts of the play
   holdfast.raft.holdfast_pki:
     path: ~/.holdfast/pki
     servers: "{{ hostvars | holdfast.raft.members(ansible_play_hosts) }}"
@@ -96,7 +96,7 @@ EXAMPLES = r"""
   run_once: true
   delegate_to: localhost
 
-- name: One server
+- name: Issue a certificate for one server
   holdfast.raft.holdfast_pki:
     path: ~/.holdfast/pki
     servers:
@@ -104,7 +104,7 @@ EXAMPLES = r"""
         names: ["DNS:vault1.example", "IP:192.0.2.11"]
   delegate_to: localhost
 
-- name: New keys and certificates for all, valid for a month
+- name: Replace all keys and certificates, with a lifetime of one month
   holdfast.raft.holdfast_pki:
     path: ~/.holdfast/pki
     servers: "{{ hostvars | holdfast.raft.members(ansible_play_hosts) }}"
@@ -115,7 +115,7 @@ EXAMPLES = r"""
   run_once: true
   delegate_to: localhost
 
-- name: Make the next CA, and trust both from now on
+- name: Create the next CA, and trust both from now on
   holdfast.raft.holdfast_pki:
     path: ~/.holdfast/pki
     ca_rotation: begin
@@ -124,7 +124,8 @@ EXAMPLES = r"""
 
 RETURN = r"""
 issued:
-  description: Why new certificates were issued, by the names of their files. With C(mode of the key) alone, only that was mended.
+  description: The reasons for issuing each certificate, by file name. C(mode of the key) alone means that only the key's permissions were
+    fixed.
   returned: success
   type: dict
   sample: {"vault1.pem": ["expires soon"]}
@@ -142,7 +143,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._pki import store, x
 
 
 def leaving(directory: str, servers: t.Sequence[str]) -> list[str]:
-    """The files of C(servers) in the directory, and those of the CA unless it has other servers."""
+    """Return the files to remove: those of `servers`, plus the CA and client files if no other server remains."""
     found = sorted(os.listdir(directory)) if os.path.isdir(directory) else []
     stems = {name: os.path.splitext(name)[0] for name in found if name.endswith((".pem", ".key"))}
     shared = {stem for stem in stems.values() if stem in ("ca", "ca-next") or stem.startswith("client-")}
@@ -151,7 +152,7 @@ def leaving(directory: str, servers: t.Sequence[str]) -> list[str]:
 
 
 def is_of(directory: str, server: dict[str, t.Any]) -> bool:
-    """Whether the files that are called like C(server) are its own: hosts of two inventories may have the same name."""
+    """Return whether the files named after `server` belong to it. Hosts in two inventories may have the same name."""
     certificate = pki_certificate.load_certificate(os.path.join(directory, f"{server.get('host')}.pem"))
     names = pki_certificate.normal_names([str(name) for name in (server.get("names") or [])[:1]])
     return certificate is None or not names or names[0] in pki_certificate.describe(certificate)["names"]
@@ -165,7 +166,7 @@ def remove(module: AnsibleModule) -> dict[str, object]:
     if not module.check_mode:
         for name in files:
             os.unlink(os.path.join(directory, name))
-        with contextlib.suppress(OSError):  # it holds something else, or is not there
+        with contextlib.suppress(OSError):  # the directory is missing or not empty
             os.rmdir(directory)
     return {"changed": bool(files), "issued": {}, "diff": {"before": "".join(f"{name}\n" for name in files), "after": ""}}
 

@@ -11,9 +11,10 @@ module: raft_autopilot
 short_description: Configure autopilot of a Raft cluster
 version_added: 0.1.0
 description:
-  - Sets those parts of autopilot's configuration that are given and differ. Durations are compared by their length, so V(1m) and
-    V(60s) are the same.
-  - Zero values are refused, since the servers take them for "not given". Only holdfast takes O(min_quorum=0), which is its default.
+  - Updates the autopilot settings that are given and differ from the current ones. Durations are compared by value, so V(1m) equals
+    V(60s).
+  - Zero values are rejected, because the servers treat them as not set. The exception is O(min_quorum=0) on holdfast, where it is the
+    default.
 author:
   - The holdfast developers (@holdfast)
 extends_documentation_fragment:
@@ -28,16 +29,13 @@ options:
       - Whether to remove servers that have been dead for O(dead_server_last_contact_threshold). Needs O(min_quorum).
     type: bool
   min_quorum:
-    description:
-      - Minimum number of voters that the clean-up leaves; at least 3.
+    description: The minimum number of voters that dead server cleanup must leave. At least 3.
     type: int
   last_contact_threshold:
-    description:
-      - How long a server may be silent before it counts as unhealthy; seconds or a duration such as V(10s).
+    description: How long a server may be out of contact before it counts as unhealthy, in seconds or as a duration such as V(10s).
     type: str
   dead_server_last_contact_threshold:
-    description:
-      - How long a server must be silent before the clean-up removes it; at least V(1m).
+    description: How long a server must be out of contact before dead server cleanup removes it. At least V(1m).
     type: str
   server_stabilization_time:
     description:
@@ -62,7 +60,7 @@ EXAMPLES = r"""
     dead_server_last_contact_threshold: 1h
   delegate_to: localhost
 
-- name: Let new servers prove themselves for a minute before they vote
+- name: Require new servers to be healthy for a minute before they vote
   holdfast.raft.raft_autopilot:
     url: https://10.0.0.1:8200
     token_file: ~/.holdfast/init.json
@@ -73,7 +71,7 @@ EXAMPLES = r"""
 
 RETURN = r"""
 configuration:
-  description: Autopilot's configuration after the call, as the server gives it.
+  description: The autopilot configuration after the task, as the server reports it.
   returned: success
   type: dict
   sample: {cleanup_dead_servers: false, min_quorum: 0, last_contact_threshold: 10s}
@@ -90,12 +88,12 @@ from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftE
 DURATIONS = ("last_contact_threshold", "dead_server_last_contact_threshold", "server_stabilization_time")
 NUMBERS = ("min_quorum", "max_trailing_logs")
 
-LEAST_QUORUM = 3  # of a clean-up
+LEAST_QUORUM = 3  # the lowest min_quorum that dead server cleanup accepts
 LEAST_SILENCE = 60  # seconds
 
 
 def differing(asked: dict[str, object], stored: dict[str, object]) -> dict[str, object]:
-    """The asked values that are not what is stored."""
+    """Return the requested values that differ from the stored ones."""
     return {
         name: value
         for name, value in asked.items()
@@ -104,7 +102,7 @@ def differing(asked: dict[str, object], stored: dict[str, object]) -> dict[str, 
 
 
 def checked(params: dict[str, object], holdfast: bool) -> dict[str, object]:
-    """The values given, refused when a server would take them for something else."""
+    """Return the settings that were given. Raises RaftError for a value that the server would treat as not set."""
     asked = {name: params[name] for name in ("cleanup_dead_servers", *DURATIONS, *NUMBERS) if params[name] is not None}
     for name in (*DURATIONS, *NUMBERS):
         if name in asked and seconds(asked[name]) <= 0 and not (holdfast and (name, asked[name]) == ("min_quorum", 0)):
@@ -113,7 +111,7 @@ def checked(params: dict[str, object], holdfast: bool) -> dict[str, object]:
 
 
 def check(configuration: dict[str, object]) -> None:
-    """Raises RaftError for what no server takes, before it is asked."""
+    """Raise RaftError for a configuration that every server would reject."""
     if not configuration.get("cleanup_dead_servers"):
         return
     if int(str(configuration.get("min_quorum") or 0)) < LEAST_QUORUM:

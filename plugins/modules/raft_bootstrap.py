@@ -8,16 +8,16 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: raft_bootstrap
-short_description: Initialise the first server of a cluster and keep its unseal shares
+short_description: Initialise the first server of a cluster and store its unseal keys
 version_added: 0.1.0
 description:
-  - Initialises O(url) when neither it nor one of O(peers) is initialised, and keeps the answer (unseal shares and root token).
-  - The place of custody is tried before the server is asked anything (a file is created, filled, synced and read back), and the
-    answer goes there in one synced write, since C(sys/init) answers only once.
-  - The place is locked (C(.lock) beside O(shares_file)) while the module runs, and a second run is refused. That file stays, and names
-    O(url) and O(peers), the servers whose shares are there.
-  - When a run was killed between the answer and the write, the next run reports this and says what to do.
-  - With O(ha_storage=true), Raft is activated on a server that keeps its data elsewhere (C(sys/storage/raft/bootstrap)).
+  - Initialises O(url) if neither it nor any of O(peers) is initialised, and stores the response (the unseal keys and the root token).
+  - C(sys/init) returns the keys only once. The module therefore tests the key store first (it creates, writes, syncs and reads back a
+    file), and then saves the response in a single synced write.
+  - While it runs, the module locks the key store with a C(.lock) file next to O(shares_file), and a concurrent run fails. The lock file
+    stays, and records O(url) and O(peers) as the servers that the keys belong to.
+  - If a run is killed after the response arrives but before it is saved, the next run reports this and explains what to do.
+  - With O(ha_storage=true), the module activates Raft on a server that stores its data elsewhere (C(sys/storage/raft/bootstrap)).
 author:
   - The holdfast developers (@holdfast)
 extends_documentation_fragment:
@@ -30,76 +30,79 @@ extends_documentation_fragment:
 options:
   peers:
     description:
-      - API addresses of the other servers of the cluster. When one of them is initialised, there is nothing to do. While none is,
-        those that do not answer yet are waited for; when one still does not, nothing is done, since it may be initialised.
+      - API addresses of the cluster's other servers. If one of them is initialised, there is nothing to do.
+      - Otherwise the module waits for unreachable peers. If a peer stays unreachable, nothing is initialised, because that peer might be
+        initialised already.
     type: list
     elements: str
     default: []
   secret_shares:
-    description: Number of unseal shares to generate (Shamir seal).
+    description: The number of unseal keys to generate (Shamir seal).
     type: int
     default: 5
   secret_threshold:
-    description: Number of shares required to unseal.
+    description: The number of unseal keys required to unseal.
     type: int
     default: 3
   pgp_keys:
-    description: Public PGP keys (base64), one per share; the shares are then encrypted before they leave the server.
+    description: Public PGP keys (base64), one for each unseal key. The server encrypts the unseal keys with them before it returns them.
     type: list
     elements: str
   pgp_key_files:
     description:
-      - The same from files on the host where the module runs, as C(gpg --export) writes them. There are as many shares as files then.
-      - holdfast needs its extra C(pgp) for it.
+      - Like O(pgp_keys), but as files from C(gpg --export) on the host where the module runs. One unseal key is generated for each file.
+      - holdfast needs its C(pgp) extra for this.
     type: list
     elements: path
   share_dir:
-    description:
-      - With O(pgp_key_files), a directory that gets each encrypted share in a file of its own, C(ann.asc) for the key C(ann.gpg).
-        Each keeper takes theirs, for O(holdfast.raft.raft_unseal#module:shares_file). They are in O(shares_file) too.
+    description: With O(pgp_key_files), a directory that receives each encrypted unseal key as a separate file, such as C(ann.asc) for the
+      PGP key C(ann.gpg). Each key holder can use their file as O(holdfast.raft.raft_unseal#module:shares_file). The encrypted keys are
+      also stored in O(shares_file).
     type: path
   root_token_pgp_key:
     description: Public PGP key (base64) that the root token is encrypted with.
     type: str
   recovery_shares:
-    description: Number of recovery shares to generate (automatic seal).
+    description: The number of recovery keys to generate (auto-unseal).
     type: int
     default: 5
   recovery_threshold:
-    description: Number of recovery shares required.
+    description: The number of recovery keys required to authorise an operation.
     type: int
     default: 3
   recovery_pgp_keys:
-    description: Like O(pgp_keys), for the recovery shares.
+    description: Like O(pgp_keys), for the recovery keys.
     type: list
     elements: str
   shares_file:
     description:
-      - The file (mode 0600, on the host where the module runs) that keeps the answer, as JSON. Its directory is made when missing,
-        with mode 0700. A file that holds shares already is never overwritten.
-      - Exactly one of O(shares_file), O(shares_command) and O(return_shares) is needed.
+      - The file that stores the response as JSON, with mode 0600, on the host where the module runs. A missing directory is created with
+        mode 0700. A file that already contains keys is never overwritten.
+      - Set exactly one of O(shares_file), O(shares_command) and O(return_shares).
     type: path
   allow_ephemeral:
-    description: Write O(shares_file) and O(share_dir) inside an execution environment of AWX also where they are not known to be mounted.
+    description: Allow writing O(shares_file) and O(share_dir) to a path that is not known to be mounted into the AWX execution
+      environment.
     type: bool
     default: false
   shares_command:
     description:
-      - A program and its arguments that keeps the answer. It is called with C(store) as one more argument and the JSON on standard
-        input, and with C(read) to print it.
-      - While nothing is kept yet, C(read) has to print nothing and end with status 0.
+      - A command that stores the response. To save, it is called with the extra argument C(store) and the JSON on standard input. With
+        the extra argument C(read), it must print that JSON.
+      - If nothing is stored yet, C(read) must print nothing and exit with status 0.
     type: list
     elements: str
   return_shares:
-    description: Return the answer in RV(init) and keep it nowhere. Set C(no_log) on the task.
+    description: Return the response in RV(init) instead of storing it. Set C(no_log) on the task.
     type: bool
     default: false
   unseal:
-    description: Also unseal O(url), with the shares that were kept. Not possible with O(pgp_keys) and O(pgp_key_files).
+    description: Also unseal O(url) with the stored keys. Cannot be combined with O(pgp_keys) or O(pgp_key_files).
     type: bool
     default: false
   ha_storage:
-    description: Raft is used for C(ha_storage) only. The server must be unsealed; the token is O(token), or the one that was kept.
+    description: Set this if Raft is used only for C(ha_storage). The server must be unsealed. The module uses O(token) or the stored root
+      token.
     type: bool
     default: false
 seealso:
@@ -108,7 +111,7 @@ seealso:
 """
 
 EXAMPLES = r"""
-- name: Make a new cluster of its first server
+- name: Initialise a new cluster on its first server
   holdfast.raft.raft_bootstrap:
     url: https://10.0.0.1:8200
     peers: [https://10.0.0.2:8200, https://10.0.0.3:8200]
@@ -118,7 +121,7 @@ EXAMPLES = r"""
   delegate_to: localhost
   become: false
 
-- name: Give each of three people a share that only they can decrypt
+- name: Give each of three people an unseal key that only they can decrypt
   holdfast.raft.raft_bootstrap:
     url: https://10.0.0.1:8200
     secret_threshold: 2
@@ -127,14 +130,14 @@ EXAMPLES = r"""
     shares_file: ~/.holdfast/encrypted.json
   delegate_to: localhost
 
-- name: Keep the shares in a password store
+- name: Store the unseal keys in a password manager
   holdfast.raft.raft_bootstrap:
     url: https://10.0.0.1:8200
     shares_command: [/usr/local/bin/keep-shares, production]
     unseal: true
   delegate_to: localhost
 
-- name: A server that a key management service unseals has recovery shares instead
+- name: Initialise an auto-unseal server, which has recovery keys
   holdfast.raft.raft_bootstrap:
     url: https://10.0.0.1:8200
     recovery_shares: 5
@@ -153,12 +156,12 @@ EXAMPLES = r"""
 
 RETURN = r"""
 initialized_url:
-  description: The API address of a server that is initialised; the others join through it.
+  description: The API address of an initialised server. The other servers can join through it.
   returned: success
   type: str
   sample: https://10.0.0.1:8200
 shares_file:
-  description: Where the shares and the root token are, if in a file. Empty when the cluster was initialised by another program or person.
+  description: The file with the unseal keys and the root token, if a file is used. Empty if the cluster was initialised by other means.
   returned: success
   type: str
   sample: /home/ops/.holdfast/init.json
@@ -169,7 +172,7 @@ share_files:
   elements: str
   sample: [/home/ops/.holdfast/shares/ann.asc]
 init:
-  description: The answer of C(sys/init), with O(return_shares=true).
+  description: The response of C(sys/init), with O(return_shares=true).
   returned: when the server was initialised with O(return_shares=true), also if the module fails afterwards
   type: dict
   sample: {keys: ["…"], keys_base64: ["…"], root_token: "…"}
@@ -209,7 +212,7 @@ def run(module: AnsibleModule) -> dict[str, object]:
 
 
 def bootstrap(module: AnsibleModule, custody: Custody) -> dict[str, object]:
-    """The run itself, with other runs shut out from the place of custody."""
+    """Initialise the server. The caller holds the key store's lock."""
     params = module.params
     if params["pgp_key_files"]:
         keys = [pgp.public_key(path) for path in params["pgp_key_files"]]
@@ -245,7 +248,7 @@ def bootstrap(module: AnsibleModule, custody: Custody) -> dict[str, object]:
 def _go_on(
     module: AnsibleModule, job: seal_init.Bootstrap, answer: bytes | None, before: dict[str, t.Any], result: dict[str, object]
 ) -> dict[str, object]:
-    """What follows the initialisation. A run that fails here returns C(result) all the same: shares are given only once."""
+    """Run the steps after initialisation. A failure here must still return `result`, because the server issues the keys only once."""
     params = module.params
     if answer is not None and params["return_shares"]:
         result["init"] = json.loads(answer)
@@ -256,19 +259,19 @@ def _go_on(
     if params["ha_storage"] and not job.activate_ha_storage():
         module.warn(f"{params['url']} was left as it is: other servers form the cluster of its storage, so let it join them (raft_join)")
     after = job.observe()
-    _claim(job.custody, params, proven=before["sealed"] and not after["sealed"])  # unsealed by the shares that are kept there
+    _claim(job.custody, params, proven=before["sealed"] and not after["sealed"])  # the stored keys unsealed the server
     return {**_module.changes(before, after), **result, "initialized_url": job.initialized_url}
 
 
 def _claim(custody: Custody, params: dict[str, t.Any], proven: bool) -> None:
-    """Has a file of shares note the servers that these are of: when that is C(proven), or some of them stand there already."""
+    """Record which servers the key file belongs to, if that is `proven` or the record already lists one of them."""
     urls = [url.rstrip("/") for url in dict.fromkeys([params["url"], *params["peers"]])]
     if isinstance(custody, FileKeyStore) and (proven or set(urls) & set(custody.servers())):
         custody.claim(urls)
 
 
 def _apart(module: AnsibleModule, shares: list[str]) -> list[str]:
-    """The shares in a file each. They are kept already, so a failure is no more than a warning."""
+    """Write each encrypted key to its own file. The keys are already stored, so a failure only causes a warning."""
     params = module.params
     try:
         return pgp.write(params["share_dir"], params["pgp_key_files"], shares)

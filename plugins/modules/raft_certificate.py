@@ -11,13 +11,12 @@ module: raft_certificate
 short_description: Manage a private CA and the certificates it issues
 version_added: 0.1.0
 description:
-  - Makes the CA, or a server or client certificate signed by it, for the API listeners of a cluster and their clients.
-  - A new certificate is issued when it is missing, its names, key or CA do not match, it is not valid yet, or it expires soon.
-    The key is kept.
-  - A CA that expires soon is renewed with its key. One that is not valid now, or that has lost its key, is refused, never replaced,
-    since clients trust it.
-  - A new key has mode 0600. A stricter mode is left, and so is C(0640), with which a service reads it through its group. A key that
-    others may read or change gets 0600 again; the certificate stays.
+  - Creates a CA, or a server or client certificate signed by that CA, for a cluster's API listeners and their clients.
+  - A certificate is reissued if it is missing, is not valid yet, expires soon, or does not match its names, key or CA. The key is reused.
+  - A CA that expires soon is renewed with the same key. If the CA is not currently valid or its key is missing, the task fails. The CA is
+    never replaced, because clients trust it.
+  - A new key gets mode 0600. A stricter mode is kept, and so is C(0640), which lets a service read the key through its group. A key that
+    other users can read or change is reset to 0600, and its certificate is kept.
 author:
   - The holdfast developers (@holdfast)
 extends_documentation_fragment:
@@ -26,11 +25,11 @@ requirements:
   - cryptography >= 3.4
 options:
   path:
-    description: The certificate's file. Its directory must be there.
+    description: The certificate file. Its directory must exist.
     type: path
     required: true
   privatekey_path:
-    description: The key's file.
+    description: The private key file.
     type: path
     required: true
   usage:
@@ -67,13 +66,13 @@ seealso:
 """
 
 EXAMPLES = r"""
-- name: A directory for them
+- name: Create a directory for the certificates
   ansible.builtin.file:
     path: ~/.holdfast/pki
     state: directory
     mode: "0700"
 
-- name: The CA
+- name: Create the CA
   holdfast.raft.raft_certificate:
     path: ~/.holdfast/pki/ca.pem
     privatekey_path: ~/.holdfast/pki/ca.key
@@ -81,7 +80,7 @@ EXAMPLES = r"""
     common_name: holdfast API CA
     valid_days: 3650
 
-- name: A server's certificate
+- name: Issue a server certificate
   holdfast.raft.raft_certificate:
     path: ~/.holdfast/pki/n1.pem
     privatekey_path: ~/.holdfast/pki/n1.key
@@ -95,8 +94,8 @@ EXAMPLES = r"""
 RETURN = r"""
 reasons:
   description:
-    - Why a new certificate was issued; empty when nothing was changed.
-    - Only C(mode of the key) when the certificate was left, and its key had to get mode 0600.
+    - The reasons why a new certificate was issued. Empty if nothing changed.
+    - C(mode of the key) alone means that the certificate was kept and its key was reset to mode 0600.
   returned: success
   type: list
   elements: str

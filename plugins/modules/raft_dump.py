@@ -11,15 +11,14 @@ module: raft_dump
 short_description: Save or restore the tables of a cluster whose data is in PostgreSQL
 version_added: 0.1.0
 description:
-  - For clusters with C(ha_storage), whose values are not in Raft, so that M(holdfast.raft.raft_snapshot) has nothing to save.
-  - Saves both tables with C(pg_dump) to a file, or restores such a file. Every file is read to its end before it counts.
-  - A saved file has mode 0600 and appears under its name only when it is complete. When it would hold the same entries as the file
-    that is there, that one stays and nothing changes. A dump of another cluster is replaced with O(force) only.
-  - A restore first tries the unseal shares on the file and on what the database holds, then seals every server that answers, and
-    saves what the database holds. Both tables are replaced in one transaction, after which no server that served before can write. At
-    last the servers are unsealed.
-    A restore that was cut off can be run again.
-  - The connection goes to the programs in their environment, never as an argument.
+  - Use this module for clusters with C(ha_storage). Their data is not in Raft, so M(holdfast.raft.raft_snapshot) cannot save it.
+  - Saves the data table and its fence table to a file with C(pg_dump), or restores such a file. Every file is verified in full first.
+  - A saved file has mode 0600, and gets its final name only when it is complete. An existing file with the same entries is left
+    unchanged. Overwriting a dump of another cluster requires O(force).
+  - A restore first verifies the unseal keys against the file and the current database. It then seals every reachable server and backs up
+    the database. It replaces both tables in one transaction, which also stops the previously active server from writing. Finally, it
+    unseals the servers. An interrupted restore can be run again.
+  - The connection settings are passed to the PostgreSQL programs in environment variables, never as arguments.
 author:
   - The holdfast developers (@holdfast)
 requirements:
@@ -35,12 +34,12 @@ extends_documentation_fragment:
 attributes:
   check_mode:
     support: partial
-    details: Saving and restoring are predicted as a change. File, shares, token and database are tried.
+    details: Saving and restoring always report a change. The file, the unseal keys, the token and the database connection are checked.
   diff_mode:
     support: full
   idempotent:
     support: partial
-    details: Restoring is done each time. Saving leaves a file alone that holds the same entries.
+    details: A restore runs every time. Saving leaves an existing file unchanged if it has the same entries.
 options:
   url:
     description:
@@ -48,45 +47,43 @@ options:
     required: false
   path:
     description:
-      - The file, on the host where the module runs. Its directory must be there.
-      - Needed unless O(state=absent).
+      - The dump file, on the host where the module runs. Its directory must exist.
+      - Required unless O(state=absent).
     type: path
   state:
     description:
-      - V(saved) writes the file, V(restored) reads it. V(absent) removes both tables, for good.
-      - Where they hold the data of a cluster, V(absent) needs its unseal shares, unless a key management service unseals it.
+      - V(saved) writes the file, and V(restored) restores it. V(absent) permanently drops both tables.
+      - If the tables hold a cluster's data, V(absent) needs that cluster's unseal keys, unless the cluster uses auto-unseal.
     type: str
     choices: [saved, restored, absent]
     default: saved
   connection_url:
     description:
-      - Where the database is, as in the configuration of the servers. Files that it names, such as C(sslrootcert), must be there where
-        the module runs.
-      - Without it the variables of libpq in the environment count (E(PGHOST), E(PGPASSFILE) and so on).
+      - The database connection string, as in the servers' configuration. Files that it refers to, such as C(sslrootcert), must exist on
+        the host where the module runs.
+      - Defaults to libpq's environment variables, such as E(PGHOST) and E(PGPASSFILE).
     type: str
   table:
-    description:
-      - The table of the servers; also C(schema.table). The one beside it, with C(_fence) at its end, belongs to it.
+    description: The servers' data table, optionally as C(schema.table). The table of the same name with the suffix C(_fence) is included.
     type: str
     default: openbao_kv_store
   force:
     description:
-      - With O(state=saved), replace the file also when it is a dump of another cluster.
-      - With O(state=restored), restore a dump that does not know the token of this run, though nobody could go back with it.
+      - With O(state=saved), overwrite the file even if it is a dump of another cluster.
+      - With O(state=restored), restore a dump even if it does not contain this task's token. That token then cannot undo the restore.
     type: bool
     default: false
   backup_dir:
-    description:
-      - With O(state=restored), where the present state is saved, in a new file (mode 0600). Default is the directory of O(path).
+    description: With O(state=restored), the directory for the backup of the current data (a new file, mode 0600). Defaults to the
+      directory of O(path).
     type: path
   allow_ephemeral:
-    description:
-      - A dump may be saved inside an execution environment of AWX on a path that is not mounted into it. It is gone after the job.
+    description: Allow saving a dump to a path that is not mounted into the AWX execution environment. The dump is lost when the job ends.
     type: bool
     default: false
   wait_timeout:
-    description:
-      - Seconds that the servers may take to be sealed, unsealed and to serve again, the restore between included.
+    description: The maximum total time, in seconds, to seal the servers, restore the data, unseal them and wait until they serve
+      requests.
     type: int
     default: 300
 seealso:
@@ -110,7 +107,7 @@ EXAMPLES = r"""
     state: restored
   delegate_to: localhost
 
-- name: Save the table of another name
+- name: Save a table with a custom name
   holdfast.raft.raft_dump:
     connection_url: "{{ holdfast_postgresql_url }}"
     table: vault.kv
@@ -125,17 +122,17 @@ entries:
   type: int
   sample: 214
 sha256:
-  description: The hash of the entries inside.
+  description: The SHA-256 hash of the entries in the file.
   returned: when the file was written or read
   type: str
   sample: 9f2c7a0c5b1f4e0fd0b7a6b3c2d1e0f9a8b7c6d5e4f3a2b1c0d9e8f7a6b5c4d3
 backup_file:
-  description: The dump of the state that was there before; empty when there was none.
+  description: The backup of the data from before the restore. Empty if there was no data.
   returned: when restored
   type: str
   sample: /var/backups/holdfast/before-restore-20261126T061736Z.dump
 unsealed:
-  description: The servers that were unsealed on the restored data. None when the database is that of no cluster yet.
+  description: The servers that were unsealed with the restored data. Empty if no cluster uses the database yet.
   returned: when restored
   type: list
   elements: str
@@ -198,7 +195,7 @@ def restored(module: AnsibleModule, database: Database) -> dict[str, object]:
     dump = job.examine()
     module.no_log_values.update(job.shares)
     if job.unsealed and not params["force"]:
-        with contextlib.suppress(Unreachable):  # a dump does not say when it was made, but its file is no older
+        with contextlib.suppress(Unreachable):  # a dump has no timestamp, but it is at least as old as its file
             leader = Cluster([node.url for node in job.unsealed], job.settings).leader()
             api_token.check_outlives(leader, params["path"], int(os.path.getmtime(params["path"])))
     for url in job.silent:
@@ -217,10 +214,10 @@ def restored(module: AnsibleModule, database: Database) -> dict[str, object]:
     if not module.check_mode:
         try:
             job.seal()
-            job.keep_present(directory)  # only now, with every write that was acknowledged
+            job.keep_present(directory)  # back up after sealing, to include every acknowledged write
             try:
                 job.replace(dump)
-            except RaftError:  # the tables are as they were, so the servers can go on with them
+            except RaftError:  # the tables are unchanged, so the servers can resume with them
                 with contextlib.suppress(RaftError):
                     job.finish()
                 raise
@@ -233,7 +230,7 @@ def restored(module: AnsibleModule, database: Database) -> dict[str, object]:
 
 
 def prove_ownership(module: AnsibleModule, database: Database) -> None:
-    """Raises Refused when the database holds the data of a cluster that the shares given do not open."""
+    """Raise Refused if the database holds a cluster's data and the given unseal keys do not decrypt it."""
     present = database.contents()
     if not present.provable:
         return

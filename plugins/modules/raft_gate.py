@@ -11,16 +11,16 @@ module: raft_gate
 short_description: Wait until a server may be restarted, or is back in service
 version_added: 0.1.0
 description:
-  - Before a restart (O(state=dispensable)), waits until the other voters can do without the server. They must be a majority, answer
-    at their API addresses, be unsealed, and be healthy according to autopilot. In clusters of one or two voters, all others must.
-  - After a restart (O(state=serving)), waits until the server answers, is unsealed and healthy, and is replicated under the cluster
-    address that it is configured with.
-  - Both times, a log entry is written, and every voter that answers has to have it. Autopilot also calls a server healthy that reaches the
-    leader and is not reached by it. The entry removes a value that is not there from the token's own C(cubbyhole), which the policy
-    C(default) allows. In check mode none is written, and the last one has to do.
-  - The server is the member at the API address that O(members) gives it, whatever its name, else the member O(node_id). One that is no
-    member is refused.
-  - Fails when the wait times out, or when the membership cannot be read. An unknown state is never treated as safe.
+  - Before a restart (O(state=dispensable)), waits until the cluster keeps its quorum without the server. A majority of the voters, not
+    counting this server, must be reachable at their API addresses, unsealed, and healthy according to autopilot. In a cluster of one or
+    two voters, this applies to all other voters.
+  - After a restart (O(state=serving)), waits until the server is reachable, unsealed and healthy, and receives replication at its
+    configured cluster address.
+  - In both cases, the module writes a log entry and requires every reachable voter to have it. This is needed because autopilot reports a
+    server as healthy if it can reach the leader, even if the leader cannot reach it. The entry deletes a nonexistent value from the
+    token's own C(cubbyhole), which the C(default) policy allows. Check mode writes nothing and uses the latest existing entry.
+  - The server is identified by its API address in O(members), or else by O(node_id). The task fails if it is not a member.
+  - Fails if the wait times out or the membership cannot be read. An unknown state is never treated as safe.
   - Changes nothing.
 author:
   - The holdfast developers (@holdfast)
@@ -33,11 +33,12 @@ extends_documentation_fragment:
   - holdfast.raft._wait
 options:
   node_id:
-    description: The server.
+    description: The node ID of the server.
     type: str
     required: true
   members:
-    description: The API address of each server of the inventory, by node_id. Other members are asked at the address that the leader names.
+    description: The API address of each server in the inventory, by node ID. Other members are contacted at the address that the leader
+      reports.
     type: dict
     required: true
   state:
@@ -49,7 +50,7 @@ options:
     description: The cluster address that the server is configured with, for O(state=serving).
     type: str
   leave_sealed:
-    description: With O(state=serving), the server only has to answer; it is unsealed by other means.
+    description: With O(state=serving), only wait until the server responds. Use this if it is unsealed by other means.
     type: bool
     default: false
 seealso:
@@ -58,7 +59,7 @@ seealso:
 """
 
 EXAMPLES = r"""
-- name: Wait until the others can do without n2
+- name: Wait until n2 can be restarted safely
   holdfast.raft.raft_gate:
     url: [https://10.0.0.1:8200, https://10.0.0.2:8200, https://10.0.0.3:8200]
     members:
@@ -84,7 +85,7 @@ EXAMPLES = r"""
 
 RETURN = r"""
 serving:
-  description: Whether each member is unsealed, by node_id; null for one that does not answer.
+  description: Whether each member is unsealed, by node ID. The value is null for an unreachable member.
   returned: success
   type: dict
   sample: {n1: true, n2: true, n3: true}
@@ -94,9 +95,8 @@ leader:
   type: str
   sample: n1
 way_back:
-  description:
-    - Whether the server can run its present version again after the restart. False for OpenBao and Vault when a newer version leads, or
-      will as soon as this server goes down.
+  description: Whether the server can be rolled back to its current version after the restart. False for OpenBao and Vault if the leader
+    runs a newer version, or will as soon as this server stops.
   returned: success
   type: bool
   sample: true

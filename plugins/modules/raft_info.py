@@ -11,12 +11,12 @@ module: raft_info
 short_description: Read the state of a Raft cluster and of its servers
 version_added: 0.1.0
 description:
-  - Returns health, seal state, leader, membership and autopilot of one or many API addresses in one call.
-  - An empty token source is not an error. The per-address state can be read without a token.
-  - Membership and autopilot need a token that may read C(sys/storage/raft/configuration) and
-    C(sys/storage/raft/autopilot/state), and are read from the leader, or through a standby when the leader's API address cannot
-    be used (an expired certificate, for instance).
-  - A token with a period is renewed when half of it is over, so that one that is used now and then never ends. Nothing else is changed.
+  - Returns the health, seal status, leader, membership and autopilot state of one or more API addresses.
+  - A missing token is not an error. The state of each address can be read without one.
+  - The membership and the autopilot state need a token that may read C(sys/storage/raft/configuration) and
+    C(sys/storage/raft/autopilot/state). They are read from the leader, or through a standby if the leader's API address is unusable, for
+    example because its certificate has expired.
+  - A periodic token is renewed once half of its period has passed, so regular use keeps it from expiring. Nothing else is changed.
 author:
   - The holdfast developers (@holdfast)
 extends_documentation_fragment:
@@ -27,15 +27,14 @@ extends_documentation_fragment:
   - holdfast.raft._connection.token
 options:
   url:
-    description:
-      - The API addresses to ask, all of them at the same time. An address that does not answer is reported and is not an error.
+    description: The API addresses to query, in parallel. An unreachable address is reported and does not fail the task.
 seealso:
   - module: holdfast.raft.raft_peer
   - module: holdfast.raft.raft_unseal
 """
 
 EXAMPLES = r"""
-- name: Look at a cluster
+- name: Read the state of a cluster
   holdfast.raft.raft_info:
     url:
       - https://10.0.0.1:8200
@@ -91,7 +90,7 @@ leader:
   type: str
   sample: https://10.0.0.1:8200
 members:
-  description: The servers of the leader's configuration; empty when there is no leader or the token may not read it.
+  description: The servers in the leader's Raft configuration. Empty if there is no leader or the token may not read the configuration.
   returned: success
   type: list
   elements: dict
@@ -110,19 +109,19 @@ membership_error:
   type: str
   sample: ""
 token_known:
-  description: V(false) when the cluster refuses the membership and does not know the token either, such as one of another cluster.
+  description: V(false) if the cluster denies access to the membership and does not recognise the token, for example one from another
+    cluster.
   returned: success
   type: bool
   sample: true
 failure_tolerance:
-  description:
-    - Number of further voters that may fail, according to autopilot; -1 when unknown. A sealed server does not count as one that could
-      lead after that.
+  description: The number of additional voters that can fail without quorum loss, according to autopilot, or -1 if unknown. Sealed servers
+    do not count as possible leaders.
   returned: success
   type: int
   sample: 1
 problems:
-  description: Everything that keeps the cluster from being healthy and fully visible, one sentence each; empty when there are no problems.
+  description: One sentence for each reason why the cluster is unhealthy or cannot be fully inspected. Empty if there are no problems.
   returned: success
   type: list
   elements: str

@@ -8,15 +8,16 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: raft_join
-short_description: Let a server join a Raft cluster
+short_description: Join a server to a Raft cluster
 version_added: 0.1.0
 description:
-  - Makes the server at O(url) a member of the cluster of O(leader_api_addr), and waits until it is one.
-  - A join with a Shamir seal has two phases; with O(shares_file), O(shares) or O(shares_command) both happen in this one call.
-  - Whether anything changed comes from the states of the server and of the membership before and after, since the answers of
-    C(sys/storage/raft/join) do not tell.
-  - A server that belongs to another cluster, or was removed from this one, is refused; the error says what to wipe.
-  - What an interrupted join left behind (a learner of this node_id that never came up) is removed before the server joins again.
+  - Joins the server at O(url) to the cluster at O(leader_api_addr), and waits until it is a member.
+  - With a Shamir seal, a join has two phases, the join request and the unseal. With O(shares_file), O(shares) or O(shares_command), this
+    task does both.
+  - The module detects changes by comparing the server's state and the membership before and after, because the response of
+    C(sys/storage/raft/join) does not show them.
+  - The task fails for a server that belongs to another cluster or was removed from this one. The error says which data to wipe.
+  - If an interrupted join left a learner with this node ID that never came up, the learner is removed before the server joins again.
 author:
   - The holdfast developers (@holdfast)
 extends_documentation_fragment:
@@ -30,7 +31,7 @@ extends_documentation_fragment:
 attributes:
   check_mode:
     support: full
-    details: Whether the cluster will accept the server is not known before it is asked.
+    details: Check mode cannot predict whether the cluster will accept the server.
   diff_mode:
     support: full
   idempotent:
@@ -40,32 +41,31 @@ options:
     description:
       - The API address of the server that joins.
   node_id:
-    description:
-      - The node_id of the server that joins, as its configuration has it.
+    description: The node ID in the joining server's configuration.
     type: str
     required: true
   cluster_url:
     description:
-      - API addresses, as seen from where the module runs, of members of the cluster, to read the membership from (needs a token).
-      - Default is O(leader_api_addr).
+      - API addresses of cluster members, as reachable from the host where the module runs. The membership is read from them, which needs
+        a token.
+      - Defaults to O(leader_api_addr).
     type: list
     elements: str
   leader_api_addr:
     description:
-      - The API address, as seen from the joining server, of any member of the cluster.
-      - A server with C(ha_storage) is unsealed first and finds the leader through its storage, so this is not sent to it, and
-        O(auto_join) has to be left out.
+      - The API address of any cluster member, as reachable from the joining server.
+      - A server with C(ha_storage) is unsealed first and finds the leader through its storage. This address is not sent to such a server,
+        and O(auto_join) must not be set.
     type: str
   auto_join:
     description:
-      - A discovery expression, such as C(provider=aws region=eu-central-1 tag_key=cluster tag_value=vault), in the syntax of
-        go-discover. A value with a space, an equals sign, a quote or a backslash stands in double quotes.
-      - Together with O(leader_api_addr) the servers that are found are asked besides that one, all at once. Only holdfast can do
-        that; the module refuses both for OpenBao and Vault, which would answer with an error that does not say why.
-      - The joining server does the search, so it must have what its provider needs (for the playbooks, C(holdfast_extras)).
-      - The values of keys that hold secrets by their name (C(secret_access_key), C(session_token), C(password) and the like) are
-        masked in all that the module returns and logs. Keep them in a variable that is not shown itself, or better in the
-        environment of the server.
+      - A discovery expression in go-discover syntax, such as C(provider=aws region=eu-central-1 tag_key=cluster tag_value=vault). Put a
+        value in double quotes if it contains a space, an equals sign, a quote or a backslash.
+      - If O(leader_api_addr) is also set, the server tries that address and the discovered ones in parallel. Only holdfast supports this.
+        The module rejects the combination for OpenBao and Vault, whose own error does not explain the cause.
+      - Discovery runs on the joining server, so it needs the provider's dependencies (C(holdfast_extras) in the playbooks).
+      - The values of secret keys, such as C(secret_access_key), C(session_token) and C(password), are masked in the module's results and
+        logs. Keep them in a variable that is never displayed or, better, in the server's environment.
     type: str
   auto_join_scheme:
     description: The scheme of discovered addresses.
@@ -78,37 +78,36 @@ options:
     description: CA certificate (PEM) that the joining server checks the leader's certificate with.
     type: str
   leader_ca_cert_file:
-    description: A file, where the module runs, that holds it.
+    description: Like O(leader_ca_cert), but as a file on the host where the module runs.
     type: path
   leader_client_cert:
     description: Client certificate (PEM) for the leader.
     type: str
   leader_client_cert_file:
-    description: A file, where the module runs, that holds it.
+    description: Like O(leader_client_cert), but as a file on the host where the module runs.
     type: path
   leader_client_key:
     description: Key (PEM) of the client certificate.
     type: str
   leader_client_key_file:
-    description: A file, where the module runs, that holds it.
+    description: Like O(leader_client_key), but as a file on the host where the module runs.
     type: path
   leader_tls_servername:
-    description:
-      - The name that the leader's certificate is checked for. OpenBao uses it only when a certificate or a CA is given.
+    description: The name to verify the leader's certificate against. OpenBao uses it only if a certificate or a CA is also given.
     type: str
   retry:
     description:
-      - Let the server ask again and again, in the background, until it finds a cluster.
-      - The module waits for that, too. When O(wait_timeout) passes before, it says how often the server has tried, which class of
-        problem each address has, and where the exact reasons are; the server goes on.
-      - With O(wait=false) it returns at once, with the same in RV(join_status).
+      - Make the server retry in the background until it finds a cluster.
+      - The module waits for the join. If O(wait_timeout) expires first, the error gives the number of attempts, the class of problem for
+        each address, and where to find the details. The server keeps retrying.
+      - With O(wait=false), the module returns immediately, with the same information in RV(join_status).
     type: bool
     default: false
   log_command:
     description:
-      - The command that shows the log of the joining server, on its host. It is only named in messages, never run.
-      - For a node of the role P(holdfast.raft.holdfast_node#role) it is C(journalctl -u holdfast) under systemd, else it shows the file
-        C(holdfast.log) below C(holdfast_node_log_dir).
+      - The command that shows the joining server's log on its host. It is only quoted in messages, and never run.
+      - For a node installed by the role P(holdfast.raft.holdfast_node#role), it is C(journalctl -u holdfast) under systemd. Without
+        systemd, the log is C(holdfast.log) under C(holdfast_node_log_dir).
     type: str
   non_voter:
     description:
@@ -118,16 +117,16 @@ options:
     default: false
   wait_for:
     description:
-      - What to wait for, if the shares and token permit. V(role) waits until it votes, or is a non-voter with O(non_voter=true).
-      - V(member) waits only until the leader lists it. This lets several servers become voters concurrently, while
-        M(holdfast.raft.raft_peer) waits for all of them.
+      - The state to wait for, if the unseal keys and the token allow it. V(role) waits until the server is a voter, or a non-voter with
+        O(non_voter=true).
+      - V(member) waits only until the leader lists the server. Several servers can then become voters concurrently, and
+        M(holdfast.raft.raft_peer) can wait for all of them.
     type: str
     choices: [member, role]
     default: role
   replace:
-    description:
-      - A voter of this node_id is a member, but the server is empty (its disk was wiped or replaced). Remove the old one first, if
-        that is safe, and let the server join again. Without this option such a server is refused.
+    description: Allow an empty server to take the place of a voter with the same node ID, for example after its disk was wiped or
+      replaced. The old member is removed first, if that is safe. Without this option, the task fails for such a server.
     type: bool
     default: false
 seealso:
@@ -136,7 +135,7 @@ seealso:
 """
 
 EXAMPLES = r"""
-- name: Let it find the cluster by itself, and look how far it has come
+- name: Let the server discover the cluster in the background, and report its progress
   holdfast.raft.raft_join:
     url: https://10.0.0.2:8200
     node_id: n2
@@ -159,7 +158,7 @@ EXAMPLES = r"""
   delegate_to: localhost
   become: false
 
-- name: Add a server that answers reads and never votes, in another data centre
+- name: Add a non-voter that serves reads in another data centre
   holdfast.raft.raft_join:
     url: https://10.1.0.1:8200
     node_id: far1
@@ -170,7 +169,7 @@ EXAMPLES = r"""
     token_file: ~/.holdfast/init.json
   delegate_to: localhost
 
-- name: Join a cluster that asks for client certificates and is reached through a balancer
+- name: Join through a load balancer, with a client certificate
   holdfast.raft.raft_join:
     url: https://10.0.0.2:8200
     node_id: n2
@@ -184,7 +183,7 @@ EXAMPLES = r"""
     token_file: ~/.holdfast/init.json
   delegate_to: localhost
 
-- name: Replace a server whose disk was lost, under its name
+- name: Replace a server whose disk was lost, keeping its node ID
   holdfast.raft.raft_join:
     url: https://10.0.0.2:8200
     node_id: n2
@@ -198,22 +197,22 @@ EXAMPLES = r"""
 
 RETURN = r"""
 state:
-  description: The server after the call. C(role) is C(voter), C(learner), C(non_voter), C(absent), or C(unknown) without a token and
-    with O(wait=false) in the first seconds of a member.
+  description: The server's state after the task. C(role) is C(voter), C(learner), C(non_voter), C(absent) or C(unknown). It is C(unknown)
+    without a token, and with O(wait=false) during a new member's first seconds.
   returned: success
   type: dict
   sample: {initialized: true, sealed: false, role: voter}
   contains:
     joining:
-      description: Whether the server goes on asking in the background.
+      description: Whether the server is still retrying in the background.
       returned: with O(retry=true) and O(wait=false)
       type: bool
       sample: true
 join_status:
   description:
-    - What the server says of its attempts to join. C(class) is C(no_answer), C(sealed) (or without a leader), C(mismatch) (another
-      seal type or cluster) or C(refused).
-    - Also part of a failure by O(wait_timeout) with O(retry=true).
+    - The server's report of its join attempts. C(class) is C(no_answer), C(sealed) (also used for a cluster without a leader),
+      C(mismatch) (a different seal type or cluster) or C(refused).
+    - Also returned if O(wait_timeout) expires with O(retry=true).
   returned: with O(retry=true) and O(wait=false), when the server is holdfast
   type: dict
   sample:
@@ -236,7 +235,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._raft.auto_join impo
 
 
 class JoinModule(AnsibleModule):  # type: ignore[misc]  # ansible-core has no types
-    """Masks the secrets of the expression before anything can be shown: options that are refused, the invocation, the log of modules."""
+    """An AnsibleModule that masks the secrets in `auto_join` before validation errors, the invocation or the log can reveal them."""
 
     def _load_params(self) -> None:
         super()._load_params()

@@ -11,11 +11,11 @@ module: raft_keys_info
 short_description: Check that stored keys belong to a running cluster
 version_added: 0.3.0
 description:
-  - Tries unseal keys or recovery keys, and a static seal key, against the cluster. No server is sealed, and no key changes.
-  - The keys are tried on the first records of a snapshot. That needs a token that may read C(sys/storage/raft/snapshot).
-  - Recovery keys without a static seal key, and keys of a cluster whose data is not in Raft, are tried in a rekey attempt that is cancelled
-    before it takes effect. That needs the policy C(holdfast-rekey), and is left out in check mode.
-  - The module does not fail for wrong or missing keys. It reports them.
+  - Verifies unseal keys or recovery keys, and a static seal key, against the cluster. No server is sealed, and no key changes.
+  - The keys are tested on the first records of a snapshot. This needs a token that may read C(sys/storage/raft/snapshot).
+  - Recovery keys without a static seal key, and the keys of a cluster whose data is not in Raft, are tested with a rekey attempt that is
+    cancelled before it takes effect. This needs the policy C(holdfast-rekey), and is skipped in check mode.
+  - Wrong or missing keys are reported in the result, and do not fail the task.
 author:
   - The holdfast developers (@holdfast)
 extends_documentation_fragment:
@@ -27,10 +27,10 @@ extends_documentation_fragment:
   - holdfast.raft._shares
 options:
   seal_key_file:
-    description: The file with the key of the seal C(static).
+    description: The file with the key of the C(static) seal.
     type: path
   previous_seal_key_file:
-    description: The file with the key before that one, which the servers still have. It is ignored if it does not exist.
+    description: The file with the previous seal key, which the servers still have. Ignored if it does not exist.
     type: path
 seealso:
   - module: holdfast.raft.raft_rekey

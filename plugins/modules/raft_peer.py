@@ -8,15 +8,15 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: raft_peer
-short_description: Keep servers in or out of the membership of a Raft cluster
+short_description: Remove, promote or demote members of a Raft cluster
 version_added: 0.1.0
 description:
-  - Removes servers, promotes non-voters to voters or demotes voters to non-voters, one safe step at a time, and reads the
-    membership again between two steps.
-  - Dead servers leave first, live non-voters next, then live voters; the leader leaves last, after leadership was handed over.
-  - No step is started that would leave fewer healthy voters than a majority of the voters that remain. The last voter is never removed.
-  - The servers' processes and data are not touched. A removed server must be wiped before it can join again. One of OpenBao goes on
-    answering reads from its old data until it is stopped, or sealed with M(holdfast.raft.raft_seal).
+  - Removes servers, promotes non-voters to voters, or demotes voters to non-voters. It takes one safe step at a time, and rereads the
+    membership after each step.
+  - Dead servers are removed first, then live non-voters, then live voters. The leader is removed last, after a leadership transfer.
+  - The module takes no step after which the healthy voters would not form a quorum. It never removes the last voter.
+  - The servers' processes and data are not touched. A removed server must be wiped before it can join again. A removed OpenBao server
+    keeps serving reads from its old data until you stop it or seal it with M(holdfast.raft.raft_seal).
 author:
   - The holdfast developers (@holdfast)
 extends_documentation_fragment:
@@ -36,30 +36,30 @@ options:
     aliases: [node_id]
   state:
     description:
-      - V(present) gives the members O(node_ids) the role O(role). Servers become members with
-        M(holdfast.raft.raft_join).
+      - V(present) gives the members in O(node_ids) the role O(role). To add a member, use M(holdfast.raft.raft_join).
       - V(absent) removes them.
     type: str
     choices: [present, absent]
     default: present
   role:
     description:
-      - The role of the servers with O(state=present). A learner that autopilot will promote is waited for.
-      - V(non_voter), and promoting one that is to stay a non-voter, need OpenBao 2.2 or holdfast.
+      - The role of the servers with O(state=present). The module waits for a learner that autopilot is going to promote.
+      - V(non_voter) and the promotion of a permanent non-voter need OpenBao 2.2 or holdfast.
     type: str
     choices: [voter, non_voter]
     default: voter
   dr_operation_token:
     description:
-      - With O(state=absent), sent along with each removal, as Vault Enterprise asks for it where the servers are those of a
-        disaster recovery secondary. It replaces no O(token).
-      - holdfast, which has no such secondaries, removes the server and answers with a warning, which this module shows. OpenBao ignores it.
+      - With O(state=absent), a token to send with each removal. Vault Enterprise requires it on a disaster recovery secondary. O(token)
+        is still needed.
+      - holdfast has no such secondaries. It removes the server and returns a warning, which this module shows. OpenBao ignores the
+        option.
     type: str
   force:
     description:
-      - Allow steps that leave no majority of healthy voters. Useful only when the servers that are counted as dead never come back.
-      - The cluster must have a leader still. Where a majority is lost, nobody leads and no member can be removed; a new cluster from the
-        last snapshot is the way on.
+      - Allow steps after which the healthy voters do not form a quorum. Use this only if the dead servers will never return.
+      - The cluster must still have a leader. After quorum loss there is none, and no member can be removed. In that case, build a new
+        cluster from the latest snapshot.
     type: bool
     default: false
 seealso:
@@ -86,7 +86,7 @@ EXAMPLES = r"""
     node_ids: [n1, n2, n3]
   delegate_to: localhost
 
-- name: Take the vote of a server away, and keep it as a copy
+- name: Demote a server to a non-voter
   holdfast.raft.raft_peer:
     url: https://10.0.0.1:8200
     token_file: ~/.holdfast/init.json

@@ -8,14 +8,14 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: raft_preflight
-short_description: Check that a build can be finished, before its first change
+short_description: Check that a build can complete before it changes anything
 version_added: 0.1.0
 description:
-  - Fails when a build that changes the servers O(hosts) could not be finished from this controller. Changes nothing itself.
-  - Hosts that have to be restarted, unsealed or joined need the unseal shares, and a token that may read the membership.
-  - A restart needs other voters that can do without that server, once all servers of the run are started, unsealed and members.
-  - A cluster that has a CA keeps it. A CA is made only for a cluster that has none.
-  - Servers of others, such as OpenBao and Vault, are left alone.
+  - Fails if this controller could not complete a build that changes the servers in O(hosts). The module itself changes nothing.
+  - Restarting, unsealing or joining a host needs the unseal keys and a token that may read the membership.
+  - A restart needs enough other voters to keep the quorum, once all servers in the run are started, unsealed and joined.
+  - A cluster keeps its existing CA. A CA is created only for a cluster that has none.
+  - Servers that this collection does not manage, such as an existing OpenBao or Vault, are left alone.
 author:
   - The holdfast developers (@holdfast)
 extends_documentation_fragment:
@@ -27,8 +27,7 @@ extends_documentation_fragment:
   - holdfast.raft._shares
 options:
   url:
-    description:
-      - The API addresses of all servers of the inventory, also of those that take no part in the run.
+    description: The API addresses of all servers in the inventory, including those that do not take part in the run.
   hosts:
     description:
       - All servers of the inventory, as the filter P(holdfast.raft.survey#filter) gives them.
@@ -41,7 +40,7 @@ options:
         type: str
         required: true
       node_id:
-        description: The identity of the server.
+        description: The server's node ID.
         type: str
         required: true
       url:
@@ -49,7 +48,7 @@ options:
         type: str
         required: true
       non_voter:
-        description: Whether it is to stay a non-voter.
+        description: Whether the server is a permanent non-voter.
         type: bool
         default: false
       present:
@@ -57,7 +56,7 @@ options:
         type: bool
         default: false
       running:
-        description: Whether the node runs.
+        description: Whether the node is running.
         type: bool
         default: false
       state:
@@ -65,7 +64,7 @@ options:
         type: bool
         default: false
       restart:
-        description: Whether it runs with an older configuration or version than the inventory says.
+        description: Whether the node is running an older configuration or version than the inventory specifies.
         type: bool
         default: false
       ca:
@@ -81,100 +80,97 @@ options:
         type: dict
         version_added: 0.3.0
       tls_cert:
-        description: The file of the certificate that the run gives it, where that is not in O(certificate_dir).
+        description: The certificate file that the run installs on the host, if it is not in O(certificate_dir).
         type: path
       tls_key:
-        description: The file of its key, where that is not in O(certificate_dir).
+        description: The certificate's private key file, if it is not in O(certificate_dir).
         type: path
   restart:
-    description:
-      - Whether the run restarts servers that run with an older configuration or version. Otherwise they wait, and nothing that their
-        restart needs is asked for.
+    description: Whether the run restarts servers that have an outdated configuration or version. If not, their restarts stay pending, and
+      the requirements for a restart are not checked.
     type: bool
     default: true
   installs:
     description:
-      - Whether the run installs servers. Then it fails when others than O(servers) answer at the addresses of O(hosts). They are asked
-        without a token, and whatever certificate they show.
-      - Where it does not, a host is the member at its address, whatever its O(hosts[].node_id).
+      - Whether the run installs servers. If so, the task fails when a product other than O(servers) responds at an address in O(hosts).
+        This probe sends no token and accepts any certificate.
+      - If not, each host is matched to a member by its address, regardless of O(hosts[].node_id).
     type: bool
     default: true
     version_added: 0.2.0
   servers:
-    description:
-      - Which servers the hosts of the run get, as RV(holdfast.raft.holdfast_node#module:server) says for each of them. By default they are
-        of holdfast. It fails when they are of several kinds, or of an older version than the one of OpenBao or Vault that leads.
+    description: The product that each host gets, as returned in RV(holdfast.raft.holdfast_node#module:server). Defaults to holdfast. The
+      task fails if the products differ, or if a version is older than that of the OpenBao or Vault leader.
     type: list
     elements: str
     default: []
     version_added: 0.2.0
   force_seal:
-    description: Allow a changed seal that seems wrong, unless the cluster itself confirms that it is.
+    description: Allow a seal change that looks wrong, unless the cluster itself confirms that it is wrong.
     type: bool
     default: false
     version_added: 0.3.0
   ca_key:
-    description: The key of O(ca_cert), where the run would make or renew that CA.
+    description: The private key of O(ca_cert), if the run would create or renew that CA.
     type: path
   ca_common_name:
     description: The name that the run would give the CA of O(ca_key).
     type: str
     default: holdfast API CA
   new_ca:
-    description: Replace the CA that the cluster has.
+    description: Replace the cluster's existing CA.
     type: bool
     default: false
   certificate_dir:
-    description:
-      - The directory of the certificates that the run gives the hosts (C(HOST.pem), C(HOST.key)). They must be there unless O(pki) makes
-        them, and none may take the place of a newer one.
+    description: The directory with the certificates that the run installs on the hosts (C(HOST.pem), C(HOST.key)). They must exist unless
+      O(pki) creates them, and must not be older than the certificates they replace.
     type: path
   older_certificates:
-    description: Hosts may get a certificate that is older than theirs.
+    description: Allow replacing a host's certificate with an older one.
     type: bool
     default: false
   pki:
-    description: The options of M(holdfast.raft.holdfast_pki) with which the run keeps the certificates, to see whether one is due.
+    description: The options that the run passes to M(holdfast.raft.holdfast_pki). They are used to check whether a certificate needs to
+      be issued.
     type: dict
   leave_sealed:
     description: Servers are restarted but not unsealed; they are unsealed by other means.
     type: bool
     default: false
   secret_shares:
-    description: Number of unseal shares that a new cluster would get.
+    description: The number of unseal keys that a new cluster would get.
     type: int
     default: 5
   secret_threshold:
-    description: Number of shares that would be required to unseal it.
+    description: The number of unseal keys that would be required to unseal it.
     type: int
     default: 3
   pgp_key_files:
-    description: The files of public PGP keys that its shares would be encrypted with. There are as many shares as files then.
+    description: Files with the public PGP keys that would encrypt the unseal keys. One unseal key is generated for each file.
     type: list
     elements: path
   share_dir:
-    description: The directory that would get each encrypted share in a file of its own.
+    description: The directory that would receive each encrypted unseal key as a separate file.
     type: path
   allow_ephemeral:
-    description: O(shares_file) and O(share_dir) may be written inside an execution environment also where they are not known to be mounted.
+    description: Allow writing O(shares_file) and O(share_dir) to a path that is not known to be mounted into the AWX execution
+      environment.
     type: bool
     default: false
   ha_storage:
-    description:
-      - The data is in a database. It may be initialised though no server is, so O(shares_file) may hold shares before a new cluster is
-        built.
+    description: Set this if the data is in a database. The database may be initialised even if no server is, so O(shares_file) may
+      already contain keys when a new cluster is built.
     type: bool
     default: false
   audit_devices:
     description:
-      - The audit devices that servers of OpenBao or Vault are to have, as for M(holdfast.raft.audit_devices).
-      - A change to a device that is enabled is refused.
+      - The desired audit devices of OpenBao or Vault servers, in the format of M(holdfast.raft.audit_devices).
+      - The task fails if this would change a device that is already enabled.
     type: json
     version_added: 0.3.0
   audit:
-    description:
-      - The run configures audit devices. Servers of holdfast can have none before their upgrade is finished, so the token must be allowed
-        to read C(sys/storage/raft/upgrade) where a server is changed.
+    description: Set this if the run configures audit devices. holdfast servers support them only after their upgrade is finished, so the
+      token must be allowed to read C(sys/storage/raft/upgrade) if a server is changed.
     type: bool
     default: false
     version_added: 0.2.0
@@ -202,7 +198,7 @@ initialized:
   type: bool
   sample: true
 settled:
-  description: Whether all servers of the run are unsealed members in their roles, so that nothing is left to do at the API.
+  description: Whether all servers in the run are unsealed members with the right roles, so that no API changes are needed.
   returned: success
   type: bool
   sample: false
@@ -223,13 +219,13 @@ restarting:
   elements: str
   sample: [n1, n2]
 waiting:
-  description: The hosts that would have to be restarted, in this order, and are not, with O(restart=false).
+  description: With O(restart=false), the hosts whose restart stays pending, in restart order.
   returned: success
   type: list
   elements: str
   sample: []
 failing_seal:
-  description: The hosts that are unsealed, and report that their automatic seal does not work.
+  description: The hosts that are unsealed but report that their auto-unseal mechanism is failing.
   returned: success
   type: list
   elements: str
@@ -248,47 +244,48 @@ joining:
   elements: str
   sample: []
 called:
-  description: The node_id of each host, as its cluster knows it. Empty with O(installs=true), where the inventory has to say the same.
+  description: The node ID by which the cluster knows each host. Empty with O(installs=true), where the IDs must match the inventory.
   returned: success
   type: dict
   sample: {vault1: sec-1}
 fresh:
-  description: Hosts that run with an older configuration or version and hold no data yet; they may be restarted at once.
+  description: The hosts that have an outdated configuration or version but no data yet. They can be restarted immediately.
   returned: success
   type: list
   elements: str
   sample: []
 shares:
-  description: Whether the unseal shares can be read on this controller. False only where none are needed.
+  description: Whether the unseal keys can be read on this controller. If they are needed and cannot be read, the task fails instead.
   returned: success
   type: bool
   sample: true
 automatic:
-  description: Whether the servers of a cluster that exists unseal themselves, or may do so, since none of them answers.
+  description: Whether an existing cluster uses auto-unseal. Also true if this is unknown because no server responds.
   returned: success
   type: bool
   sample: false
   version_added: 0.2.0
 stuck:
-  description: Those of RV(restarting) whose automatic seal has not opened them. They serve nobody, and only a restart can unseal them.
+  description: The hosts in RV(restarting) that auto-unseal has not unsealed. They serve no requests, and only a restart can unseal them.
   returned: success
   type: list
   elements: str
   sample: []
   version_added: 0.3.0
 seal_type:
-  description: The seal of a cluster that exists. Empty if no server answers, and during a seal migration.
+  description: The seal type of an existing cluster. Empty if no server responds, and during a seal migration.
   returned: success
   type: str
   sample: shamir
   version_added: 0.3.0
 token:
-  description: Whether there is a token, and it may read the membership as far as can be told. False only where none is needed.
+  description: Whether a token is available and appears to be allowed to read the membership. If one is needed and missing, the task fails
+    instead.
   returned: success
   type: bool
   sample: true
 asked:
-  description: The API addresses of the hosts of the run that answer, or will once they are started.
+  description: The API addresses of the hosts in the run that respond now, or will once they are started.
   returned: success
   type: list
   elements: str
@@ -333,7 +330,10 @@ ELECTION_PATIENCE = 15.0
 
 
 class Keys(t.NamedTuple):
-    """The unseal shares, or why there are none (C(interrupted): an init of this controller was cut off before it had them)."""
+    """The unseal keys, or the reason why they are unavailable.
+
+    `interrupted` means that an initialisation from this controller was interrupted before it stored the keys.
+    """
 
     shares: list[str]
     problem: str = ""
@@ -347,7 +347,7 @@ def preflight(module: AnsibleModule) -> dict[str, object]:
     hosts = [preflight_checks.Host(**{name: entry[name] for name in SEEN}) for entry in params["hosts"]]
     leave_sealed = params["leave_sealed"]
     settings, problem = _settings(module)
-    # With a new CA nothing can be asked yet: what the servers show is not of it.
+    # A new CA cannot verify the servers' current certificates, so they cannot be queried yet.
     blind = bool(params["ca_cert"]) and (params["new_ca"] or not os.path.exists(params["ca_cert"]))
     nodes = {} if blind else {node.url: node for node in read_nodes([host.url for host in hosts], settings)}
     if params["installs"]:
@@ -371,7 +371,7 @@ def preflight(module: AnsibleModule) -> dict[str, object]:
     if not work.initialized:
         preflight_checks.check_oldest(params["servers"])
         _check_init(params, hosts)
-    elif work.restarting or not keys.interrupted:  # what an interrupted init needs is told by raft_bootstrap
+    elif work.restarting or not keys.interrupted:  # raft_bootstrap reports how to recover from an interrupted init
         preflight_checks.check_shares(work, leave_sealed, reason)
         if settings.token and not blind:
             try:
@@ -465,7 +465,10 @@ def _check_audit_devices(module: AnsibleModule, leader: Client) -> None:
 
 
 def _check_certificates(params: dict[str, t.Any]) -> bool:
-    """Whether the run makes or renews certificates. Raises Refused when one that it needs is missing or older than what a host has."""
+    """Return whether the run will issue or renew certificates.
+
+    Raises Refused if a required certificate is missing, or is older than the one on the host.
+    """
     options = params["pki"]
     try:
         due = store.due(options) if options else {}
@@ -474,7 +477,7 @@ def _check_certificates(params: dict[str, t.Any]) -> bool:
     except RaftError as exc:
         raise Refused(f"{exc}; {preflight_checks.UNCHANGED}") from None
     if params["certificate_dir"]:
-        # A host that has no certificate of ours gets none when nothing is installed.
+        # A run that installs nothing gives no certificate to a host that does not already have one from us.
         present = [entry for entry in params["hosts"] if entry["present"] and (params["installs"] or entry["certificate"])]
         ca_checks.check_there([_evidence(entry, params) for entry in present if entry["tls_cert"] or not options])
         if not params["new_ca"] and not params["older_certificates"]:
@@ -485,7 +488,7 @@ def _check_certificates(params: dict[str, t.Any]) -> bool:
 
 
 def _check_init(params: dict[str, t.Any], hosts: list[preflight_checks.Host]) -> None:
-    """Raises Refused when raft_bootstrap could not initialise a new cluster, or not keep its shares."""
+    """Raise Refused if raft_bootstrap would fail to initialise a new cluster or to store its keys."""
     try:
         keys = [pgp.public_key(path) for path in params["pgp_key_files"] or ()]
         seal_init.check_numbers(len(keys) or params["secret_shares"], params["secret_threshold"])
@@ -502,14 +505,14 @@ def _check_init(params: dict[str, t.Any], hosts: list[preflight_checks.Host]) ->
     if params["shares_file"] and all(host.present for host in hosts):
         custody = FileKeyStore(params["shares_file"], params["allow_ephemeral"])
         if params["ha_storage"] and shares_in(custody.read()):
-            return  # they may be those of the database, which no server can be asked for yet
+            return  # the keys may belong to the database, which cannot be checked until a server runs
         obstacle = custody.obstacle()
         if obstacle:
             raise Refused(f"no server is initialised, and {obstacle}; {preflight_checks.UNCHANGED}")
 
 
 def _look(hosts: list[preflight_checks.Host], settings: Settings, patient: bool) -> ClusterObservation:
-    """What can be seen of the cluster. C(patient): an election is waited out, and autopilot's ignorance after one."""
+    """Observe the cluster. With `patient`, wait for an election to finish and for autopilot to learn the voters' health."""
     cluster, seen = Cluster([host.url for host in hosts], settings), []
 
     def read() -> ClusterObservation:
@@ -533,7 +536,7 @@ def _evidence(entry: dict[str, t.Any], params: dict[str, t.Any]) -> ca_checks.Ho
 
 
 def _settings(module: AnsibleModule) -> tuple[Settings, str]:
-    """How to talk to the servers, and why the token cannot be read (what needs none can still be asked)."""
+    """Return the connection settings and the error from reading the token, if any. Unauthenticated requests work either way."""
     given = [entry["url"] for entry in module.params["hosts"]]
     try:
         return _module.settings_of(module, needs_token=False, given=given), ""
@@ -544,7 +547,7 @@ def _settings(module: AnsibleModule) -> tuple[Settings, str]:
 
 
 def _keys(module: AnsibleModule) -> Keys:
-    """What the place of custody holds. An answer that an interrupted run has written and not renamed counts."""
+    """Read the key store. This includes a response that an interrupted run wrote but did not rename."""
     path = module.params["shares_file"]
     try:
         if path and not os.path.lexists(path):

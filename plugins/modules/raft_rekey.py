@@ -8,14 +8,14 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: raft_rekey
-short_description: Replace the unseal shares of a cluster
+short_description: Replace the unseal keys or recovery keys of a cluster
 version_added: 0.2.0
 description:
-  - Replaces the unseal shares, and with them the root key; with an automatic seal the recovery shares. Then the cluster encrypts with a new
-    data key. No server restarts, and none is sealed.
-  - The new shares are kept in the place of the old ones before these stop working. The old ones stay in O(backup_dir), since they open the
-    snapshots that were saved before.
-  - Every call replaces them. After a run that was cut off, another one finds out which shares are valid, and goes on with them.
+  - Replaces the unseal keys and the root key or, with auto-unseal, the recovery keys. It then rotates the data encryption key. No server
+    is restarted or sealed.
+  - The new keys are stored in place of the old ones before the old ones stop working. The old keys are saved in O(backup_dir), because
+    earlier snapshots need them.
+  - Every run replaces the keys. After an interrupted run, the next run determines which keys are valid and continues with them.
   - Needs a token with the policy C(holdfast-rekey), which the playbook C(policies) writes.
 author:
   - The holdfast developers (@holdfast)
@@ -27,49 +27,49 @@ extends_documentation_fragment:
   - holdfast.raft._connection.token
 options:
   shares_file:
-    description: The file of the present shares, as M(holdfast.raft.raft_bootstrap) keeps them. The new ones are written there.
-      The file keeps its format, its other content and its owner, and a symbolic link stays one. A file that is encrypted with Ansible Vault
-      is refused.
+    description: The file with the current keys, as saved by M(holdfast.raft.raft_bootstrap). The new keys are written to it. Its format,
+      other content and owner are preserved, and a symbolic link stays a link. A file that is encrypted with Ansible Vault is rejected.
     type: path
   shares_command:
-    description: A program that keeps them instead, as in M(holdfast.raft.raft_bootstrap).
+    description: A command that stores the keys instead of a file, as in M(holdfast.raft.raft_bootstrap).
     type: list
     elements: str
   backup_dir:
-    description: The directory for the old shares. Keep it apart from the snapshots that they open.
+    description: The directory for the old keys. Keep it separate from the snapshots that they decrypt.
     type: path
     required: true
   key_dirs:
-    description: Other directories where an earlier run, which was cut off, may have saved the old shares.
+    description: Other directories where an earlier, interrupted run may have saved the old keys.
     type: list
     elements: path
     default: []
     version_added: 0.3.0
   secret_shares:
-    description: Number of new shares; by default as many as there are. With O(pgp_key_files), their number.
+    description: The number of new keys. Defaults to the current number. With O(pgp_key_files), the number of files is used.
     type: int
   secret_threshold:
-    description: How many of them are needed, by default as many as until now.
+    description: The number of new keys required to unseal or to authorise an operation. Defaults to the current threshold.
     type: int
   pgp_key_files:
-    description: Files of public PGP keys, one for each keeper of a new share.
+    description: Files with public PGP keys, one for each new key holder.
     type: list
     elements: path
   share_dir:
-    description: With O(pgp_key_files), a directory for one file for each keeper.
+    description: With O(pgp_key_files), a directory that receives one file for each key holder.
     type: path
   allow_ephemeral:
-    description: Write them also in the container of a job, on a path that is not known to be mounted.
+    description: Allow writing the keys to a path that is not known to be mounted into the AWX execution environment.
     type: bool
     default: false
   force:
-    description: End the attempt of somebody else, who is replacing the shares at this moment.
+    description: Cancel a rekey that someone else has in progress.
     type: bool
     default: false
   rotate_root_key:
     description:
-      - Replace the root key under an automatic seal, too. After a new seal key, the old one and an old snapshot would still give it away.
-      - Vault cannot do that.
+      - With auto-unseal, also rotate the root key. Otherwise, after a seal key rotation, the old seal key and an old snapshot together
+        still reveal the root key.
+      - Vault does not support this.
     type: bool
     default: false
     version_added: 0.3.0
@@ -78,7 +78,7 @@ seealso:
 """
 
 EXAMPLES = r"""
-- name: Replace the unseal shares after a keeper has left
+- name: Replace the unseal keys after a key holder has left
   holdfast.raft.raft_rekey:
     url: [https://10.0.0.1:8200, https://10.0.0.2:8200, https://10.0.0.3:8200]
     token_file: ~/.holdfast/init.json
@@ -89,12 +89,12 @@ EXAMPLES = r"""
 
 RETURN = r"""
 former_shares_file:
-  description: The file with the shares that were valid until now. Empty in check mode.
+  description: The file with the previous keys. Empty in check mode.
   returned: success
   type: str
   sample: /home/ada/.holdfast/old-keys/before-rekey-20261224T101500Z-1f2e3d4c.keys.json
 share_files:
-  description: With O(share_dir), the file for each keeper.
+  description: With O(share_dir), the file for each key holder.
   returned: success
   type: list
   elements: str
@@ -110,7 +110,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._products import VAU
 from ansible_collections.holdfast.raft.plugins.module_utils._seal import pgp
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.rekey import KeyLocation, Rekey, rekey
 
-ROTATE = "sys/rotate"  # of the data key
+ROTATE = "sys/rotate"  # rotates the data encryption key
 ROTATE_ROOT = "sys/rotate/root"
 
 

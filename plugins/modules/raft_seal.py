@@ -8,16 +8,16 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: raft_seal
-short_description: Seal servers, so that they forget their keys
+short_description: Seal servers, removing their keys from memory
 version_added: 0.1.0
 description:
-  - Seals each server of O(url) that is unsealed. Until enough keepers of unseal shares unseal it again, it serves nobody and its data
-    cannot be read.
+  - Seals each unsealed server in O(url). A sealed server serves no requests, and its data cannot be read until enough key holders unseal
+    it.
   - Needs a token that may update C(sys/seal) with the capability C(sudo).
-  - Vault, and an OpenBao whose standbys answer no reads, seal only the leader by their API. So they are sealed one after another, each
-    when it leads. The last ones, too few to elect a leader, serve nobody, but keep their keys in memory until they are restarted, or
-    stopped where an automatic seal would open them again; a warning names them.
-  - A server with an automatic seal that was sealed unseals itself only when it is restarted. A warning names those too.
+  - On Vault, and on OpenBao without standby reads, the API can seal only the leader. The module therefore seals each server when it
+    becomes the leader. The last servers are too few to elect one. They serve no requests, but keep their keys in memory until you restart
+    them or, with auto-unseal, stop them. A warning lists these servers.
+  - A sealed server with auto-unseal unseals itself only when it is restarted. A warning lists these servers too.
 author:
   - The holdfast developers (@holdfast)
 extends_documentation_fragment:
@@ -73,21 +73,21 @@ from ansible_collections.holdfast.raft.plugins.module_utils._errors import (
 from ansible_collections.holdfast.raft.plugins.module_utils._products import KINDS
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.unseal import OPENS_BY_RESTART, opens_by_restart
 
-NEXT_LEADER = 20.0  # seconds in which those that are left elect one, if they can
+NEXT_LEADER = 20.0  # seconds to wait for the remaining servers to elect a leader
 
 
 def seal(module: AnsibleModule) -> dict[str, object]:
     settings = _module.settings_of(module)
 
     def work(url: str) -> tuple[Node, RaftError | None]:
-        """How the server showed itself, and why it is not sealed now."""
+        """Seal one server. Return its previous state and the error, if sealing failed."""
         (node,) = read_nodes([url], settings)
         return node, (_may_seal if module.check_mode else _seal)(Client(url, settings)) if _serves(node) else None
 
-    # All at once: after a break-in no server should go on serving while another is sealed, or does not answer.
+    # Seal in parallel: after a break-in, a slow or unreachable server must not delay sealing the others.
     done = for_each(list(dict.fromkeys(url.rstrip("/") for url in module.params["url"])), work)
     nodes, faults = [node for node, _fault in done], [fault for _node, fault in done if fault]
-    # One that has stopped serves nobody. One that shows another certificate than expected does, and is not sealed.
+    # A stopped server serves no requests. A server with an untrusted certificate is still running, and has not been sealed.
     silent = [node for node in nodes if not node.reachable]
     unknown, stopped = [node for node in silent if node.untrusted], [node for node in silent if not node.untrusted]
     if len(silent) == len(nodes):
@@ -131,12 +131,12 @@ def seal(module: AnsibleModule) -> dict[str, object]:
 
 
 def _by_hand(nodes: list[Node]) -> str:
-    """How servers forget their keys that the API does not seal."""
+    """Return advice on clearing the keys from servers that the API cannot seal."""
     return "Stop those: a restart would unseal them" if any(map(opens_by_restart, nodes)) else "Restart those: they come up sealed"
 
 
 def _foresee(nodes: list[Node], settings: Settings) -> tuple[list[str], RaftError | None]:
-    """What C(_in_turn) will return, where only a leader can be sealed: any order of leaders is possible, this is one."""
+    """Predict the result of `_in_turn` when only leaders can be sealed. The prediction assumes one of the possible leader orders."""
     unsealed = sorted(
         (node for node in nodes if _serves(node) and not KINDS[node.product].seals_standbys), key=lambda node: not node.is_leader
     )
@@ -147,7 +147,10 @@ def _foresee(nodes: list[Node], settings: Settings) -> tuple[list[str], RaftErro
 
 
 def _in_turn(left: list[str], settings: Settings) -> tuple[list[str], RaftError | None]:
-    """Seals each of these standbys as soon as it leads. Returns those that never do, and why they serve all the same."""
+    """Seal each standby as soon as it becomes the leader.
+
+    Returns the standbys that never did, and an error if they may still be serving requests.
+    """
     waiter = Waiter(NEXT_LEADER)
     while left and waiter.left():
         nodes = read_nodes(left, settings)
@@ -166,7 +169,7 @@ def _in_turn(left: list[str], settings: Settings) -> tuple[list[str], RaftError 
 
 
 def _still_led(left: list[str], settings: Settings) -> RaftError | None:
-    """The fault of standbys whose leader is not one of the servers to seal."""
+    """Return an error if these standbys still have a leader, which is then not among the servers to seal."""
     with contextlib.suppress(Unreachable):
         if left:
             return RaftError(f"{', '.join(left)}: only its leader can be sealed over the API, {Cluster(left, settings).leader().url}")
@@ -174,23 +177,23 @@ def _still_led(left: list[str], settings: Settings) -> RaftError | None:
 
 
 def _so_far(sealed: list[str]) -> dict[str, object]:
-    """For the result of a run that failed, and has sealed some all the same."""
+    """Return the result fields that report which servers a failed run did seal."""
     return {"changed": True, "sealed": sealed} if sealed else {}
 
 
 def _may_seal(client: Client) -> RaftError | None:
-    """Why the token may not; None when it may, or may not ask that."""
+    """Return the error if the token may not seal. Return None if it may, or if its capabilities cannot be queried."""
     try:
         capabilities.check(client, {"sys/seal": capabilities.SUDO})
     except Forbidden as exc:
         return exc
     except RaftError:
-        return None  # the real run will tell
+        return None  # only a real run can find out
     return None
 
 
 def _is_standby(fault: RaftError) -> bool:
-    """Whether the server can be sealed only while it leads."""
+    """Return whether the error means that the server can only be sealed while it is the leader."""
     return isinstance(fault, ApiError) and fault.says("standby")
 
 
@@ -199,11 +202,11 @@ def _serves(node: Node) -> bool:
 
 
 def _seal(client: Client) -> RaftError | None:
-    """Why it is not sealed; None when it is."""
+    """Seal the server. Return the error, or None on success."""
     try:
         client.put("sys/seal", {})
     except OutcomeUnknown:
-        pass  # it may close its connections first
+        pass  # the server may close the connection before it responds
     except RaftError as exc:
         return exc
     (node,) = read_nodes([client.url], client.settings)

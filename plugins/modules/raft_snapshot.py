@@ -11,25 +11,24 @@ module: raft_snapshot
 short_description: Save or restore a snapshot of a Raft cluster
 version_added: 0.1.0
 description:
-  - Saves a snapshot to a file, or restores one. The leader is looked for first, and every file is checked to its last byte.
-  - A saved file has mode 0600 and appears under its name only when it is complete. When it would hold the same state as the file
-    that is there, that one stays and nothing changes. A snapshot of another cluster is replaced with O(force) only.
-  - A restore replaces all data of the cluster with that of the snapshot. The module waits for it on every server that answers.
-  - A snapshot of another cluster needs O(force) and that cluster's shares. All servers are sealed by it, and unsealed with these.
-    The shares are tried on the snapshot itself first, and shares that do not open it are refused before anything is sent.
-  - A snapshot from before the shares of this cluster were replaced needs O(force) and the old shares, too. No server is sealed by it, but
-    the old shares are the valid ones afterwards.
-  - Before a restore the present state is saved, see O(backup).
-  - The tokens are replaced like all other data. A restore after which the token of this run would not be valid needs O(force), for
-    nobody could go back with it.
-  - Saving renews a token with a period when half of it is over, so that a job that runs every night may use the same one for ever.
-  - A snapshot of OpenBao or Vault is refused for a holdfast node, and one of holdfast for OpenBao or Vault. They do not read each
-    other's data.
-  - So is one of a cluster with another kind of seal, such as unseal shares in the place of a key management service, or with another key
-    there. No server could be unsealed with it, whatever is forced.
-  - A snapshot of another cluster of OpenBao or Vault is refused without O(take_over), since it acts on real databases.
-  - Where the data is not in Raft (C(ha_storage), or a database of one server) the module fails before it makes a file. Use
-    M(holdfast.raft.raft_dump) there.
+  - Saves a snapshot to a file, or restores one. The module finds the leader first, and verifies every file in full.
+  - A saved file has mode 0600, and gets its final name only when it is complete. An existing file with the same state is left unchanged.
+    Overwriting a snapshot of another cluster requires O(force).
+  - A restore replaces all of the cluster's data. The module waits until every reachable server has applied it.
+  - Restoring another cluster's snapshot needs O(force) and that cluster's unseal keys. The restore seals all servers, and the module
+    unseals them with those keys. The keys are verified against the snapshot before anything is sent.
+  - Restoring a snapshot from before a rekey needs O(force) and the old keys. No server is sealed, but the old keys become the valid ones
+    again.
+  - The current state is saved before a restore; see O(backup).
+  - A restore also replaces the tokens. If this task's token would become invalid, O(force) is required, because that token could not undo
+    the restore.
+  - Saving renews a periodic token once half of its period has passed, so a nightly job can use the same token indefinitely.
+  - holdfast cannot restore a snapshot from OpenBao or Vault, and they cannot restore one from holdfast. The module rejects both cases.
+  - It also rejects a snapshot with a different seal type, such as Shamir instead of a key management service, or a different key in that
+    service. O(force) does not override this, because no server could be unsealed afterwards.
+  - Restoring another OpenBao or Vault cluster's snapshot requires O(take_over), because it affects that cluster's real databases.
+  - If the data is not in Raft (with C(ha_storage), or a single server on a database), the module fails before it creates a file. Use
+    M(holdfast.raft.raft_dump) instead.
 author:
   - The holdfast developers (@holdfast)
 requirements:
@@ -44,13 +43,13 @@ attributes:
   check_mode:
     support: partial
     details:
-      - Saving and restoring are predicted as a change, since the states are not compared before. The file, the leader, the token and
-        the shares are tried, but without shares only the real restore tells whether the snapshot was sealed by another cluster.
+      - Saving and restoring always report a change, because the states are not compared. The file, the leader, the token and the unseal
+        keys are checked. Without unseal keys, only a real restore can detect that the snapshot is from another cluster.
   diff_mode:
     support: full
   idempotent:
     support: partial
-    details: Restoring is done each time. Saving leaves a file alone that holds the same state.
+    details: A restore runs every time. Saving leaves an existing file unchanged if it has the same state.
 options:
   url:
     description:
@@ -59,54 +58,51 @@ options:
     type: list
     elements: str
   path:
-    description:
-      - The file, on the host where the module runs. Its directory must be there.
+    description: The snapshot file, on the host where the module runs. Its directory must exist.
     type: path
     required: true
   state:
     description:
-      - V(saved) writes the file, V(restored) reads it.
-      - V(checked) reads it to its end and tries the unseal shares on it. No server is asked. In check mode the file may be missing; then
-        only the shares have to be there.
+      - V(saved) writes the file, and V(restored) restores it.
+      - V(checked) verifies the whole file and tests the unseal keys on it, without contacting a server. In check mode the file may be
+        missing, and only the keys must be readable.
     type: str
     choices: [saved, restored, checked]
     default: saved
   force:
     description:
-      - With O(state=restored), restore a snapshot of a cluster with other unseal shares, or one that does not know the token. The normal
+      - With O(state=restored), restore a snapshot even if it has different unseal keys or does not contain this task's token. A normal
         restore is tried first.
-      - With O(state=saved), replace the file also when it is a snapshot of another cluster.
+      - With O(state=saved), overwrite the file even if it is a snapshot of another cluster.
     type: bool
     default: false
   leave_sealed:
     description:
-      - With O(force) and without shares, restore a snapshot of another cluster all the same. Every server is sealed by it and stays
-        so until it is unsealed with the shares of that cluster.
-      - Under an automatic seal, restore a snapshot with other recovery keys although they are not given.
+      - With O(force), restore another cluster's snapshot without its unseal keys. All servers then stay sealed until you unseal them with
+        those keys.
+      - With auto-unseal, restore a snapshot that has different recovery keys without supplying them.
     type: bool
     default: false
   take_over:
     description:
-      - On OpenBao and Vault, restore a snapshot of another cluster though this one then acts in its place. Within seconds it revokes the
-        leases of that cluster and changes the passwords that it manages, in the real databases and clouds.
-      - Set it where that cluster is gone and this one takes over, or where these servers can reach no such system. Nodes of holdfast
-        have no such leases and need no such word.
+      - On OpenBao and Vault, allow restoring another cluster's snapshot. This cluster then acts as the original one. Within seconds, it
+        revokes that cluster's leases and rotates the passwords that it manages, in the real databases and cloud accounts.
+      - Set this only if the original cluster is gone, or if these servers cannot reach those systems. holdfast has no such leases, and
+        does not need this option.
     type: bool
     default: false
     version_added: 0.2.0
   backup:
-    description:
-      - Whether the present state is saved before a restore. When it cannot be saved, nothing is restored.
+    description: Whether to save the current state before a restore. If the backup fails, nothing is restored.
     type: bool
     default: true
   backup_dir:
-    description:
-      - Where the present state is saved, in a new file (mode 0600) of a directory that is there. Default is the directory of O(path).
+    description: An existing directory for the backup of the current state (a new file, mode 0600). Defaults to the directory of O(path).
     type: path
   seal_key_file:
     description:
-      - The file with the key of the seal C(static). With it, recovery keys are tried on the snapshot before a restore.
-      - With O(state=checked), it has to open the snapshot.
+      - The file with the key of the C(static) seal. It allows the recovery keys to be verified against the snapshot before a restore.
+      - With O(state=checked), this key must decrypt the snapshot.
     type: path
     version_added: 0.3.0
   key_dirs:
@@ -118,8 +114,8 @@ options:
     default: []
     version_added: 0.3.0
   allow_ephemeral:
-    description:
-      - A snapshot may be saved inside an execution environment of AWX on a path that is not mounted into it. It is gone after the job.
+    description: Allow saving a snapshot to a path that is not mounted into the AWX execution environment. The snapshot is lost when the
+      job ends.
     type: bool
     default: false
   wait:
@@ -128,8 +124,7 @@ options:
     type: bool
     default: true
   wait_timeout:
-    description:
-      - Seconds that a restore and all its waits may take together.
+    description: The maximum total time for a restore, including all waiting, in seconds.
     type: int
     default: 300
 seealso:
@@ -155,14 +150,14 @@ EXAMPLES = r"""
     shares_file: ~/.holdfast/old/init.json
   delegate_to: localhost
 
-- name: Make sure that these unseal shares open the snapshot
+- name: Verify that these unseal keys decrypt the snapshot
   holdfast.raft.raft_snapshot:
     path: /var/backups/holdfast/monday.snap
     state: checked
     shares_file: ~/.holdfast/init.json
   delegate_to: localhost
 
-- name: Go back to Monday, and keep what is there now
+- name: Roll back to Monday's data, and back up the current state first
   holdfast.raft.raft_snapshot:
     url: [https://10.0.0.1:8200, https://10.0.0.2:8200, https://10.0.0.3:8200]
     token_file: ~/.holdfast/init.json
@@ -186,39 +181,39 @@ term:
   type: int
   sample: 3
 size:
-  description: The bytes of the state inside.
+  description: The size of the state in the snapshot, in bytes.
   returned: when the file was written or read
   type: int
   sample: 1048576
 state_sha256:
-  description: The hash of the state inside.
+  description: The SHA-256 hash of the state in the snapshot.
   returned: when the file was written or read
   type: str
   sample: 9f2c7a0c5b1f4e0fd0b7a6b3c2d1e0f9a8b7c6d5e4f3a2b1c0d9e8f7a6b5c4d3
 servers:
-  description: The node_ids of the cluster that the snapshot was taken of.
+  description: The node IDs of the cluster that the snapshot came from.
   returned: when the file was written or read
   type: list
   elements: str
   sample: [n1, n2, n3]
 made:
-  description: When the snapshot was made, as Unix time; 0 when it does not say.
+  description: When the snapshot was taken, as Unix time, or 0 if the snapshot does not record it.
   returned: when the file was written or read
   type: int
   sample: 1766484000
 backup_file:
-  description: The snapshot of the state that was there before; empty when none was taken.
+  description: The backup of the state from before the restore. Empty if none was taken.
   returned: when restored
   type: str
   sample: /var/backups/holdfast/before-restore-20261126T061736Z.snap
 retired_keys:
-  description: Whether the snapshot is from before a rekey of this cluster, so that the keys which that retired are valid again.
+  description: Whether the snapshot predates a rekey of this cluster. If so, the keys that the rekey retired are valid again.
   returned: when restored
   type: bool
   sample: false
   version_added: 0.3.0
 foreign:
-  description: Whether the snapshot has other unseal shares than the cluster had; the snapshot's are the servers' shares now.
+  description: Whether the snapshot has different unseal keys from those the cluster had. If so, the servers now need the snapshot's keys.
   returned: when restored
   type: bool
   sample: false
@@ -258,8 +253,10 @@ def saved(module: AnsibleModule, cluster: Cluster) -> dict[str, object]:
 
 
 def read(path: str, file: str) -> tuple[snapshot_archive.Archive, SnapshotContents]:
-    """What is in the snapshot C(path), which C(file) has in the form that servers write. Raises ArchiveError for one that no server could
-    use."""
+    """Verify a snapshot and return its metadata and contents. Raises ArchiveError if no server could restore it.
+
+    `path` is the name used in messages. `file` holds the same snapshot in the format that servers write.
+    """
     contents = SnapshotContents(path)
     try:
         archive = snapshot_archive.check(file, contents.feed)
@@ -333,7 +330,7 @@ def restored(module: AnsibleModule, cluster: Cluster, file: str) -> dict[str, ob
 
 
 def perform(module: AnsibleModule, job: transfer.Restore, leader: Client) -> None:
-    """The restore itself. From here on, an error says where the state is that was there before."""
+    """Send the snapshot and wait for the restore. Any error names the backup of the previous state."""
     sent = False
     try:
         job.send(leader)
@@ -376,7 +373,7 @@ def run(module: AnsibleModule) -> dict[str, object]:
 
 def main() -> None:
     connection = _module.connection()
-    connection["url"]["required"] = False  # nobody is asked to check a file
+    connection["url"]["required"] = False  # checking a file needs no server
     module = AnsibleModule(
         argument_spec={
             **connection,

@@ -11,8 +11,8 @@ module: raft_step_down
 short_description: Move leadership away from servers
 version_added: 0.1.0
 description:
-  - When one of the servers O(node_ids) leads, it hands leadership over, and the module waits until another one leads.
-  - Leadership never moves when no other voter is known to be healthy.
+  - If one of the servers in O(node_ids) is the leader, it steps down, and the module waits until another server takes over.
+  - The leader does not step down unless another voter is known to be healthy.
   - Needs a token that may read the membership, and update C(sys/step-down) with the capability C(sudo).
 author:
   - The holdfast developers (@holdfast)
@@ -34,7 +34,7 @@ seealso:
 """
 
 EXAMPLES = r"""
-- name: Have another server lead before work on this one
+- name: Move leadership away from n1 before maintenance
   holdfast.raft.raft_step_down:
     url: [https://10.0.0.1:8200, https://10.0.0.2:8200, https://10.0.0.3:8200]
     node_ids: [n1]
@@ -44,7 +44,7 @@ EXAMPLES = r"""
 
 RETURN = r"""
 leader:
-  description: The node_id of the server that leads now. In check mode the one that leads, or empty when another one would.
+  description: The node ID of the leader after the task. In check mode, the current leader, or empty if leadership would move.
   returned: success
   type: str
   sample: n2

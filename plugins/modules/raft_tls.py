@@ -8,13 +8,14 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: raft_tls
-short_description: Give the cluster port of holdfast servers a new CA
+short_description: Rotate the CA of the cluster port on holdfast servers
 version_added: 0.1.0
 description:
-  - The servers of a cluster know each other by certificates of a CA of their own. This has them make a new CA and new certificates, and
-    waits until no server trusts the one before. Nothing restarts, and the servers stay connected.
-  - The leader does it by itself a year before the CA expires, too. A server that is away keeps it waiting; it goes on when that is back.
-  - Only holdfast has such a step. OpenBao and Vault change these keys by themselves, and nothing is done there.
+  - The servers of a cluster authenticate each other with certificates from an internal CA. This module makes them create a new CA and new
+    certificates, and waits until no server trusts the old CA. The servers do not restart, and stay connected.
+  - The leader also starts a rotation automatically, one year before the CA expires. A rotation pauses while a server is down, and resumes
+    when it returns.
+  - This applies only to holdfast. OpenBao and Vault rotate these keys automatically, so the module does nothing there.
 author:
   - The holdfast developers (@holdfast)
 extends_documentation_fragment:
@@ -26,16 +27,16 @@ extends_documentation_fragment:
   - holdfast.raft._wait
 options:
   older_than:
-    description: Keep a CA that was made less than so many days ago.
+    description: Rotate the CA only if it is at least this many days old.
     type: int
     default: 0
 seealso:
   - module: holdfast.raft.holdfast_pki
-    description: Keeps the certificates of the API.
+    description: Manages the certificates of the API.
 """
 
 EXAMPLES = r"""
-- name: New keys for the cluster port once a month
+- name: Rotate the keys of the cluster port once a month
   holdfast.raft.raft_tls:
     url: [https://10.0.0.1:8200, https://10.0.0.2:8200, https://10.0.0.3:8200]
     token_file: ~/.holdfast/init.json
@@ -45,7 +46,7 @@ EXAMPLES = r"""
 
 RETURN = r"""
 authorities:
-  description: The CAs that the servers trust now; empty where they have none of this kind.
+  description: The CAs that the servers now trust. Empty for OpenBao and Vault.
   returned: success
   type: list
   elements: dict
@@ -55,7 +56,7 @@ authorities:
       type: str
       sample: 0f9a0a3c1d6a6a0c6bb1a9a3e1b7a2f6c1d2e3f405162738495a6b7c8d9e0f10
     not_before:
-      description: When it began to be valid.
+      description: The start of the validity period.
       type: str
       sample: "2026-12-01T09:00:00Z"
     not_after:
@@ -77,7 +78,7 @@ PATH = f"{RAFT}/tls"
 
 
 def due(state: t.Mapping[str, t.Any], days: int, now: datetime.datetime) -> bool:
-    """Whether the newest CA is older than C(days), or another one is taking its place already."""
+    """Return whether the newest CA is at least `days` old, or a rotation is already in progress."""
     made = max(datetime.datetime.fromisoformat(authority["not_before"].replace("Z", "+00:00")) for authority in state["authorities"])
     return bool(state["rotating"]) or now - made >= datetime.timedelta(days=days)
 
@@ -104,7 +105,7 @@ def rotate(module: AnsibleModule) -> dict[str, object]:
 
 
 def _finished(cluster: Cluster, module: AnsibleModule) -> t.Mapping[str, t.Any]:
-    """The state after the rotation. Raises RaftError with the servers that keep it waiting."""
+    """Wait for the rotation to finish and return the TLS state. On timeout, raise RaftError that names the lagging servers."""
     behind: list[str] = []
 
     def read() -> t.Mapping[str, t.Any]:

@@ -8,17 +8,17 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: raft_unseal
-short_description: Unseal servers with shares
+short_description: Unseal servers with unseal keys
 version_added: 0.1.0
 description:
-  - Unseals one or many servers of a cluster, each as soon as it answers and with as many shares as it asks for, and waits until all
-    are unsealed.
-  - After it has unsealed some of several servers, it also waits until one leads, for 45 seconds at the most. Servers of OpenBao and Vault
-    need up to half a minute for that when all of them were sealed.
-  - Progress that another client left behind is reset first, unless O(partial). Servers that are unsealed stay as they are.
-  - Servers with an automatic seal are only waited for, half a minute at most. They need no shares, and recovery keys in their place do no
-    harm. One that was sealed over the API unseals itself only when it is restarted; the error says so.
-  - Unsealing needs no token. The options of one are accepted, so that defaults of the action group do no harm.
+  - Unseals one or more servers of a cluster, and waits until all are unsealed. Each server gets as many keys as it needs, as soon as it
+    responds.
+  - If O(url) has several servers and any of them was unsealed, the module also waits up to 45 seconds for a leader. OpenBao and Vault
+    need up to 30 seconds to elect one after all servers were sealed.
+  - Unseal progress from another client is reset first, unless O(partial) is set. Servers that are already unsealed are left unchanged.
+  - For servers with auto-unseal, the module only waits, for up to 30 seconds. They need no keys, and passing recovery keys is harmless.
+    Such a server that was sealed through the API unseals itself only after a restart, and the error says so.
+  - Unsealing needs no token. The token options are accepted so that the action group's defaults can be used.
 author:
   - The holdfast developers (@holdfast)
 extends_documentation_fragment:
@@ -31,25 +31,21 @@ extends_documentation_fragment:
   - holdfast.raft._wait
 options:
   url:
-    description:
-      - The API addresses of the servers to unseal, all of them. One that does not answer yet is waited for.
+    description: The API addresses of all servers to unseal. The module waits for servers that do not respond yet.
   ignore:
-    description:
-      - Servers to leave out instead of failing.
+    description: Skip servers in these states instead of failing.
     type: list
     elements: str
     choices: [uninitialized, unreachable]
     default: []
   partial:
-    description:
-      - Give each server the shares though they are fewer than it needs, and leave what others have given. The module waits for a server
-        only when its last share was among them. Joining servers take shares too.
+    description: Submit the keys even if there are fewer than the threshold, and keep the progress from other key holders. The module
+      waits for a server only if these keys reach its threshold. Joining servers also accept keys.
     type: bool
     default: false
   recovery_keys:
-    description:
-      - Give the shares to a sealed server with an automatic seal, too. OpenBao and Vault wait for them while their configuration has a
-        disabled seal, also when the seal migration is over.
+    description: Also submit the keys to a sealed server with auto-unseal. OpenBao and Vault wait for the recovery keys as long as their
+      configuration has a disabled seal, even after the seal migration has finished.
     type: bool
     default: false
     version_added: 0.3.0
@@ -59,7 +55,7 @@ seealso:
 """
 
 EXAMPLES = r"""
-- name: Unseal what a restart left sealed
+- name: Unseal the servers after a restart
   holdfast.raft.raft_unseal:
     url:
       - https://10.0.0.1:8200
@@ -69,7 +65,7 @@ EXAMPLES = r"""
     shares_file: ~/.holdfast/init.json
   delegate_to: localhost
 
-- name: Give the one share of this keeper to every server that answers
+- name: Submit one key holder's unseal key to every reachable server
   holdfast.raft.raft_unseal:
     url: [https://10.0.0.1:8200, https://10.0.0.2:8200, https://10.0.0.3:8200]
     shares: ["{{ my_share }}"]
@@ -86,7 +82,7 @@ unsealed:
   elements: str
   sample: [https://10.0.0.2:8200]
 progress:
-  description: With O(partial), how many shares the servers have that are still sealed, by address.
+  description: With O(partial), the unseal progress of each server that is still sealed, by address.
   returned: success
   type: dict
   sample: {"https://10.0.0.1:8200": "1 of 3 shares"}
@@ -115,31 +111,31 @@ from ansible_collections.holdfast.raft.plugins.module_utils._seal.unseal import 
     takes_shares,
 )
 
-OPENS_ITSELF = 30.0  # seconds that an automatic seal may take, from the first answer of the server
+OPENS_ITSELF = 30.0  # seconds that auto-unseal may take, counted from the server's first response
 
 
 @dataclasses.dataclass
 class Server:
-    """One address: how it showed itself when it answered first, how it shows itself now, and what went wrong with it."""
+    """The progress of one server: its first observed state, its current state, and any error."""
 
     url: str
     first: Node | None = None
-    seen: float = 0.0  # when it answered first
+    seen: float = 0.0  # time of the first response
     now: Node | None = None
-    given: bool = False  # whether it has taken the shares
+    given: bool = False  # whether the keys have been submitted
     fault: RaftError | None = None
 
 
 class Unsealing:
-    """The servers of one call. Each is unsealed as soon as it answers, by a worker of its own, and no server waits for another."""
+    """The unseal operation of one task. Each server has its own worker thread, so no server waits for another."""
 
     def __init__(self, module: AnsibleModule) -> None:
         self.module = module
         self.settings = _module.settings_of(module, needs_token=False)
-        # What check mode has only predicted has no shares yet, and shows itself as not initialised.
+        # In check mode, a cluster that would only be created by this run has no keys yet, and reports that it is uninitialised.
         self.predicted = bool(_module.awaited(module))
         self.shares: list[str] = []
-        self._no_shares: KeyStoreError | None = None  # automatic seals need none
+        self._no_shares: KeyStoreError | None = None  # raised later, because auto-unseal needs no keys
         try:
             self.shares = [] if self.predicted else _module.shares_of(module)
         except KeyStoreError as exc:
@@ -151,10 +147,10 @@ class Unsealing:
         self.wait: bool = module.params["wait"]
         self.waiter = _module.waiter_of(module) if self.wait else Waiter(0.0)
         self.urls = list(dict.fromkeys(url.rstrip("/") for url in module.params["url"]))
-        self._failed = threading.Event()  # one server has failed for good, so the others are not waited for any longer
+        self._failed = threading.Event()  # set when one server has failed permanently, to stop waiting for the others
 
     def predict(self) -> list[Node]:
-        """The state of those that are not left out. Raises RaftError for one that could not be unsealed."""
+        """Return the state of the servers that are not ignored. Raises RaftError if one of them could not be unsealed."""
         nodes = [node for node in read_nodes(self.urls, self.settings) if not self._left_out(node)]
         for node in nodes:
             self._check(node)
@@ -169,16 +165,17 @@ class Unsealing:
         return nodes
 
     def _opens(self, url: str, patience: Waiter) -> bool:
-        """Whether the automatic seal of a server unseals it."""
+        """Wait for the server to auto-unseal, and return whether it did."""
         with contextlib.suppress(TimedOut):
             patience.until(lambda: try_node(Client(url, within(self.settings, patience))), lambda node: not node.sealed, "its seal")
             return True
         return False
 
     def open(self) -> list[Server]:
-        """Gives every server the shares and waits until it is unsealed; those that are left out are missing in the result.
+        """Submit the keys to every server, wait until all are unsealed, and return the servers that are not ignored.
 
-        Raises the fault of the first server that cannot be unsealed, and TimedOut with all that are still sealed."""
+        Raises the error of the first server that cannot be unsealed, or TimedOut with a list of the servers that are still sealed.
+        """
         servers = for_each(self.urls, self._open)
         opened = [server.url for server in servers if server.first and server.first.sealed and server.now and not server.now.sealed]
         so_far = {"changed": True, "unsealed": opened} if opened else {}
@@ -197,18 +194,18 @@ class Unsealing:
                 **so_far,
             )
         if self.wait and opened and len(self.urls) > 1:
-            with contextlib.suppress(RaftError):  # with too few servers unsealed nobody leads
+            with contextlib.suppress(RaftError):  # there is no leader if too few servers are unsealed
                 Cluster(self.urls, self.settings, min(ELECTION, self.waiter.left())).leader()
         return found
 
     def stays_sealed(self, node: Node) -> bool:
-        """After the shares were given, in a prediction."""
+        """Predict, for check mode, whether the server would still be sealed after it received the keys."""
         if node.sealed and opens_by_restart(node):
             return not self.wait
         return self.partial and node.sealed and node.progress + len(self.shares) < node.threshold
 
     def _open(self, url: str) -> Server:
-        """The work on one server, until it is unsealed, the time is over, or another server has failed."""
+        """Work on one server until it is unsealed, the timeout expires or another server fails."""
         server = Server(url)
         try:
             self.waiter.until(
@@ -217,14 +214,14 @@ class Unsealing:
                 f"{url} to be unsealed",
             )
         except TimedOut:
-            pass  # C(open) tells of all servers at once
+            pass  # `open` reports all timeouts together
         except RaftError as exc:
             server.fault = exc
             self._failed.set()
         return server
 
     def _advance(self, server: Server) -> Node:
-        """Looks, gives the shares to a server that has not taken them yet, and looks again. Raises RaftError where that is of no use."""
+        """Poll the server, submit the keys if that is still to do, and return its state. Raises RaftError if retrying cannot help."""
         client = Client(server.url, within(self.settings, self.waiter))
         server.now = node = try_node(client)
         if node.untrusted and not self._left_out(node):
@@ -240,7 +237,7 @@ class Unsealing:
             except Unreachable:
                 if not self.wait:
                     raise
-                return node  # the next look tells how far it came, and a share that is given twice counts once
+                return node  # the next poll shows the progress, and a key that is submitted twice counts once
             server.now = try_node(client)
         elif node.sealed and self._takes_recovery_keys(node):
             with contextlib.suppress(Unreachable):
@@ -250,12 +247,12 @@ class Unsealing:
         return server.now
 
     def _takes_recovery_keys(self, node: Node) -> bool:
-        """Return True if the recovery keys are to open this server. holdfast never waits for them after a migration."""
+        """Return whether to submit the recovery keys to this server. holdfast never waits for them after a seal migration."""
         wanted = self.module.params["recovery_keys"] and len(self.shares) >= max(node.threshold, 1)
         return bool(wanted) and opens_by_restart(node) and node.product != HOLDFAST.name
 
     def _check(self, node: Node) -> None:
-        """Raises RaftError for a server that cannot be unsealed, before it is touched."""
+        """Raise RaftError if the server cannot be unsealed, before any key is sent to it."""
         if self._no_shares and node.reachable and not opens_by_restart(node):
             raise self._no_shares
         if node.reachable and not node.initialized and not self.predicted:
@@ -264,7 +261,7 @@ class Unsealing:
             needed(node, self.shares)
 
     def _lacks(self, node: Node) -> str:
-        """What is still waited for; with C(partial) not the shares that others have to give."""
+        """Describe what the server is still waiting for, or return "". With `partial`, other key holders' keys are not waited for."""
         if not node.sealed or (self.partial and node.reachable and 0 < node.progress < node.threshold):
             return ""
         if opens_by_restart(node):
@@ -285,7 +282,7 @@ def _needs_restart(nodes: list[Node]) -> str:
 
 
 def _stuck(server: Server) -> bool:
-    """Whether its automatic seal would have opened it by now, if it was going to."""
+    """Return whether an auto-unseal server has used up the time that it is given to unseal itself."""
     return server.now is not None and opens_by_restart(server.now) and time.monotonic() - server.seen > OPENS_ITSELF
 
 

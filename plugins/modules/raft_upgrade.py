@@ -11,9 +11,10 @@ module: raft_upgrade
 short_description: Finish the upgrade of a holdfast cluster
 version_added: 0.1.0
 description:
-  - Servers of a new version go on writing what the version before can read, so that every one of them can go back. This allows the
-    cluster the newest forms that all its servers can read. After that, versions that cannot read them no longer start.
-  - Only holdfast has such a step. On OpenBao and Vault nothing is done.
+  - After an upgrade, servers keep writing the data format of the previous version, so that each of them can be rolled back. This module
+    switches the cluster to the newest format that all of its servers can read. Versions that cannot read that format no longer start
+    afterwards.
+  - This applies only to holdfast. On OpenBao and Vault, the module does nothing.
 author:
   - The holdfast developers (@holdfast)
 extends_documentation_fragment:
@@ -27,7 +28,7 @@ seealso:
 """
 
 EXAMPLES = r"""
-- name: Give up the way back to the old version
+- name: Finish the upgrade, which rules out a rollback
   holdfast.raft.raft_upgrade:
     url: [https://10.0.0.1:8200, https://10.0.0.2:8200, https://10.0.0.3:8200]
     token_file: ~/.holdfast/init.json
@@ -36,12 +37,12 @@ EXAMPLES = r"""
 
 RETURN = r"""
 format:
-  description: The number of the forms that the cluster writes now; 0 where there is no such number.
+  description: The version of the data format that the cluster now writes, or 0 if the server has no format versions.
   returned: success
   type: int
   sample: 1
 servers:
-  description: The highest number that each member can read, by node_id.
+  description: The highest format version that each member can read, by node ID.
   returned: success
   type: dict
   sample: {n1: 1, n2: 1, n3: 1}

@@ -2,7 +2,7 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""Whether a token may do what is planned, asked before anything is done. Private to holdfast.raft."""
+"""A check of the token's permissions before any change is made."""
 
 from __future__ import annotations
 
@@ -12,14 +12,16 @@ from ansible_collections.holdfast.raft.plugins.module_utils._api.client import C
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import Forbidden
 
 UPDATE, DELETE = ("update",), ("delete",)
-SUDO = ("update", "sudo")  # for what only a privileged token may do
+SUDO = ("update", "sudo")  # for endpoints that need a privileged token
 
 Needs = t.Mapping[str, t.Sequence[str]]  # path -> capabilities
 
 
 def check(client: Client, needs: Needs) -> bool:
-    """Raises Forbidden when the policies of the token do not allow one of the calls. False when the token may not even ask that, which
-    the policy C(default) allows."""
+    """Raise Forbidden if the token lacks a capability in `needs`.
+
+    Returns False if the token may not query its own capabilities (the `default` policy allows that), and True otherwise.
+    """
     if not needs:
         return True
     try:

@@ -2,11 +2,12 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""Transport to one API address, on requests. Private to holdfast.raft.
+"""An HTTP client for one API address, built on requests.
 
-requests is imported when the first client is made, so that modules which do not need it do not pay for it.
-Redirects are followed by hand, so that the token goes to the leader that a 307 names. Wherever a server has named an address, token
-and shares never go down from https to http: C(Settings.refuses) is asked before every request.
+requests is imported when the first client is created, so modules that do not need it start faster.
+
+The client follows redirects itself, so that the token reaches the leader that a 307 points to. An address that a server reports never
+downgrades the token or unseal keys from HTTPS to HTTP: `Settings.refuses` is checked before every request.
 """
 
 from __future__ import annotations
@@ -34,18 +35,22 @@ from ansible_collections.holdfast.raft.plugins.module_utils._errors import (
 )
 
 MAX_REDIRECTS = 3
-START = 8 << 20  # bytes of a download of which only the beginning is needed
+START = 8 << 20  # bytes to request when only the beginning of a download is needed
 CHUNK = 1 << 16
 REDIRECTS = (301, 302, 307, 308)
-TOO_MANY = 429  # what a rate limit answers; sys/health says with it that a server is a standby
-PATIENCE = 60.0  # seconds for a rate limit in work that has no deadline of its own
+TOO_MANY = 429  # rate-limited, except on sys/health, where it means a standby
+PATIENCE = 60.0  # default number of seconds for which rate-limited requests are retried
 CLASSES: dict[int, type[ApiError]] = {403: Forbidden, 404: NotFound, 503: Sealed}
 
 
 @dataclasses.dataclass(frozen=True)
 class Settings:
-    """How to talk to any server of one cluster. C(timeout) in seconds, for connecting and between two packets. C(given): the API
-    addresses that the user gave; all others are learnt from servers. C(deadline): until when rate limits are waited out."""
+    """The connection settings for all servers of one cluster.
+
+    - `timeout`: seconds to wait for a connection, and between two packets.
+    - `given`: the API addresses that the user supplied. All others were reported by servers.
+    - `deadline`: the monotonic time until which rate-limited requests are retried.
+    """
 
     token: str | None = dataclasses.field(default=None, repr=False)
     ca_cert: str | None = None
@@ -61,26 +66,29 @@ class Settings:
     deadline: float = dataclasses.field(default_factory=lambda: time.monotonic() + PATIENCE, compare=False)
 
     def refuses(self, url: str) -> bool:
-        """Whether token and shares must not go to C(url): it is http, and the user gave neither it nor only http addresses."""
+        """Return whether secrets must not be sent to `url`.
+
+        This is the case for an HTTP address, unless the user supplied it or supplied only HTTP addresses.
+        """
         if not _is_plain(url) or (self.given and all(map(_is_plain, self.given))):
             return False
         return not any(f"{url}/".lower().startswith(f"{address.rstrip('/')}/".lower()) for address in self.given)
 
     def reading(self, url: str) -> Settings:
-        """The settings to ask C(url) for what needs no token: without one where it must not go."""
+        """Return the settings for an unauthenticated request to `url`. The token is dropped if it must not be sent there."""
         return dataclasses.replace(self, token=None, given=(url,)) if self.refuses(url) else self
 
 
 @dataclasses.dataclass(frozen=True)
 class Response:
-    """Status and JSON body ({} when there is none)."""
+    """The status and JSON body of a response. An empty body is {}."""
 
     status: int
     body: t.Mapping[str, t.Any]
 
     @property
     def data(self) -> t.Mapping[str, t.Any]:
-        """The payload: C(data) of an enveloped answer, the body of a bare one."""
+        """Return the payload: `data` if the response has the standard envelope, and otherwise the whole body."""
         return (self.body.get("data") or {}) if "request_id" in self.body else self.body
 
 
@@ -89,12 +97,12 @@ def _is_plain(url: str) -> bool:
 
 
 def check_address(url: str, what: str = "") -> None:
-    """Raises Unreachable when C(url) is no API address; C(what): the option that holds it."""
+    """Raise Unreachable if `url` is not a valid API address. `what` names the option for the error message."""
     try:
         parts = urlsplit(url)
-        labels = re.sub(r"\.$", "", parts.hostname or "").split(".")  # one is empty where a variable of an inventory is
+        labels = re.sub(r"\.$", "", parts.hostname or "").split(".")  # an empty inventory variable gives an empty label
         usable = parts.scheme in ("http", "https") and all(0 < len(label) < 64 for label in labels) and parts.port != 0
-    except ValueError:  # a port that is no number, or too large; a bracket that is not closed
+    except ValueError:  # an invalid port or an unclosed bracket
         usable = False
     if "@" in url:
         raise Unreachable(f"{what or 'url'}: an API address has no user name and password: leave all up to the @ out, and give a token")
@@ -103,9 +111,10 @@ def check_address(url: str, what: str = "") -> None:
 
 
 class Client:
-    """One API address. Raises Unreachable (no answer) or ApiError (an error status) from every call.
+    """A client for one API address.
 
-    Raises RaftError when it is made with files for TLS that are of no use: no waiting would mend that.
+    Every request raises Unreachable if there is no response, and ApiError for an error status. The constructor raises RaftError for
+    unusable TLS files, because retrying cannot fix them.
     """
 
     def __init__(self, url: str, settings: Settings) -> None:
@@ -124,7 +133,7 @@ class Client:
         return self._json("DELETE", path, body, (200, 204))
 
     def put_raw(self, path: str, body: t.Mapping[str, t.Any]) -> bytes:
-        """The bytes of a successful answer, unparsed: for what must be written before anything else is done with it."""
+        """Send a PUT and return the response body unparsed, so that the caller can save it before doing anything else."""
         with self._send("PUT", path, json.dumps(body).encode()) as response:
             content = _read(response)
             if response.status_code != 200:
@@ -132,9 +141,11 @@ class Client:
             return content
 
     def download(self, path: str, write: t.Callable[[bytes], t.Any], only_start: bool = False) -> int:
-        """Streams the body of GET C(path) into C(write); returns its length. The caller checks that it is complete.
+        """Stream the body of `GET path` to `write` and return its length. The caller must check that it is complete.
 
-        C(only_start) says that the beginning is enough. Servers send all the same, but holdfast does not count it as a backup."""
+        With `only_start`, only the beginning is requested. Servers send the whole body anyway, but holdfast then does not record the
+        download as a backup.
+        """
         length = 0
         headers = {"Accept-Encoding": "identity", **({"Range": f"bytes=0-{START - 1}"} if only_start else {})}
         with self._send("GET", path, None, headers) as response:
@@ -147,7 +158,7 @@ class Client:
         return length
 
     def upload(self, path: str, stream: t.BinaryIO, timeout: float | None = None) -> Response:
-        """Streams C(stream) as the body of POST C(path)."""
+        """Send `stream` as the body of `POST path`."""
         headers = {"Content-Type": "application/octet-stream"}
         with self._send("POST", path, stream, headers, timeout) as response:
             return _answer(response, self._where(path), (200, 204))
@@ -171,7 +182,10 @@ class Client:
         headers: t.Mapping[str, str] | None = None,
         timeout: float | None = None,
     ) -> t.Any:
-        """The streamed response after redirects; a rewound C(body) is sent again to where a 307 points."""
+        """Send a request, following redirects and waiting out rate limits, and return the streamed response.
+
+        `body` is rewound before it is sent again.
+        """
         url, said = self._where(path), "the servers name"
         start = None if body is None or isinstance(body, bytes) else body.tell()
         hops = 0
@@ -204,7 +218,7 @@ class Client:
 
 
 def _pause(asked: str) -> float:
-    """Seconds until a server that limits requests takes another one. C(asked): its header Retry-After."""
+    """Return the seconds to wait after a rate-limited request. `asked` is the Retry-After header."""
     return min(max(float(asked), 0.1), 3600.0) if asked.isdecimal() else 1.0
 
 
@@ -218,7 +232,7 @@ def _headers(settings: Settings) -> dict[str, str]:
 
 
 def _context(settings: Settings) -> ssl.SSLContext:
-    """What TLS trusts and shows. Takes every certificate of C(ca_cert) for an anchor, as Go does, an intermediate CA too."""
+    """Build the TLS context. As in Go, every certificate in `ca_cert` is a trust anchor, including an intermediate CA."""
     from urllib3.util.ssl_ import create_urllib3_context  # pylint: disable=import-outside-toplevel
 
     files = ("ca_cert", "ca_path", "client_cert", "client_key")
@@ -233,14 +247,14 @@ def _context(settings: Settings) -> ssl.SSLContext:
 
 
 def _bundle() -> str:
-    """The CAs that requests brings along."""
+    """Return the path of the CA bundle that ships with requests."""
     from requests.utils import DEFAULT_CA_BUNDLE_PATH  # pylint: disable=import-outside-toplevel
 
     return str(DEFAULT_CA_BUNDLE_PATH)
 
 
 def _session(settings: Settings) -> t.Any:
-    """A requests session: no netrc, no environment proxies unless asked, and the TLS name that was asked for."""
+    """Create a requests session with the given TLS settings. It ignores .netrc and proxy variables unless `use_proxy` is set."""
     try:
         import requests  # pylint: disable=import-outside-toplevel
         import urllib3  # pylint: disable=import-outside-toplevel
@@ -250,9 +264,9 @@ def _session(settings: Settings) -> t.Any:
     context = _context(settings)
 
     class Adapter(HTTPAdapter):
-        """Only C(context) says what is trusted and shown, whatever requests finds in the environment (REQUESTS_CA_BUNDLE) or brings along.
+        """An adapter that uses only `context` for TLS, ignoring REQUESTS_CA_BUNDLE and the CAs that ship with requests.
 
-        Checks the certificate against C(tls_server_name), where it is given, instead of the host of the URL, and sends it as SNI.
+        If `tls_server_name` is set, it is sent as SNI, and the certificate is verified against it instead of the URL's host.
         """
 
         def init_poolmanager(self, *args: t.Any, **kwargs: t.Any) -> None:
@@ -266,11 +280,11 @@ def _session(settings: Settings) -> t.Any:
             return super().send(request, *args, **{**kwargs, "verify": settings.validate_certs, "cert": None})
 
         def get_connection_with_tls_context(self, request: t.Any, verify: t.Any, proxies: t.Any = None, cert: t.Any = None) -> t.Any:
-            """For C(True), requests 2.32.2 puts a context of its own in the place of this one; C(None) means the same without that."""
+            """Pass `verify=None` instead of True, for which requests 2.32.2 would replace our TLS context with its own."""
             return super().get_connection_with_tls_context(request, t.cast(t.Any, None if verify else False), proxies, cert)
 
         def cert_verify(self, *args: t.Any, **kwargs: t.Any) -> None:
-            """Loads nothing: requests would add the CAs that it brings along."""
+            """Do nothing, so that requests does not add its bundled CAs."""
 
         def _tls(self) -> dict[str, t.Any]:
             name = settings.tls_server_name
@@ -286,7 +300,7 @@ def _session(settings: Settings) -> t.Any:
 
 @contextlib.contextmanager
 def _transport_errors(url: str) -> t.Iterator[None]:
-    """requests' exceptions -> Unreachable or OutcomeUnknown, with the innermost reason only."""
+    """Convert exceptions from requests to Unreachable or one of its subclasses, keeping only the innermost reason."""
     import requests  # pylint: disable=import-outside-toplevel
     import urllib3  # pylint: disable=import-outside-toplevel
 
@@ -306,15 +320,15 @@ def _transport_errors(url: str) -> t.Iterator[None]:
         if isinstance(exc, requests.exceptions.ChunkedEncodingError) or "reset" in reason or "closed" in reason:
             raise OutcomeUnknown(f"{url} broke the connection off: {reason}", url=url) from exc
         raise Unreachable(f"no connection to {url}: {reason}", url=url) from exc
-    except requests.exceptions.InvalidHeader:  # its text holds the header, which may be the token
+    except requests.exceptions.InvalidHeader:  # its message contains the header, which may be the token
         raise Unreachable(f"cannot ask {url}: the token or the namespace cannot be sent in a header", url=url) from None
     except (requests.exceptions.RequestException, urllib3.exceptions.HTTPError, OSError) as exc:
-        # HTTPError: what requests lets through, such as a host name that cannot be one.
+        # requests does not wrap every HTTPError, for example the one for an invalid host name.
         raise Unreachable(f"cannot ask {url}: {_reason(exc)}", url=url) from exc
 
 
 def _of_certificates(reason: str) -> bool:
-    """Whether a certificate was refused, or is missing: OpenSSL's names of the alerts of RFC 8446, and of its own check."""
+    """Return whether OpenSSL's error means that a certificate was rejected or missing, by either side."""
     return any(
         word in reason.lower().replace("_", " ")
         for word in ("certificate required", "certificate verify failed", "bad certificate", "unknown ca", "certificate unknown")
@@ -322,7 +336,7 @@ def _of_certificates(reason: str) -> bool:
 
 
 def _reason(exc: BaseException) -> str:
-    """The innermost cause in words, without the object addresses that urllib3 prints."""
+    """Return the message of the innermost exception, without the object addresses that urllib3 includes."""
     seen: BaseException = exc
     for _depth in range(8):
         inner = getattr(seen, "reason", None)
@@ -359,7 +373,10 @@ def _answer(response: t.Any, where: str, ok: t.Sequence[int]) -> Response:
 
 
 def _decode(content: bytes) -> dict[str, t.Any] | None:
-    """The first JSON object of a body (OpenBao's bootstrap writes two), {} for an empty one, None for anything else."""
+    """Return the first JSON object in a body, {} for an empty body, or None for anything else.
+
+    OpenBao's bootstrap endpoint writes two objects.
+    """
     text = content.decode("utf-8", "replace").strip()
     if not text:
         return {}
@@ -377,7 +394,7 @@ def _error(status: int, where: str, content: bytes) -> ApiError:
 
 
 def _plain(text: str) -> str:
-    """C(1 error occurred:\\n\\t* permission denied\\n\\n) -> C(permission denied)."""
+    """Flatten a Go multi-error to one line, dropping its "1 error occurred:" heading and its bullets."""
     lines = [line.strip(" \t*") for line in text.strip().splitlines()]
     if len(lines) > 1 and lines[0].endswith(("error occurred:", "errors occurred:")):
         lines = lines[1:]

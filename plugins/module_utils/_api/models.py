@@ -2,10 +2,10 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""What was seen of a cluster, as frozen values. Pure: no IO. Private to holdfast.raft.
+"""Immutable records of a cluster's observed state. This module does no I/O.
 
-Shapes are those of the answers of C(sys/health), C(sys/seal-status), C(sys/leader), C(sys/ha-status),
-C(sys/storage/raft/configuration) and C(sys/storage/raft/autopilot/state) of Vault and OpenBao.
+They are parsed from Vault's and OpenBao's responses to `sys/health`, `sys/seal-status`, `sys/leader`, `sys/ha-status`,
+`sys/storage/raft/configuration` and `sys/storage/raft/autopilot/state`.
 """
 
 from __future__ import annotations
@@ -21,17 +21,19 @@ Json = t.Mapping[str, t.Any]
 VOTER = "voter"
 LEARNER = "learner"
 HEALTH_PATH = "sys/storage/raft/autopilot/state"
-NON_VOTER = "non_voter"  # as the join's field spells it; autopilot's node_type is spelt non-voter
+NON_VOTER = "non_voter"  # as in the join request; autopilot's node_type uses "non-voter"
 
 
 @dataclasses.dataclass(frozen=True)
 class Server:
-    """A member as the leader's configuration and autopilot show it.
+    """A cluster member, as reported by the leader's Raft configuration and by autopilot.
 
-    C(healthy) and C(permanent_non_voter) are None where autopilot says nothing. A server that is neither a voter nor a
-    permanent non-voter is a learner: it will become a voter by itself once it is caught up and stable. C(unseen): autopilot knows
-    others and not this one yet, so it cannot be told which of both it is. C(behind): it answers, and did not get a log entry that was
-    written for a check (_replication).
+    A server that is neither a voter nor a permanent non-voter is a learner. It becomes a voter automatically once it has caught up and is
+    stable.
+
+    - `healthy`, `permanent_non_voter`: None if autopilot does not report them.
+    - `unseen`: autopilot lists other servers but not yet this one, so it may be a learner or a permanent non-voter.
+    - `behind`: the server responds, but did not receive the log entry that replication.py wrote as a test.
     """
 
     node_id: str
@@ -47,14 +49,17 @@ class Server:
 
     @property
     def state(self) -> str:
-        """C(leader) or C(follower), as C(operator raft list-peers) prints it."""
+        """Return `leader` or `follower`, as `operator raft list-peers` prints it."""
         return "leader" if self.leader else "follower"
 
 
 @dataclasses.dataclass(frozen=True)
 class ClusterView:
-    """The membership at one moment, read from the leader. C(unread): why autopilot's state could not be, which knows who is healthy;
-    C(unlisted): why the API addresses could not be."""
+    """The membership at one point in time, read from the leader.
+
+    - `unread`: the error from reading autopilot's state, which says who is healthy.
+    - `unlisted`: the error from reading the members' API addresses.
+    """
 
     servers: tuple[Server, ...]
     failure_tolerance: int | None = None
@@ -71,28 +76,28 @@ class ClusterView:
 
     @property
     def majority(self) -> int:
-        """How many voters must agree."""
+        """Return the number of voters in a quorum."""
         return len(self.voters) // 2 + 1
 
     @property
     def has_quorum(self) -> bool:
-        """Whether the voters known to be healthy are a majority of all voters."""
+        """Return whether the voters that are known to be healthy form a quorum."""
         return sum(1 for server in self.voters if server.healthy) >= self.majority
 
     @property
     def unknown(self) -> tuple[str, ...]:
-        """Servers of which it is not known whether they are healthy."""
+        """Return the IDs of the servers whose health is unknown."""
         return tuple(server.node_id for server in self.servers if server.healthy is None)
 
     @property
     def behind(self) -> str:
-        """Which voters answer and do not get the log; empty when none is known."""
+        """Return a message that names the voters that respond but do not receive the log, or "" if there are none."""
         names = ", ".join(server.node_id for server in self.voters if server.behind)
         return f"{names} answers and does not get the log: look whether the leader reaches its cluster address" if names else ""
 
     @property
     def silence(self) -> str:
-        """Why it is not known whether some servers are healthy."""
+        """Return a message that explains why the health of some servers is unknown."""
         if self.unread:
             return f"{self.unread}: the token needs the capability read on {HEALTH_PATH}, which the policy holdfast-status gives it"
         return "autopilot does not tell it: it may be switched off, or is about to begin after an election"
@@ -101,37 +106,39 @@ class ClusterView:
         return next((server for server in self.servers if server.node_id == node_id), None)
 
     def meant(self, node_id: str, url: str = "", cluster_addr: str = "") -> Server | None:
-        """The member that an inventory means: the one at the API address C(url) or the cluster address, whatever its name, else the one of
-        this node_id."""
+        """Return the member that an inventory host refers to.
+
+        It is matched by the API address `url` first, then by the cluster address, and only then by `node_id`.
+        """
         for given, addresses in (
             (url, {s.node_id: s.api_address for s in self.servers}),
             (cluster_addr, {s.node_id: s.address for s in self.servers}),
         ):
             there = [found for found, address in addresses.items() if given and address and endpoint(address) == endpoint(given)]
-            if len(there) == 1:  # behind a load balancer all have the same
+            if len(there) == 1:  # behind a load balancer, all members have the same address
                 return self.get(there[0])
         return self.get(node_id)
 
     def without(self, node_id: str) -> ClusterView:
-        """The view after C(node_id) left."""
+        """Return a copy of the view without `node_id`."""
         return dataclasses.replace(self, servers=tuple(s for s in self.servers if s.node_id != node_id))
 
     def having(self, server: Server) -> ClusterView:
-        """The view with C(server) in place of the one of the same node_id, or added."""
+        """Return a copy of the view with `server` added, replacing any member with the same node ID."""
         kept = [s for s in self.servers if s.node_id != server.node_id]
         return dataclasses.replace(self, servers=tuple(sorted([*kept, server], key=lambda s: s.node_id)))
 
     def led_by(self, node_id: str) -> ClusterView:
-        """The view after leadership moved to C(node_id)."""
+        """Return a copy of the view in which `node_id` is the leader."""
         return dataclasses.replace(self, servers=tuple(dataclasses.replace(s, leader=s.node_id == node_id) for s in self.servers))
 
     def summary(self) -> dict[str, str]:
-        """node_id -> C(voter), C(learner) or C(non_voter): what a diff shows."""
+        """Map each node ID to its role, for use in a diff."""
         return {server.node_id: role_of(server) for server in self.servers}
 
 
 def role_of(server: Server) -> str:
-    """C(voter), C(non_voter) (it stays one), C(learner) (it will become a voter), or C(unknown) in the first seconds of a member."""
+    """Return `voter`, `non_voter` (permanent), `learner` (a future voter), or `unknown` during a new member's first seconds."""
     if server.voter:
         return VOTER
     if server.unseen:
@@ -140,7 +147,7 @@ def role_of(server: Server) -> str:
 
 
 def parse_view(configuration: Json, autopilot: Json | None, ha_status: Json | None) -> ClusterView:
-    """Joins the C(data) of the three answers into one view; C(autopilot) and C(ha_status) may be missing."""
+    """Build a view from the `data` of the three responses. `autopilot` and `ha_status` may be None."""
     states = (autopilot or {}).get("servers") or {}
     addresses = {hostport(node.get("cluster_address", "")): node.get("api_address", "") for node in (ha_status or {}).get("nodes") or []}
     servers = []
@@ -154,7 +161,7 @@ def parse_view(configuration: Json, autopilot: Json | None, ha_status: Json | No
                 address=entry.get("address", ""),
                 voter=bool(entry.get("voter")),
                 leader=leader,
-                # The leader has just answered; autopilot may not know it yet right after an election.
+                # The leader has just responded, even if autopilot does not know that yet after an election.
                 healthy=True if leader else state.get("healthy"),
                 permanent_non_voter=None if node_type is None else node_type == "non-voter",
                 last_index=state.get("last_index"),
@@ -168,8 +175,13 @@ def parse_view(configuration: Json, autopilot: Json | None, ha_status: Json | No
 
 @dataclasses.dataclass(frozen=True)
 class Node:
-    """One API address as it shows itself without a token. C(error) is set when it did not answer; nothing else counts then but
-    C(untrusted): a certificate was refused, so that waiting is of no use, and C(silent): nobody is there, or nobody who speaks TLS."""
+    """The state of one API address, as seen without a token.
+
+    If the request failed, `error` is set, and only two other fields are meaningful:
+
+    - `untrusted`: a certificate was rejected, so retrying cannot help.
+    - `silent`: nothing is listening, or the listener does not speak TLS.
+    """
 
     url: str
     error: str = ""
@@ -180,7 +192,7 @@ class Node:
     standby: bool = True
     removed: bool = False
     seal_type: str = ""
-    migrates: bool = False  # its cluster is to get the seal of its configuration, once enough shares agree
+    migrates: bool = False  # a seal migration is waiting for enough keys
     threshold: int = 0
     shares: int = 0
     progress: int = 0
@@ -195,7 +207,7 @@ class Node:
     leader_address: str = ""
     applied_index: int | None = None
     committed_index: int | None = None
-    seal_warning: str = ""  # why its automatic seal does not work, if it says so
+    seal_warning: str = ""  # the server's explanation of why auto-unseal is failing
 
     @property
     def reachable(self) -> bool:
@@ -203,14 +215,15 @@ class Node:
 
     @property
     def shared(self) -> bool:
-        """Whether its values are not in Raft: with C(ha_storage) they are where all servers of the cluster reach them."""
+        """Return whether the data is outside Raft. With `ha_storage`, it is in storage that all servers share."""
         return self.storage_type not in ("", "raft")
 
     @property
     def outside(self) -> bool:
-        """Whether it belongs to no Raft cluster, as far as it shows: with C(ha_storage) it is initialised all the same.
+        """Return whether the server appears to belong to no Raft cluster. With `ha_storage`, it may still be initialised.
 
-        OpenBao and Vault tell no index there. Their members know a leader."""
+        OpenBao and Vault report no Raft index with `ha_storage`, so a known leader counts as membership there.
+        """
         member = self.leader_address if self.applied_index is None else self.applied_index
         return not self.initialized or (self.shared and not self.sealed and not member)
 
@@ -219,7 +232,7 @@ class Node:
 
 
 def parse_node(url: str, seal: Json, health: Json, leader: Json) -> Node:
-    """Joins seal-status, health and leader (empty when sealed) of one address."""
+    """Build a Node from the seal-status, health and leader responses of one address. `leader` is empty for a sealed server."""
     return Node(
         url=url,
         initialized=bool(seal.get("initialized")),
@@ -247,5 +260,5 @@ def parse_node(url: str, seal: Json, health: Json, leader: Json) -> Node:
 
 
 def hostport(url: str) -> str:
-    """C(https://10.0.0.1:8201) -> C(10.0.0.1:8201)."""
+    """Strip the scheme from a URL: `https://10.0.0.1:8201` becomes `10.0.0.1:8201`."""
     return url.split("://", 1)[-1].rstrip("/")

@@ -2,7 +2,7 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""Reading a cluster over the API: one node, the leader, the membership. Private to holdfast.raft."""
+"""API queries for the state of a node, the leader and the membership."""
 
 from __future__ import annotations
 
@@ -28,23 +28,23 @@ from ansible_collections.holdfast.raft.plugins.module_utils._errors import (
 )
 from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST, kind_of
 
-# Every state answers 200, so that the body is there to be read (sys/health puts the state into the status otherwise).
+# sys/health normally encodes the state in its status code. These parameters make it return 200 in every state.
 HEALTH = (
     "sys/health?standbyok=true&perfstandbyok=true&sealedcode=200&uninitcode=200&removedcode=200&drsecondarycode=200&haunhealthycode=200"
 )
 RAFT = "sys/storage/raft"
 HEAD_START = 1.0
-# What an unsealed standby of OpenBao answers when it is asked for its state, until the leader has given the cluster another seal.
+# The error that an unsealed OpenBao standby returns for its seal status until the leader has finished a seal migration.
 CHANGING = "barrier seal type of"
 NO_STORE = "a program that is no secret store"
-PROBE = 5.0  # seconds for one who is only asked who it is
-ELECTION = 45.0  # seconds in which servers that are unsealed find a leader: OpenBao's take 15 to 30 when all of them were sealed
+PROBE = 5.0  # timeout in seconds for a request that only identifies a server
+ELECTION = 45.0  # seconds to wait for a leader; OpenBao needs 15 to 30 after all servers were sealed
 AGAIN = 0.25
 T = t.TypeVar("T")
 
 
 def read_node(client: Client) -> Node:
-    """The state of one address; raises Unreachable or ApiError."""
+    """Return the state of one address. Raises Unreachable or ApiError."""
     try:
         seal = client.get("sys/seal-status").body
     except ApiError as exc:
@@ -57,13 +57,15 @@ def read_node(client: Client) -> Node:
         try:
             leader = client.get("sys/leader").body
         except (ApiError, Unreachable):
-            leader = {}  # sealed, or cut off from its cluster, between two calls: a state like any other
+            leader = {}  # it was sealed or lost its cluster between the two requests, which is a valid state
     return parse_node(client.url, seal, health, leader)
 
 
 def is_holdfast(leader: Client) -> bool:
-    """Whether the server is a holdfast node, not OpenBao or Vault. Only holdfast can be asked how a restore is doing; where the
-    token may not ask, its seal status tells."""
+    """Return whether the server is holdfast rather than OpenBao or Vault.
+
+    Only holdfast has the snapshot-status endpoint. If the token may not read it, the seal status decides.
+    """
     try:
         leader.get(f"{RAFT}/snapshot-status")
         return True
@@ -74,7 +76,7 @@ def is_holdfast(leader: Client) -> bool:
 
 
 def try_node(client: Client) -> Node:
-    """As read_node, but what went wrong is in C(error)."""
+    """Return the state of one address, with a failure recorded in `error` instead of raised."""
     try:
         return read_node(client)
     except (Unreachable, ApiError) as exc:
@@ -83,13 +85,13 @@ def try_node(client: Client) -> Node:
 
 
 def read_nodes(urls: t.Sequence[str], settings: Settings) -> list[Node]:
-    """All addresses at once; an address that does not answer costs its time-out only once."""
+    """Read all addresses in parallel, so that the timeouts of unreachable servers do not add up."""
     with ThreadPoolExecutor(max_workers=max(1, min(16, len(urls)))) as pool:
         return list(pool.map(lambda url: try_node(Client(url, settings.reading(url))), urls))
 
 
 def cut_off(urls: t.Sequence[str], settings: Settings) -> dict[str, str]:
-    """URL -> why this machine cannot reach it, where that is so. A refused connection has reached it."""
+    """Map each URL that this machine cannot reach to the reason. A refused connection counts as reachable."""
     anybody = _anybody(urls, settings)
 
     def ask(url: str) -> str:
@@ -104,14 +106,17 @@ def cut_off(urls: t.Sequence[str], settings: Settings) -> dict[str, str]:
 
 
 def _anybody(urls: t.Sequence[str], settings: Settings) -> Settings:
-    """To ask whoever answers there, whatever certificate they show, since nothing is sent but the question."""
+    """Return settings for an anonymous probe. Any certificate is accepted, because the request contains no secret."""
     return dataclasses.replace(
         settings, token=None, ca_cert=None, ca_path=None, validate_certs=False, given=tuple(urls), timeout=min(settings.timeout, PROBE)
     )
 
 
 def strangers(urls: t.Sequence[str], settings: Settings, nodes: t.Mapping[str, Node], wanted: str = HOLDFAST.name) -> dict[str, str]:
-    """URL -> what answers there, where it is no server of the kind C(wanted). C(nodes): URL -> what is known already."""
+    """Map each URL at which something other than the product `wanted` responds to a description of it.
+
+    `nodes` holds the states that are already known, by URL.
+    """
     known = {url: f"{node.product} {node.version}" for url, node in nodes.items() if node.reachable and node.product}
     anybody = _anybody(urls, settings)
 
@@ -119,7 +124,7 @@ def strangers(urls: t.Sequence[str], settings: Settings, nodes: t.Mapping[str, N
         try:
             seal = Client(url, anybody).get("sys/seal-status").body
         except ApiError as exc:
-            return "" if exc.status >= 500 else NO_STORE  # a load balancer may have nobody behind it yet
+            return "" if exc.status >= 500 else NO_STORE  # a load balancer may have no backend yet
         except RaftError:
             return ""
         kind = kind_of(seal)
@@ -132,8 +137,10 @@ def strangers(urls: t.Sequence[str], settings: Settings, nodes: t.Mapping[str, N
 
 @dataclasses.dataclass(frozen=True)
 class _Leader:
-    """The server that led when it was asked last, and the address at which it is known to its cluster. Not C(direct): a standby that
-    passes requests on to it, since no token may go to that address."""
+    """The last known leader, and the address by which its cluster knows it.
+
+    If `direct` is false, the token may not be sent to that address, and `client` is a standby that forwards requests.
+    """
 
     client: Client
     address: str
@@ -141,31 +148,35 @@ class _Leader:
 
 
 class _Leaderless(str):
-    """What an unsealed server without a leader gives as the reason: an election may be under way."""
+    """The reason given for an unsealed server that has no leader. An election may be in progress."""
 
 
 class _Sealed(str):
-    """What a sealed server gives as the reason."""
+    """The reason given for a sealed server."""
 
 
 class Cluster:
-    """A cluster reached through any of C(urls). Remembers every API address it hears of, so that it survives the removal
-    of the server it talked to first, and the leader for as long as each view shows that it still leads."""
+    """A cluster that can be reached through any of `urls`.
+
+    It remembers every API address that it learns, so it keeps working after the first server is removed. It also caches the leader for as
+    long as each view confirms it.
+    """
 
     def __init__(self, urls: t.Sequence[str], settings: Settings, patience: float = 0.0) -> None:
-        """C(patience): seconds that the first search for a leader may take while an unsealed server answers that there is none."""
+        """Create the cluster. The first leader search waits up to `patience` seconds while an unsealed server reports no leader."""
         if not urls:
             raise RaftError("no API address given; set the option url or the environment variable VAULT_ADDR or BAO_ADDR")
         self.urls = [url.rstrip("/") for url in urls]
         self.settings = settings
-        self._clients: dict[str, Client] = {}  # one connection per server, kept open between readings
+        self._clients: dict[str, Client] = {}  # one persistent connection per server
         self._leader: _Leader | None = None
         self._patience = patience
 
     def leader(self, confirm: bool = True) -> Client:
-        """The client of the leader, which has just said that it leads; without C(confirm) the one that showed the last view.
+        """Return a client for the leader. Raises Unreachable if no address leads to a reachable leader.
 
-        Raises Unreachable when no address knows one that answers."""
+        The leader is asked to confirm its role, unless `confirm` is false and a leader is cached.
+        """
         known = self._leader
         if known is not None and not confirm:
             return known.client
@@ -194,7 +205,7 @@ class Cluster:
         return leader.client
 
     def _ask_for_leader(self, url: str) -> _Leader | str:
-        """The leader, which has just said that it leads, or why it could not be found through C(url)."""
+        """Return the leader found through `url`, or a string that explains why none was found."""
         try:
             client = self._client(url)
             named, leads = _leader_of(client)
@@ -206,7 +217,7 @@ class Cluster:
                 try:
                     address, leads = _leader_of(client)
                 except Unreachable as exc:
-                    # OpenBao and Vault go on naming it when the majority is gone.
+                    # OpenBao and Vault keep reporting the old leader after quorum loss.
                     return _Leaderless(f"{url} names {named}, which does not answer ({exc})")
             if leads:
                 return _Leader(client, address)
@@ -217,14 +228,15 @@ class Cluster:
             return str(exc)
 
     def forget(self) -> None:
-        """Another server may lead by now: the next reading asks for the leader again."""
+        """Drop the cached leader, so that the next request looks it up again."""
         self._leader = None
 
     def view(self) -> ClusterView:
-        """The membership, from the leader.
+        """Read the membership from the leader.
 
-        The leader of the view before is read without being asked first whether it leads: what it answers shows that. Where it does
-        not (it follows by now, is gone, or the token may not read the addresses), the leader is found by C(sys/leader)."""
+        The cached leader is tried first, because its response shows whether it is still the leader. If that is not confirmed (it has
+        stepped down or is gone, or the token may not read the addresses), the leader is looked up with `sys/leader`.
+        """
         if self._leader is not None:
             with contextlib.suppress(RaftError):
                 view = self.view_at(self._leader.client)
@@ -237,12 +249,12 @@ class Cluster:
         return view
 
     def _still_led(self, view: ClusterView) -> bool:
-        """Whether the server that is remembered as the leader is the one that leads in C(view)."""
+        """Return whether the cached leader is also the leader in `view`."""
         shown = view.leader.api_address.rstrip("/") if view.leader else ""
         return bool(shown) and self._leader is not None and shown == self._leader.address
 
     def view_at(self, client: Client) -> ClusterView:
-        """The membership as C(client) shows it."""
+        """Read the membership through `client`."""
         configuration = client.get(f"{RAFT}/configuration").data
         (health, unread), (addresses, unlisted) = (_optional(client, path) for path in (f"{RAFT}/autopilot/state", "sys/ha-status"))
         view = dataclasses.replace(parse_view(configuration, health, addresses), unread=unread, unlisted=unlisted)
@@ -258,7 +270,7 @@ class Cluster:
 
 
 def _way_on(reasons: t.Sequence[str]) -> str:
-    """What to do when nobody leads, for these C(reasons), one of each server."""
+    """Return advice for a cluster without a leader. `reasons` has one entry per server."""
     if any(isinstance(reason, _Sealed) for reason in reasons):
         return ". Unseal them first: raft_unseal, or the playbook unseal"
     leaderless = sum(1 for reason in reasons if isinstance(reason, _Leaderless))
@@ -271,8 +283,11 @@ def _way_on(reasons: t.Sequence[str]) -> str:
 
 
 def _one_after_another(ask: t.Callable[[str], T], urls: t.Sequence[str]) -> t.Iterator[T]:
-    """The answers of C(ask) for each of C(urls), as they come in. The next address is asked when one has answered, or has been silent
-    for HEAD_START seconds: so a silent one holds nobody up, and usually only one is asked. Threads that still wait end with the process."""
+    """Call `ask` for each URL, staggered, and yield the results as they arrive.
+
+    The next call starts when a result arrives or after HEAD_START seconds. An unresponsive server therefore causes little delay, and
+    usually only one server is contacted. Threads that are still waiting end with the process.
+    """
     answers: queue.Queue[T | Exception] = queue.Queue()
 
     def run(url: str) -> None:
@@ -297,28 +312,33 @@ def _one_after_another(ask: t.Callable[[str], T], urls: t.Sequence[str]) -> t.It
 
 
 def _leader_of(client: Client) -> tuple[str, bool]:
-    """The address of the leader that C(client) knows (empty: none), and whether it is that leader."""
+    """Return the leader address that the server reports ("" if none), and whether the server itself is the leader."""
     found = client.get("sys/leader").body
-    if found.get("ha_enabled") is False:  # a server alone, with storage that no other can share
+    if found.get("ha_enabled") is False:  # a single server whose storage has no HA support
         return client.url, True
     return found.get("leader_address", "").rstrip("/"), bool(found.get("is_self"))
 
 
 def _optional(client: Client, path: str) -> tuple[t.Mapping[str, t.Any] | None, str]:
-    """None where the server has nothing (autopilot right after an election, or switched off) or, with the reason, where it refuses."""
+    """Read an optional endpoint. Return its data or None, and the error message if permission was denied.
+
+    Autopilot has no data right after an election, or if it is disabled.
+    """
     try:
         return client.get(path).data, ""
     except NotFound:
         return None, ""
     except ApiError as exc:
         if exc.status in (400, 403, 405, 500):
-            return None, str(exc) if exc.status == 403 else ""  # the others pass, or autopilot is off
+            return None, str(exc) if exc.status == 403 else ""  # the other errors are transient, or autopilot is off
         raise
 
 
 def authorised(leader: Client, capability: str, *calls: str, certain: bool) -> None:
-    """Raises Forbidden, before anything is done, when the policies of the token do not allow one of the C(calls) below sys/storage/raft.
+    """Raise Forbidden unless the token has `capability` on each of `calls` under sys/storage/raft.
 
-    A token without the policy C(default) may not ask. C(certain): then it has to read the membership, which a wrong token cannot."""
+    A token without the `default` policy cannot query its capabilities. With `certain`, it must then read the membership instead, which
+    fails for an invalid token.
+    """
     if not capabilities.check(leader, {f"{RAFT}/{call}": (capability,) for call in calls}) and certain:
         leader.get(f"{RAFT}/configuration")

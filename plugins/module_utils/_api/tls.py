@@ -2,9 +2,9 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""The files that a client's TLS needs, read once and judged at once. Private to holdfast.raft.
+"""Loading and validation of a client's TLS files.
 
-What is wrong with them is a RaftError that names the option and the file: no waiting mends it, and OpenSSL's own words tell neither.
+A bad file raises a RaftError that names the option and the file. OpenSSL's own errors name neither, and retrying cannot help.
 """
 
 from __future__ import annotations
@@ -16,12 +16,12 @@ import typing as t
 
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 
-PARTIAL_CHAIN = getattr(ssl, "VERIFY_X509_PARTIAL_CHAIN", 0x80000)  # OpenSSL's flag, which Python names since 3.10
-HASHED = re.compile(r"[0-9a-f]{8}\.\d+")  # as C(openssl rehash) calls them; OpenSSL reads no others of a directory
+PARTIAL_CHAIN = getattr(ssl, "VERIFY_X509_PARTIAL_CHAIN", 0x80000)  # OpenSSL's flag, which has a name since Python 3.10
+HASHED = re.compile(r"[0-9a-f]{8}\.\d+")  # the file names from `openssl rehash`; OpenSSL ignores others in a CA directory
 
 
 def check_files(**files: str | None) -> None:
-    """Raises RaftError when a file, by the option that names it, is not there or may not be read."""
+    """Raise RaftError if one of the files is missing or unreadable. The keywords are the option names."""
     for name, path in files.items():
         if path and not os.path.exists(path):
             raise RaftError(f"{name}: {path} does not exist on the host where the module runs")
@@ -30,8 +30,10 @@ def check_files(**files: str | None) -> None:
 
 
 def trust(context: ssl.SSLContext, ca_cert: str | None, ca_path: str | None, otherwise: t.Callable[[], str]) -> None:
-    """Has C(context) trust the CAs in a file or else a directory, without both the system's. C(otherwise) names the file to take where
-    the system has none. Raises RaftError."""
+    """Load the trusted CAs into `context` from `ca_cert`, or else `ca_path`, or else the system. Raises RaftError.
+
+    `otherwise` returns the file to use if the system has no CAs.
+    """
     name, path = ("ca_cert", ca_cert) if ca_cert else ("ca_path", ca_path)
     if path and os.path.isdir(path):
         if not any(HASHED.fullmatch(file) for file in os.listdir(path)):
@@ -47,8 +49,10 @@ def trust(context: ssl.SSLContext, ca_cert: str | None, ca_path: str | None, oth
 
 
 def identify(context: ssl.SSLContext, certificate: str, key: str | None) -> None:
-    """Has C(context) show a client certificate; without C(key) the key is in the same file. Raises RaftError, also for an encrypted
-    key: OpenSSL would ask for its passphrase at the terminal, and wait for ever."""
+    """Load a client certificate into `context`. Without `key`, the private key must be in the certificate's file.
+
+    Raises RaftError for unusable files. That includes an encrypted key, because OpenSSL would block on a passphrase prompt.
+    """
     place = f"client_key: {key}" if key else f"client_cert: {certificate}"
 
     def refuse() -> str:
@@ -69,7 +73,7 @@ def identify(context: ssl.SSLContext, certificate: str, key: str | None) -> None
 
 
 def _has_certificates(context: ssl.SSLContext, path: str) -> bool:
-    """Whether C(path) holds certificates, which C(context) trusts then."""
+    """Load the certificates in `path` into `context` as trusted, and return whether there were any."""
     try:
         context.load_verify_locations(cafile=path)
     except ssl.SSLError:
@@ -78,6 +82,6 @@ def _has_certificates(context: ssl.SSLContext, path: str) -> bool:
 
 
 def _system_has_authorities() -> bool:
-    """Whether there is anything where OpenSSL looks for CAs: a small container may have none."""
+    """Return whether OpenSSL's default locations contain any CAs. A minimal container may have none."""
     paths = ssl.get_default_verify_paths()
     return bool(paths.cafile or (paths.capath and os.listdir(paths.capath)))

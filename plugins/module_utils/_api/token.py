@@ -2,9 +2,9 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""The token that a run itself uses: it is kept alive, and must outlive a restore. Private to holdfast.raft.
+"""Renewal of the run's own token, and a check that it survives a restore.
 
-Both need what the policy C(default) allows. A token without it, or one that is refused, is left to what it is used for.
+Both need permissions from the `default` policy. They are skipped if the token lacks them or is rejected.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._errors import ApiEr
 
 
 def renew(client: Client) -> None:
-    """Renews a periodic token of C(client) that has spent half of its period, so that one that is used now and then never ends."""
+    """Renew the client's token if it is periodic and half of its period has passed, so that regular use keeps it from expiring."""
     about = _about(client)
     if about.get("renewable") and 2 * _number(about, "ttl") < _period(about):
         with contextlib.suppress(ApiError, Unreachable):
@@ -26,11 +26,14 @@ def renew(client: Client) -> None:
 
 
 def check_outlives(client: Client, path: str, made: int) -> None:
-    """Raises Refused when the token is not valid in the state of the snapshot C(path), which was made at C(made) (Unix time; 0: unknown):
-    it came later, or its renewals did and it had ended by now without them."""
+    """Raise Refused if the client's token would be invalid after restoring the snapshot `path`.
+
+    `made` is the snapshot's Unix time, or 0 if unknown. The token would be invalid if it was created after the snapshot, or would have
+    expired without the renewals since then.
+    """
     about = _about(client) if made else {}
     if about.get("type") == "batch":
-        return  # stored nowhere
+        return  # batch tokens are not stored
     created, period = _number(about, "creation_time"), _period(about)
     if created > made:
         reason = f"was made at {_text(created)}, after this snapshot ({_text(made)})"
@@ -46,8 +49,10 @@ def check_outlives(client: Client, path: str, made: int) -> None:
 
 
 def is_known(client: Client) -> bool:
-    """Whether the cluster knows the token of C(client), to be asked when it was refused something: a policy may have done that. Only a
-    refusal says that it does not, not a server that fails or is silent."""
+    """Return whether the cluster recognises the client's token. This tells an invalid token from a missing permission.
+
+    Only a 403 counts as unrecognised. A server error or a missing response does not.
+    """
     try:
         client.get("auth/token/lookup-self")
     except Forbidden:
@@ -65,7 +70,7 @@ def _about(client: Client) -> t.Mapping[str, t.Any]:
 
 
 def _period(about: t.Mapping[str, t.Any]) -> int:
-    """The seconds that a renewal gives; 0 for a token that ends whatever is done. The server may give less than the period."""
+    """Return the seconds that a renewal grants, or 0 for a token that is not periodic. The server may grant less than the period."""
     period = _number(about, "period")
     return min(period, _number(about, "creation_ttl") or period)
 

@@ -2,7 +2,7 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""One waiter for every module: polls until a predicate holds or a monotonic deadline passes. Private to holdfast.raft."""
+"""Polling until a condition holds or a monotonic deadline passes."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ LONGEST_PAUSE = 1.0
 
 
 class Waiter:
-    """A deadline shared by all waits of one module run. C(timeout) in seconds; C(clock) and C(sleep) are given by tests."""
+    """A deadline that all waits of one module run share. `timeout` is in seconds. Tests replace `clock` and `sleep`."""
 
     def __init__(
         self,
@@ -32,7 +32,7 @@ class Waiter:
         self._deadline = clock() + timeout
 
     def left(self) -> float:
-        """Seconds until the deadline, never below 0."""
+        """Return the seconds until the deadline, or 0 if it has passed."""
         return max(0.0, self._deadline - self._clock())
 
     def until(
@@ -43,10 +43,10 @@ class Waiter:
         tolerate: tuple[type[Exception], ...] = (),
         describe: t.Callable[[T], str] | None = None,
     ) -> T:
-        """Returns the first value of C(read) for which C(done) holds.
+        """Poll `read` and return the first value for which `done` is true.
 
-        Exceptions of the classes in C(tolerate) count as "not yet", except Untrusted, which no waiting mends. Raises
-        TimedOut("... C(what) ...") with the last value (through C(describe)) or the last tolerated exception as the reason.
+        Exceptions in `tolerate` cause a retry, except Untrusted, which retrying cannot fix. At the deadline, raises TimedOut. Its message
+        contains `what`, and either the last value (formatted by `describe`) or the last tolerated exception.
         """
         pause = FIRST_PAUSE
         while True:

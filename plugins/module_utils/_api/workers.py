@@ -2,7 +2,7 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""One worker for each server, so that no server waits for another one. Private to holdfast.raft."""
+"""Helpers that work on servers in parallel, so that no server waits for another."""
 
 from __future__ import annotations
 
@@ -16,21 +16,23 @@ from ansible_collections.holdfast.raft.plugins.module_utils._api.waiter import W
 T = t.TypeVar("T")
 U = t.TypeVar("U")
 
-LEAST = 2.0  # seconds that the last request before a deadline may take all the same
+LEAST = 2.0  # minimum request timeout in seconds, even just before a deadline
 
 
 def for_each(servers: t.Sequence[T], work: t.Callable[[T], U]) -> list[U]:
-    """What C(work) returns for each of C(servers), in their order; all are worked on at the same time.
+    """Call `work` for all `servers` in parallel, and return the results in order.
 
-    Raises the error of the first server that has one, when all have ended."""
+    If any call fails, raises the first server's error after all calls have finished.
+    """
     with ThreadPoolExecutor(max_workers=max(1, len(servers))) as pool:
         return list(pool.map(work, servers))
 
 
 def within(settings: Settings, waiter: Waiter) -> Settings:
-    """C(settings) for requests that are made now: none of them waits longer than what C(waiter) has left.
+    """Return `settings` with the request timeout reduced to the time that `waiter` has left.
 
-    One that waits for nothing looks once, and for that a request may take its time."""
+    A waiter with a zero timeout polls only once, so that request keeps the normal timeout.
+    """
     if not waiter.timeout:
         return settings
     return dataclasses.replace(settings, timeout=min(settings.timeout, max(LEAST, waiter.left())))

@@ -2,7 +2,7 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""Whether a build can be finished, judged before its first change. Private to holdfast.raft."""
+"""Checks that a build can complete, made before its first change."""
 
 from __future__ import annotations
 
@@ -24,12 +24,12 @@ from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources im
 
 SHAMIR = "shamir"
 UNCHANGED = "nothing was changed"
-SEAL_AND_AUDIT_FORMAT = 3  # from which on a cluster of holdfast may have an automatic seal and audit devices
+SEAL_AND_AUDIT_FORMAT = 3  # the first holdfast data format that supports auto-unseal and audit devices
 LIBRARIES = ("requests", "cryptography")
 
 
 def check_libraries() -> None:
-    """Raises Refused without what the API and the certificates need: servers would be installed before anybody missed it."""
+    """Raise Refused if a required Python library is missing. Otherwise that would only show after the servers were installed."""
     missing = [name for name in LIBRARIES if importlib.util.find_spec(name) is None]
     if missing:
         raise Refused(f"run: pip install {' '.join(missing)}, for {sys.executable}, which runs ansible-playbook; {UNCHANGED}")
@@ -37,8 +37,14 @@ def check_libraries() -> None:
 
 @dataclasses.dataclass(frozen=True)
 class Host:
-    """One server of the inventory. C(present): it takes part in the run, and the rest was seen on it: its process runs, its
-    data directory holds a journal, and what runs is older than what the inventory says (C(restart))."""
+    """One server of the inventory.
+
+    `present` means that it takes part in the run. Only then are these fields known:
+
+    - `running`: its process is running.
+    - `state`: its data directory holds a Raft log.
+    - `restart`: it runs an older configuration or version than the inventory specifies.
+    """
 
     host: str
     node_id: str
@@ -52,22 +58,22 @@ class Host:
 
 @dataclasses.dataclass(frozen=True)
 class Work:
-    """What the run has to do at the API, by host."""
+    """The hosts that the run must restart, unseal or join."""
 
     initialized: bool
     restarting: tuple[Host, ...] = ()
     sealed: tuple[Host, ...] = ()
     joining: tuple[Host, ...] = ()
-    fresh: tuple[Host, ...] = ()  # of those that join: they hold nothing yet, so they restart without a gate
+    fresh: tuple[Host, ...] = ()  # joining hosts that have no data yet, and so restart without a safety check
     threshold: int = 0
-    unformed: bool = False  # the data is in a database, and no server has state of a Raft cluster: the first one forms it anew
+    unformed: bool = False  # the data is in a database and no server has Raft state, so the first one forms a new cluster
 
     def needing_shares(self, leave_sealed: bool) -> list[Host]:
-        """The hosts that need unseal shares. What others unseal needs none here."""
+        """Return the hosts that need unseal keys. With `leave_sealed`, someone else unseals, so there are none."""
         return [] if leave_sealed else list(dict.fromkeys([*self.restarting, *self.sealed, *self.joining]))
 
     def described(self, leave_sealed: bool) -> str:
-        """The same as words."""
+        """Describe the hosts that need unseal keys, grouped by the reason."""
         parts = [("to be restarted", self.restarting), ("sealed or stopped", self.sealed), ("to join", self.joining)]
         wanted = self.needing_shares(leave_sealed)
         named = [(words, [host.host for host in hosts if host in wanted]) for words, hosts in parts]
@@ -75,10 +81,12 @@ class Work:
 
 
 def work_of(hosts: t.Sequence[Host], nodes: t.Mapping[str, Node], no_ca: bool = False) -> Work:
-    """What is to be done on the hosts of the run. C(nodes): URL -> what it says; empty when nothing could be asked.
-    C(no_ca): the CA is still to be made, so a host outside of the run cannot be asked later either.
+    """Determine the work for the hosts in the run.
 
-    Raises Refused when a new cluster would be made though a host outside of the run may have one.
+    `nodes` maps each URL to its state, and is empty if no server could be queried. `no_ca` means that the CA does not exist yet, so hosts
+    outside the run cannot be queried later either.
+
+    Raises Refused if the run would create a new cluster although a host outside the run may already have one.
     """
     answers = [node for node in nodes.values() if node.reachable and node.initialized]
     initialized = bool(answers) or any(host.state for host in hosts)
@@ -99,7 +107,7 @@ def work_of(hosts: t.Sequence[Host], nodes: t.Mapping[str, Node], no_ca: bool = 
     for host in present:
         node = nodes.get(host.url)
         answer = node if node is not None and node.reachable else None
-        # With ha_storage every server is initialised as soon as the storage is.
+        # With ha_storage, every server reports that it is initialised as soon as the storage is.
         empty = not answer.initialized if answer and not answer.shared else not host.state
         if empty:
             joining.append(host)
@@ -113,20 +121,23 @@ def work_of(hosts: t.Sequence[Host], nodes: t.Mapping[str, Node], no_ca: bool = 
 
 
 def seal_type(nodes: t.Iterable[Node]) -> str:
-    """Return the seal on which all answering servers agree. Return nothing if none answers, or if one waits for a seal migration."""
+    """Return the seal type that all reachable servers report. Return "" if they differ, none responds or a migration is pending."""
     types = {"" if node.migrates else node.seal_type for node in nodes if node.reachable and node.initialized}
     return types.pop() if len(types) == 1 else ""
 
 
 def is_silent(host: Host, nodes: t.Mapping[str, Node], outdated: t.Sequence[Host]) -> bool:
-    """Whether a host cannot be asked before its restart: it runs, and does not answer at the address of the inventory."""
+    """Return whether a host is waiting for a restart and is unreachable until then at its inventory address."""
     node = nodes.get(host.url)
     return host in outdated and node is not None and not node.reachable
 
 
 def kind_to_install(servers: t.Sequence[str], nodes: t.Iterable[Node]) -> str:
-    """Which kind of server the hosts get, from texts such as C(Vault 2.0.1). Raises Refused when that is not the same for all, or older
-    than the version that leads: no server of OpenBao or Vault can read what a newer one has written."""
+    """Return the product that the hosts get, from strings such as `Vault 2.0.1`.
+
+    Raises Refused if the products differ, or if a version is older than the leader's. OpenBao and Vault cannot read data that a newer
+    version wrote.
+    """
     leading = next((node for node in nodes if node.reachable and node.is_leader), None)
     for kind, _blank, version in (server.partition(" ") for server in servers):
         if version and leading and leading.product == kind and version_numbers(leading.version) > version_numbers(version):
@@ -145,7 +156,7 @@ def kind_to_install(servers: t.Sequence[str], nodes: t.Iterable[Node]) -> str:
 
 
 def check_oldest(servers: t.Sequence[str]) -> None:
-    """Refuse a new cluster of a version that is too old. A cluster that exists is not checked, so that it can be upgraded."""
+    """Raise Refused if a new cluster would use a version that is too old. Existing clusters are exempt, so that they can be upgraded."""
     for name, _blank, version in (server.partition(" ") for server in servers):
         if version and version_numbers(version) < KINDS[name].oldest:
             raise Refused(
@@ -155,8 +166,11 @@ def check_oldest(servers: t.Sequence[str]) -> None:
 
 
 def check_servers(hosts: t.Sequence[Host], strangers: t.Mapping[str, str], kind: str) -> None:
-    """Raises Refused when others than servers of C(kind) answer at the addresses of the inventory: a run would install one beside
-    them, and it would take their port when they restart. C(strangers): URL -> who answers."""
+    """Raise Refused if something other than the product `kind` responds at an inventory address.
+
+    The run would install a server next to it, which would take over its port at its next restart. `strangers` maps each such URL to a
+    description.
+    """
     found = [f"{strangers[host.url]} answers at {host.url} ({host.host})" for host in hosts if host.url in strangers]
     if found:
         raise Refused(
@@ -167,7 +181,7 @@ def check_servers(hosts: t.Sequence[Host], strangers: t.Mapping[str, str], kind:
 
 
 def check_ways(hosts: t.Sequence[Host], unreached: t.Mapping[str, str]) -> None:
-    """Raises Refused when this controller could not talk to a server that it installs. C(unreached): URL -> why."""
+    """Raise Refused if this controller could not reach a server that it installs. `unreached` maps each such URL to the reason."""
     found = [f"{host.url} of {host.host} ({unreached[host.url]})" for host in hosts if host.url in unreached]
     if found:
         raise Refused(
@@ -178,7 +192,7 @@ def check_ways(hosts: t.Sequence[Host], unreached: t.Mapping[str, str]) -> None:
 
 
 def shares_problem(work: Work, shares: t.Sequence[str], place: str) -> str:
-    """Why C(shares) cannot unseal a server of the cluster, as far as can be told without one; empty when they may."""
+    """Return the reason why `shares` cannot unseal the cluster, or "" if they look usable. No server is contacted."""
     distinct = {share_bytes(share) for share in shares}
     if None in distinct:
         return f"{place} gives unseal shares that are encrypted or damaged"
@@ -188,7 +202,7 @@ def shares_problem(work: Work, shares: t.Sequence[str], place: str) -> str:
 
 
 def check_shares(work: Work, leave_sealed: bool, problem: str) -> None:
-    """Raises Refused when shares are needed and C(problem) says why there are none."""
+    """Raise Refused if unseal keys are needed and unavailable. `problem` is the reason, or "" if they are available."""
     if problem and work.threshold and work.needing_shares(leave_sealed):
         raise Refused(
             f"{work.described(leave_sealed)}: this needs the unseal shares, and {problem}; {UNCHANGED}. {advice(work, leave_sealed)}"
@@ -196,7 +210,7 @@ def check_shares(work: Work, leave_sealed: bool, problem: str) -> None:
 
 
 def check_token(work: Work, leave_sealed: bool, problem: str) -> None:
-    """Raises Refused when the membership has to be read and C(problem) says why it cannot be."""
+    """Raise Refused if there is a `problem`, which is the reason why no token can read the membership."""
     if problem:
         later = ". With holdfast_restart=false the servers go on as they are" if work.restarting and not work.joining else ""
         raise Refused(
@@ -206,7 +220,7 @@ def check_token(work: Work, leave_sealed: bool, problem: str) -> None:
 
 
 def check_audit(leader: Client) -> None:
-    """Raises Refused when a server with audit devices would stay sealed."""
+    """Raise Refused if the upgrade is unfinished, because a server with audit devices would then stay sealed."""
     try:
         _check_finished(leader, "holdfast_audit", "would not audit")
     except Forbidden:
@@ -217,7 +231,10 @@ def check_audit(leader: Client) -> None:
 
 
 def check_auto_unseal(leader: Client) -> None:
-    """Refuse a seal migration before the upgrade is finished. If the token may not ask, the first restarted server refuses it."""
+    """Raise Refused for a seal migration during an unfinished upgrade.
+
+    If the token may not check this, the first restarted server rejects the migration instead.
+    """
     with contextlib.suppress(Forbidden):
         _check_finished(leader, "holdfast_seal", "has only unseal keys")
 
@@ -235,8 +252,11 @@ def _check_finished(leader: Client, variable: str, because: str) -> None:
 
 
 def check_joins(work: Work, sight: ClusterObservation, leave_sealed: bool) -> None:
-    """Raises Refused when servers are to join a cluster that has no leader, and the run unseals nothing that could become one, or
-    under the identity of a voter."""
+    """Raise Refused if a join cannot succeed.
+
+    That is the case if the cluster has no leader and the run unseals no server that could become one, or if a joining server has the node
+    ID of an existing voter.
+    """
     if work.joining and not work.unformed and sight.view is None and (leave_sealed or not work.sealed):
         raise Refused(
             f"{', '.join(host.host for host in work.joining)} cannot join: {sight.unknown}; {UNCHANGED}. Start and unseal the "
@@ -249,8 +269,11 @@ def check_joins(work: Work, sight: ClusterObservation, leave_sealed: bool) -> No
 
 
 def check_identities(hosts: t.Sequence[Host], nodes: t.Mapping[str, Node], sight: ClusterObservation) -> None:
-    """Raises Refused when the inventory gives a member another node_id than it has: a server of holdfast would not start again, and what is
-    done to one by its name would reach none, or another one. C(nodes): URL -> what it says."""
+    """Raise Refused if the inventory gives a member a different node ID from its real one.
+
+    A holdfast server would fail to restart, and operations by node ID would miss it or affect another server. `nodes` maps each URL to
+    its state.
+    """
     for host in hosts:
         node = nodes.get(host.url)
         member = host.state or (node is not None and node.reachable and node.initialized and not node.shared)
@@ -264,7 +287,7 @@ def check_identities(hosts: t.Sequence[Host], nodes: t.Mapping[str, Node], sight
 
 
 def as_called(hosts: t.Sequence[Host], work: Work, sight: ClusterObservation) -> tuple[list[Host], Work]:
-    """The same with the identities that the members at the addresses of C(hosts) have."""
+    """Return `hosts` and `work` with each node ID replaced by that of the member at the host's address."""
     named = {host: dataclasses.replace(host, node_id=name_of(sight.view, host.node_id, host.url)) for host in hosts}
     restarting, sealed, joining, fresh = (
         tuple(named[host] for host in part) for part in (work.restarting, work.sealed, work.joining, work.fresh)
@@ -273,9 +296,9 @@ def as_called(hosts: t.Sequence[Host], work: Work, sight: ClusterObservation) ->
 
 
 def check_restarts(work: Work, hosts: t.Sequence[Host], sight: ClusterObservation, leave_sealed: bool) -> None:
-    """Raises Refused when a restart would not be safe even when all that comes before it has been done."""
+    """Raise Refused if a restart would be unsafe even after all earlier steps of the run."""
     if sight.view is None and work.sealed and not leave_sealed:
-        return  # unsealing comes first; whether a restart is safe is asked again before each
+        return  # unsealing comes first, and safety is checked again before each restart
     foreseen = _foreseen(work, sight, leave_sealed)
     for host in work.restarting:
         try:
@@ -291,13 +314,13 @@ def check_restarts(work: Work, hosts: t.Sequence[Host], sight: ClusterObservatio
 
 
 def leader_last(hosts: t.Sequence[Host], sight: ClusterObservation) -> list[Host]:
-    """C(hosts) in the order to restart them in: leadership moves once."""
+    """Return `hosts` in restart order. The leader comes last, so that leadership moves only once."""
     leader = sight.view.leader.node_id if sight.view and sight.view.leader else ""
     return sorted(hosts, key=lambda host: host.node_id == leader)
 
 
 def is_settled(work: Work, hosts: t.Sequence[Host], sight: ClusterObservation) -> bool:
-    """Whether every server of the run is an unsealed member in its role: then there is nothing to do at the API."""
+    """Return whether every server in the run is an unsealed member with the right role, so that no API change is needed."""
     if not work.initialized or work.sealed or work.joining or work.restarting or sight.view is None or sight.view.leader is None:
         return False
     present = [host for host in hosts if host.present]
@@ -310,11 +333,11 @@ def is_settled(work: Work, hosts: t.Sequence[Host], sight: ClusterObservation) -
 
 
 def _foreseen(work: Work, sight: ClusterObservation, leave_sealed: bool) -> ClusterObservation:
-    """What will be seen before the first restart: every other server of the run started, unsealed and a member."""
+    """Predict the cluster's state before the first restart, when every other server in the run is started, unsealed and joined."""
     if sight.view is None:
         return sight
     view, serving = sight.view, dict(sight.serving)
-    # The address of a dead server of others is not known, so it may have another name than its host: then nobody is added for it.
+    # A dead unmanaged server has no known address, and its node ID may differ from its host name. Do not add a member for it.
     opened = [] if leave_sealed else [host for host in work.sealed if view.get(host.node_id)]
     for host in [*work.joining, *opened]:
         server = view.get(host.node_id) or Server(host.node_id, "", voter=not host.non_voter)
@@ -329,12 +352,12 @@ def _counted(view: ClusterView) -> ClusterView:
 
 
 def _named(work: Work) -> str:
-    """The hosts for which a token is needed."""
+    """Return the names of the hosts that need a token, separated by commas."""
     return ", ".join(host.host for host in dict.fromkeys([*work.restarting, *work.joining]))
 
 
 def advice(work: Work, leave_sealed: bool) -> str:
-    """What to do about missing keys."""
+    """Return advice for a controller that lacks the keys."""
     text = "Run from the controller that has this cluster's keys (holdfast_shares_file or holdfast_shares_command)"
     if work.restarting and not work.joining and not leave_sealed:
         text += ", or, when others unseal, set holdfast_leave_sealed=true to restart without unsealing"

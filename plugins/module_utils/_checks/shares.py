@@ -2,7 +2,7 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""Proves that unseal keys, recovery keys and a static seal key belong to a running cluster."""
+"""Verification that unseal keys, recovery keys and a static seal key belong to a running cluster."""
 
 from __future__ import annotations
 
@@ -27,13 +27,13 @@ class Proof(t.NamedTuple):
 
 
 class Proofs(t.NamedTuple):
-    """The results for a cluster. `shares` is about its unseal keys or, under an automatic seal, its recovery keys."""
+    """The results for a cluster. `shares` is the result for its unseal keys or, with auto-unseal, its recovery keys."""
 
     shares: Proof
     seal_key: Proof
     seal_type: str
     seal_key_id: str
-    seal_key_index: int  # of the given seal key that protects the root key; -1 if none does
+    seal_key_index: int  # position of the given seal key that protects the root key, or -1
 
 
 def prove_keys(leader: Client, shares: t.Sequence[str], seal_keys: t.Sequence[bytes] = (), may_begin_rekey: bool = False) -> Proofs:
@@ -68,7 +68,7 @@ def present_state(leader: Client) -> SnapshotContents | None:
 
     def look(piece: bytes) -> None:
         contents.glance(piece)
-        if contents.provable:  # Records are sorted by name, so the others of the seal have come by now.
+        if contents.provable:  # Records are sorted by name, so all seal records have arrived by now.
             raise StopReading
 
     with contextlib.suppress(StopReading, RaftError):

@@ -2,8 +2,10 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""What a server would not find, though it is on the host: its account has few rights, and its systemd unit hides much from it.
-Private to holdfast.raft."""
+"""Checks for paths that exist on the host but that the server could not use.
+
+The server's account has few permissions, and its systemd unit hides several directories from it.
+"""
 
 from __future__ import annotations
 
@@ -18,16 +20,16 @@ from ansible_collections.holdfast.raft.plugins.module_utils._host.config import 
 from ansible_collections.holdfast.raft.plugins.module_utils._host.removal import left_over
 from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.libpq import environment_of
 
-# By the unit's ProtectHome and PrivateTmp.
+# Hidden by the unit's ProtectHome and PrivateTmp.
 HIDDEN = ("/home", "/root", "/run/user", "/tmp", "/var/tmp")
-# In spite of its ProtectSystem.
+# Writable despite the unit's ProtectSystem.
 WRITABLE = ("/dev", "/proc", "/sys", "/tmp", "/var/tmp")
 STANZA = ("leader_ca_cert_file", "leader_client_cert_file", "leader_client_key_file")
 LISTENER = ("tls_cert_file", "tls_key_file", "tls_client_ca_file")
 
 
 class Account(t.NamedTuple):
-    """That of the server. C(uid): None when there is none yet."""
+    """The server's account. `uid` is None if the account does not exist yet."""
 
     name: str
     uid: int | None
@@ -43,8 +45,12 @@ class Account(t.NamedTuple):
 
 
 def out_of_reach(options: Options, places: InstancePaths, home: str, interpreter: t.Sequence[str], unit: bool) -> str:
-    """Why the server could not start with these paths; "" when nothing speaks against it. C(home): the installation; C(interpreter): what
-    it needs of Python; C(unit): whether it runs under the unit that C(_node_files.unit) writes."""
+    """Return the reason why the server could not start with these paths, or "" if none is found.
+
+    - `home`: the installation directory.
+    - `interpreter`: the paths that its Python interpreter needs.
+    - `unit`: whether it runs under the systemd unit from `config.unit`.
+    """
     account = Account.of(options)
     wanted = [*(("python", path) for path in interpreter), ("prefix", home), ("config_dir", places.config), ("data_dir", places.data)]
     faults = itertools.chain(
@@ -88,7 +94,7 @@ def _unseen(name: str, path: str, account: Account, unit: bool) -> t.Iterator[st
 
 
 def _written(options: Options, places: InstancePaths, account: Account, unit: bool) -> t.Iterator[str]:
-    """What further keys of the configuration have the server write elsewhere than in its data directory."""
+    """Yield an error for each configured path outside the data directory that the server must write to but cannot."""
     storage = "storage_settings" if options["storage"] == "raft" else "ha_storage_settings"
     for name, key, way_out in (
         ("settings", "pid_file", f"leave it out, since nothing here needs it, or have it in {places.data}"),
@@ -99,13 +105,14 @@ def _written(options: Options, places: InstancePaths, account: Account, unit: bo
         if not open_to_it and (unit or _barred(path if os.path.exists(path) else os.path.dirname(path), account, 0o022)):
             yield f"{name}: the server may not write to {path}, its {key}: {way_out}"
     for directory in audit_directories(options):
-        supervised = not unit and account.uid != os.getuid() and _below(directory, options["log_dir"])  # made for the supervisor alone
+        # only the supervisor can write there
+        supervised = not unit and account.uid != os.getuid() and _below(directory, options["log_dir"])
         if supervised or (os.path.isdir(directory) and _barred(directory, account, 0o022)):
             yield f"audit: the server may not write to {directory}: name a file in a directory of its own"
 
 
 def _files(options: Options) -> t.Iterator[tuple[str, str]]:
-    """What a server reads at its start beside its own, and the option that names it."""
+    """Yield the option name and path of each user-supplied file that the server reads at startup."""
     listener = options["listener_settings"]
     if not listener.get("tls_disable", not options["_given"]["tls"]):
         yield from (("listener_settings", listener[name]) for name in LISTENER if listener.get(name))
@@ -118,7 +125,7 @@ def _files(options: Options) -> t.Iterator[tuple[str, str]]:
 
 
 def _way(path: str) -> list[str]:
-    """A path, and where its links lead."""
+    """Return `path` and every path that its symbolic links lead through."""
     found = [os.path.normpath(os.path.join("/", path))]
     while os.path.islink(found[-1]) and len(found) < 40:
         found.append(os.path.normpath(os.path.join(os.path.dirname(found[-1]), os.readlink(found[-1]))))
@@ -134,7 +141,10 @@ def _above(path: str) -> list[str]:
 
 
 def _barred(path: str, account: Account, bits: int) -> bool:
-    """Whether an account surely lacks a right: C(bits) of the group are the most that an access list gives to anybody."""
+    """Return whether the account certainly lacks a permission, given as the mode `bits` for group and others.
+
+    The group bits are also the upper limit of what an ACL can grant.
+    """
     try:
         status = os.stat(path)
     except OSError:

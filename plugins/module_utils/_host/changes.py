@@ -2,7 +2,7 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""Changes of files, directories and accounts, each predicted in check mode and named in the result. Private to holdfast.raft."""
+"""Changes to files, directories and accounts, with support for check mode and a record for the module's result."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ LIST = "files.json"
 
 
 class Owner(t.NamedTuple):
-    """Of a file or directory, and its mode. C(None): whoever makes it."""
+    """The owner, group and mode of a file or directory. None means the user who creates it."""
 
     user: str | None
     group: str | None
@@ -32,7 +32,7 @@ class Owner(t.NamedTuple):
 
 
 class Changes:
-    """What a run changes, or would change when C(dry)."""
+    """A record of the changes that a run makes, or would make if `dry` is set."""
 
     def __init__(self, module: AnsibleModule, dry: bool) -> None:
         self.module = module
@@ -41,7 +41,7 @@ class Changes:
         self.diff: list[dict[str, str]] = []
 
     def do(self, text: str, action: t.Callable[[], t.Any]) -> None:
-        """Notes C(text), and calls C(action) unless this is only a prediction. What C(action) changes is a part of it."""
+        """Record `text` and, except in a dry run, call `action`. Changes inside `action` are not recorded separately."""
         self.done.append(text)
         if not self.dry:
             noted = len(self.done)
@@ -49,7 +49,7 @@ class Changes:
             del self.done[noted:]
 
     def preview(self, action: t.Callable[[], t.Any]) -> None:
-        """In a prediction, the diff of what C(action) would change, as a part of something that is noted already."""
+        """Collect the diff of `action` in a dry run, without recording its changes separately. Does nothing in a real run."""
         if self.dry:
             noted = len(self.done)
             action()
@@ -60,7 +60,10 @@ class Changes:
             self.do(f"directory {path}", lambda: _make(path, owner))
 
     def file(self, path: str, content: str, owner: Owner, shown: t.Callable[[str], str] | None = None) -> bool:
-        """Whether C(path) gets another content. It is the old or the new file at any moment. C(shown): what of a content is no secret."""
+        """Write `path` atomically, and return whether its content changed.
+
+        `shown` removes the secrets from the content for the diff. Without it, there is no diff.
+        """
         before = text_of(path)
         if before == content and _fits(path, owner):
             return False
@@ -82,13 +85,16 @@ class Changes:
                 os.fsync(stream.fileno())
             _own(partial, owner)
             self.module.atomic_move(partial, path)
-            _own(path, owner)  # it takes over the attributes of the old file
+            _own(path, owner)  # atomic_move copies the old file's attributes
         finally:
             if os.path.exists(partial):
                 os.unlink(partial)
 
     def account(self, user: str, group: str, home: str) -> None:
-        """A system account without a shell, in C(group), which is made with it when both have one name. C(home) is not made."""
+        """Create a system account without a shell, if it is missing. `home` is not created.
+
+        `group` is created too if it has the same name as the user.
+        """
         if user in (entry.pw_name for entry in pwd.getpwall()):
             return
         self.do(f"account {user}", lambda: self._add_account(user, group, home))
@@ -104,7 +110,7 @@ class Changes:
         self._run([*command, user])
 
     def no_account(self, user: str, home: str) -> None:
-        """Removes an account that C(account) has made. One with another home was there before, and may be somebody else's."""
+        """Remove an account that `account` created. An account with a different home directory may be someone else's, and is kept."""
         if any((entry.pw_name, entry.pw_dir) == (user, home) for entry in pwd.getpwall()):
             self.do(f"no account {user}", lambda: self._run([next(filter(shutil.which, ("userdel", "deluser")), "userdel"), user]))
 
@@ -127,7 +133,7 @@ def _fits(path: str, owner: Owner) -> bool:
 
 
 def _ids(owner: Owner) -> tuple[int, int] | None:
-    """UID and GID; None where they are not to be changed, or not known yet (a prediction)."""
+    """Return the UID and GID, or None if they should not change or do not exist yet (in a dry run)."""
     try:
         user = pwd.getpwnam(owner.user or "root")
         return (user.pw_uid, grp.getgrnam(owner.group).gr_gid if owner.group else user.pw_gid) if owner.user else None
@@ -148,7 +154,7 @@ def _own(path: str, owner: Owner) -> None:
 
 
 def keep(place: str, files: t.Iterable[str]) -> None:
-    """Copies C(files) into the directory C(place), and notes those that are not there; C(bring_back) makes all of them what they were."""
+    """Back up `files` to the directory `place` and record which are missing, so that `bring_back` can restore their state."""
     shutil.rmtree(place, ignore_errors=True)
     os.mkdir(place, 0o700)
     names = {}
@@ -161,7 +167,7 @@ def keep(place: str, files: t.Iterable[str]) -> None:
 
 
 def amend(place: str, file: str, edit: t.Callable[[str], str]) -> None:
-    """Edit the copy of a file that `keep` has made."""
+    """Edit the backup of `file` that `keep` made."""
     name = json.loads(text_of(os.path.join(place, LIST)))[file]
     before = text_of(os.path.join(place, name)) if name else ""
     if (after := edit(before)) != before:
@@ -170,7 +176,7 @@ def amend(place: str, file: str, edit: t.Callable[[str], str]) -> None:
 
 
 def bring_back(place: str) -> bool:
-    """Whether there was something to bring back: doing it again changes nothing."""
+    """Restore the files that `keep` backed up, and return whether there was a backup. A second call does nothing."""
     try:
         with open(os.path.join(place, LIST), encoding="utf-8") as stream:
             names = json.load(stream)
@@ -186,7 +192,7 @@ def bring_back(place: str) -> bool:
 
 
 def _copy(source: str, target: str) -> None:
-    """With mode, times and owner; C(target) is the old file or the new one at any moment."""
+    """Copy a file atomically, with its mode, timestamps and owner."""
     partial = os.path.join(os.path.dirname(target), f".{os.path.basename(target)}.new")
     if os.path.lexists(partial):
         os.unlink(partial)

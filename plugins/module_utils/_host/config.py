@@ -2,8 +2,7 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""The text of the files that a node reads at its start, from the options of holdfast_node. Nothing here touches the host.
-Private to holdfast.raft."""
+"""Rendering of a node's configuration files from the options of holdfast_node. Nothing here touches the host."""
 
 from __future__ import annotations
 
@@ -22,14 +21,14 @@ Options = t.Mapping[str, t.Any]
 MANAGED = "# Managed by Ansible, with holdfast.raft.holdfast_node: changes made here do not last."
 
 SYSTEMD = "/etc/systemd/system"
-# needrestart restarts services after an update of a library that they use, on Ubuntu by itself: all servers would come up sealed.
+# needrestart restarts services after a library update, automatically on Ubuntu. All servers would then come back sealed.
 NEEDRESTART = ("/etc/needrestart", "/etc/needrestart/conf.d")
 LEFT_ALONE = f"""{MANAGED}
 # A restart seals a server. The playbook rolling_restart restarts one after the other, and unseals each.
 $nrconf{{override_rc}}{{qr(^WORD)}} = 0;
 """
 HIDDEN = '"…"'
-# What is called after the server where nothing else is asked for.
+# The defaults that are named after the product.
 NAMED = {
     "prefix": "/opt/holdfast",
     "config_dir": "/etc/holdfast",
@@ -41,14 +40,14 @@ NAMED = {
 
 
 def named(options: Options, kind: Product) -> dict[str, t.Any]:
-    """The options for a server of C(kind): what is as it would be for holdfast was not asked for."""
+    """Return the options for the product `kind`. Options that still have holdfast's default get that product's default."""
     own = {name: value.replace("holdfast", kind.word) for name, value in NAMED.items() if options[name] == value}
     return {**options, **own}
 
 
 @dataclasses.dataclass(frozen=True)
 class InstancePaths:
-    """Where one instance has its things."""
+    """The directories, files and unit name of one instance."""
 
     config: str
     data: str
@@ -87,12 +86,12 @@ class InstancePaths:
 
     @property
     def owed(self) -> str:
-        """Is there while the process has not been told yet to load its files again."""
+        """Return the path of the marker file that exists while a reload is pending."""
         return f"{self.config}/reload"
 
     @property
     def kept(self) -> str:
-        """The files that it ran with before the last switch."""
+        """Return the directory that holds the previous files, for a rollback."""
         return f"{self.config}/previous"
 
     @property
@@ -105,7 +104,7 @@ class InstancePaths:
 
 
 class Addresses(t.NamedTuple):
-    """What a server is reached at, and where it listens."""
+    """A server's advertised addresses and listen addresses."""
 
     api: str
     cluster: str
@@ -114,7 +113,7 @@ class Addresses(t.NamedTuple):
 
     @classmethod
     def of(cls, options: Options) -> Addresses:
-        """The given ones; else the cluster port is one above that of the API, and a server listens on all addresses."""
+        """Read the addresses from the options. By default, the cluster port is the API port plus one, and listeners use all addresses."""
         api = url(options["api_addr"])
         above = endpoint(api)[1] + 1
         cluster = url(options["cluster_addr"], above) if options["cluster_addr"] else url(api, above, keep=False)
@@ -122,7 +121,7 @@ class Addresses(t.NamedTuple):
 
 
 def joins(options: Options, places: InstancePaths) -> list[dict[str, t.Any]]:
-    """The stanzas retry_join as the configuration has them: no empty keys; without a CA of their own they trust that of the listeners."""
+    """Return the retry_join stanzas without empty keys. A stanza that has no CA gets the listener's CA."""
     result = []
     for stanza in options["retry_join"] or []:
         kept = {key: int(value) if key == "auto_join_port" else str(value) for key, value in stanza.items() if value not in (None, "")}
@@ -133,7 +132,10 @@ def joins(options: Options, places: InstancePaths) -> list[dict[str, t.Any]]:
 
 
 def lasting(options: Options, kind: Product = HOLDFAST) -> dict[str, t.Any]:
-    """The options without those that a running node takes up when it is told to reload."""
+    """Return the options without the settings that a running node can reload.
+
+    `seal` and `audit` are removed too, because they are hashed separately as secrets.
+    """
     kept = {
         table: {name: value for name, value in options[table].items() if name not in kind.reloaded}
         for table in ("settings", "listener_settings")
@@ -142,7 +144,7 @@ def lasting(options: Options, kind: Product = HOLDFAST) -> dict[str, t.Any]:
 
 
 def configuration(options: Options, places: InstancePaths, stanzas: t.Sequence[t.Mapping[str, t.Any]]) -> str:
-    """The configuration of one server (HCL), in the order in which people read it."""
+    """Render a server's HCL configuration."""
     addresses = Addresses.of(options)
     head = {
         "api_addr": addresses.api,
@@ -162,7 +164,7 @@ def configuration(options: Options, places: InstancePaths, stanzas: t.Sequence[t
 
 
 def protected(options: Options, kind: Product) -> str:
-    """The end of a configuration, which may hold secrets: what protects the root key, and where the audit log goes."""
+    """Render the seal and audit blocks at the end of the configuration. They may contain secrets."""
     lines = []
     for name, settings in sorted(json.loads(options["seal"] or "{}").items()):
         lines += ["", f"seal {_string(name)} {{", *_keys(settings or {}, "  ", ordered=True), "}"]
@@ -173,7 +175,7 @@ def protected(options: Options, kind: Product) -> str:
 
 
 def hidden(configuration: str) -> str:
-    """A configuration as everybody may see it: without a client's private key, and without the values in the blocks of `protected`."""
+    """Return a configuration that is safe to show, with client keys and all values in seal and audit blocks masked."""
     text = re.sub(r"(leader_client_key = ).*", rf"\1{HIDDEN}", configuration)
     return re.sub(
         r'^(?:seal|audit) "[^{]*\{\n.*?^\}', lambda block: re.sub(r" = .*", f" = {HIDDEN}", block[0]), text, flags=re.DOTALL | re.MULTILINE
@@ -181,7 +183,7 @@ def hidden(configuration: str) -> str:
 
 
 def without_joins(text: str) -> str:
-    """A configuration without what only a server reads that has no data yet."""
+    """Return a configuration without its retry_join settings, which only matter to a server that has no data yet."""
     return re.sub(r"\n\n  retry_join(?:_as_non_voter = true| \{.*?\n  \})", "", text, flags=re.DOTALL)
 
 
@@ -224,7 +226,7 @@ def _description(text: str) -> str:
 
 
 def variables(options: Options) -> dict[str, str]:
-    """The environment of the process: what must not stand in the configuration."""
+    """Return the environment of the server process, which carries the secrets that must not be in the configuration."""
     given = {str(name): str(value) for name, value in json.loads(options["service_environment"] or "{}").items()}
     if options["storage"] == "postgresql" and options["postgresql_url"]:
         given["BAO_PG_CONNECTION_URL"] = options["postgresql_url"]
@@ -232,27 +234,29 @@ def variables(options: Options) -> dict[str, str]:
 
 
 def environment_file(given: t.Mapping[str, str]) -> str:
-    """In the form that systemd's EnvironmentFile and supervise.py read: every value in double quotes."""
+    """Render variables for systemd's EnvironmentFile and for supervise.py, with every value in double quotes."""
     return "".join('{}="{}"\n'.format(name, re.sub(r'(["\\`$])', r"\\\1", given[name])) for name in sorted(given))
 
 
 def environment_digest(given: t.Mapping[str, str], salt: str) -> str:
-    """Tells whether C(given) changed; "" without any. It becomes part of a hash that anybody on the host may read, so it takes long
-    to compute: a short password cannot be found by trying."""
+    """Return a hash that detects changes to the variables `given`, or "" if there are none.
+
+    It becomes part of a hash that every user on the host can read, so scrypt is used to slow down password guessing.
+    """
     if not given:
         return ""
     return hashlib.scrypt(json.dumps(given, sort_keys=True).encode(), salt=salt.encode(), n=2**14, r=8, p=1, dklen=16).hex()
 
 
 def audit_directories(options: Options) -> list[str]:
-    """Where the audit log is written, beside the data directory."""
+    """Return the directories of the audit log files."""
     return sorted({device.directory for device in devices_in(json.loads(options["audit"] or "[]")) if device.directory})
 
 
 def unit(
     options: Options, places: InstancePaths, account: str, home: str, has_environment: bool, extras: t.Sequence[str], digest: str
 ) -> str:
-    """The systemd unit. C(home): the installation that it runs from. C(digest) stands in the process's environment."""
+    """Render the systemd unit. `home` is the installation directory, and `digest` is put into the process's environment."""
     group = options["group"] if options["create_user"] else account
     return UNIT.format(
         managed=MANAGED,
@@ -266,22 +270,22 @@ def unit(
         writable=" ".join([places.data, *audit_directories(options)]),
         what=places.kind.name,
         swap="" if places.kind == HOLDFAST else "MemorySwapMax=0\n",  # Only holdfast locks its keys in memory.
-        netlink=" AF_NETLINK" if "mdns" in extras or places.kind != HOLDFAST else "",  # they list the interfaces
+        netlink=" AF_NETLINK" if "mdns" in extras or places.kind != HOLDFAST else "",  # needed to list interfaces
     )
 
 
 def command(places: InstancePaths, home: str) -> list[str]:
-    """What runs the node."""
+    """Return the command that runs the node."""
     return [f"{home}/bin/{places.kind.program}", "server", f"-config={places.configuration}"]
 
 
 def check(places: InstancePaths, home: str) -> list[str]:
-    """What judges the configuration before a switch; nothing where the server cannot."""
+    """Return the command that validates the configuration, or [] if the product has none."""
     return [f"{home}/bin/{places.kind.program}", *places.kind.check, f"-config={places.configuration}"] if places.kind.check else []
 
 
 def certificate_digest(pem: str) -> str:
-    """Of the base64 text of the first certificate, without white space; "" when there is none."""
+    """Return the hash of the first certificate's base64 text without whitespace, or "" if there is no certificate."""
     found = re.search(r"-----BEGIN CERTIFICATE-----([^-]+)-----END", pem)
     return hashlib.sha256(re.sub(r"\s", "", found.group(1)).encode()).hexdigest() if found else ""
 

@@ -2,7 +2,7 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""What others have on a host, where a node would be: its ports, the name of its unit, its directories. Private to holdfast.raft."""
+"""Detection of other software that uses a node's ports, unit name or directories."""
 
 from __future__ import annotations
 
@@ -21,14 +21,14 @@ from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import h
 from ansible_collections.holdfast.raft.plugins.module_utils._host.ownership import setting
 from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST
 
-LISTENS = "0A"  # the state of a socket, as the kernel prints it
-# Data of OpenBao and Vault (Raft, files), and of PostgreSQL.
+LISTENS = "0A"  # the LISTEN state in /proc/net/tcp
+# Files that identify the data of OpenBao and Vault (Raft or file storage) and of PostgreSQL.
 DATA = ("vault.db", "raft/raft.db", "core/_keyring", "PG_VERSION")
 SERVERS = ("bao", "openbao", "vault")
 
 
 class Listener(t.NamedTuple):
-    """A socket that waits for connections, and the account that made it."""
+    """A listening socket and the UID that created it."""
 
     place: Endpoint
     inode: str
@@ -36,14 +36,16 @@ class Listener(t.NamedTuple):
 
 
 def in_the_way(options: t.Mapping[str, t.Any], places: InstancePaths, pid: int, unit: str) -> str:
-    """Why the node cannot be on this host; "" when it can. C(pid): its own process, 0 when it does not run. C(unit): the file of the
-    systemd unit that has its name now."""
+    """Return a message about the first conflict that keeps the node from running on this host, or "" if there is none.
+
+    `pid` is the node's own process, or 0 if it is not running. `unit` is the file of the existing systemd unit with its name.
+    """
     found = others(places, unit)
     if found:
         theirs = "" if places.kind == HOLDFAST else "to work with that server as it is, set holdfast_service to its unit; for a new one "
         return f"{found}: {theirs}give the node another holdfast_node_instance, or directories of its own"
     addresses, configuration = Addresses.of(options), text_of(places.configuration)
-    # An earlier try may have left a unit that systemd starts again and again.
+    # An earlier attempt may have left a unit that systemd keeps restarting.
     idle = unit and not pid and not has_state(places.data)
     own = f". So that its unit, which is there already, does not take the port later: systemctl disable --now {places.unit}" if idle else ""
     for purpose, listen, name in (("API", addresses.listen, "api_addr"), ("cluster", addresses.cluster_listen, "cluster_addr")):
@@ -58,17 +60,17 @@ def in_the_way(options: t.Mapping[str, t.Any], places: InstancePaths, pid: int, 
 
 
 def others(places: InstancePaths, unit: str) -> str:
-    """What has the name or a directory of the node, and is not the node's; "" when nothing has."""
+    """Return a message if the node's unit name or one of its directories belongs to something else, or ""."""
     return _other_unit(text_of(unit), places) or _other_directory(places)
 
 
 def is_ours(unit: str) -> bool:
-    """Whether holdfast_node has written the text of a unit; one that runs holdfast may be changed a lot."""
+    """Return whether holdfast_node wrote this unit. A unit that runs holdfast counts even if it was heavily edited."""
     return "/bin/holdfast server" in unit or "HOLDFAST_CONFIG_HASH=" in unit
 
 
 def _other_unit(text: str, places: InstancePaths) -> str:
-    """Whose the unit C(text) is, when it is not that of this node."""
+    """Return a message if the unit `text` belongs to another program or another node, or ""."""
     if text and not is_ours(text):
         return f"there is a systemd unit {places.unit} of another program"
     found = re.search(r"-config=(\S+)", text)
@@ -79,7 +81,7 @@ def _other_unit(text: str, places: InstancePaths) -> str:
 
 
 def _other_directory(places: InstancePaths) -> str:
-    """Which directory of the node is in use by another product. Where a new node would be, those above count, too."""
+    """Return a message if another product uses one of the node's directories, or "". For a new node, their parents count too."""
     above = not os.path.exists(places.configuration)
     for directory in (places.data, os.path.dirname(places.data))[: 1 + above]:
         for name in DATA if above or places.kind == HOLDFAST else ():
@@ -94,7 +96,10 @@ def _other_directory(places: InstancePaths) -> str:
 
 
 def holder_of(listen: str, pid: int, configuration: str) -> str:
-    """Who holds what a node needs to listen at C(listen), if it is not its own process C(pid) with its C(configuration)."""
+    """Describe the process that blocks the listen address `listen`, or return "" if there is none.
+
+    The node's own process, identified by `pid` and `configuration`, does not count.
+    """
     wanted, found = resolved(listen), []
     for listener in listeners():
         if any(overlap(listener.place, place) for place in wanted):
@@ -103,12 +108,15 @@ def holder_of(listen: str, pid: int, configuration: str) -> str:
             if not own:
                 found.append(_described(holder, listener.uid))
             elif listener.place in wanted:
-                return ""  # it listens there already, whoever is beside it
+                return ""  # the node already listens there, so other listeners do not matter
     return found[0] if found else ""
 
 
 def _would_be(listener: Listener, pid: int, configuration: str) -> bool:
-    """Whether a socket whose process may not be seen is that of the node: it hides from all but root what it has open."""
+    """Return whether a socket with no visible process is the node's, judging by its UID and address.
+
+    Only root can see the node's open files.
+    """
     owner = re.search(r"^Uid:\s+(\d+)", text_of(f"/proc/{pid}/status"), re.MULTILINE)
     own = [place for name in ("address", "cluster_address") for place in resolved(setting(configuration, name))]
     return bool(pid and owner) and listener.uid == int(owner.group(1) if owner else -1) and listener.place in own
@@ -125,7 +133,7 @@ def _described(pid: int, uid: int) -> str:
 
 
 def process_of(inode: str, first: int) -> int:
-    """The process that has a socket open, C(first) before others; 0 when it may not be seen."""
+    """Return the PID that has the socket open, checking `first` before the others, or 0 if it is not visible."""
     for pid in (str(first), *(path.split("/")[2] for path in glob.glob("/proc/[0-9]*/fd"))):
         for path in glob.glob(f"/proc/{pid}/fd/*"):
             try:
@@ -137,7 +145,7 @@ def process_of(inode: str, first: int) -> int:
 
 
 def listeners() -> list[Listener]:
-    """All of TCP, of the network that this process is in."""
+    """Return all listening TCP sockets in this process's network namespace."""
     found = []
     for path in ("/proc/net/tcp", "/proc/net/tcp6"):
         for words in map(str.split, text_of(path).splitlines()[1:]):
@@ -148,14 +156,14 @@ def listeners() -> list[Listener]:
 
 
 def _address(text: str) -> str:
-    """Of what the kernel prints: words of 32 bits, each as this machine has numbers."""
+    """Decode an address from /proc/net/tcp, which prints 32-bit words in the machine's byte order."""
     words = [int(text[start : start + 8], 16) for start in range(0, len(text), 8)]
     address = ipaddress.ip_address(struct.pack(f"={len(words)}I", *words))
     return str(getattr(address, "ipv4_mapped", None) or address)
 
 
 def resolved(address: str) -> list[Endpoint]:
-    """Where C(HOST:PORT) is, with the host's addresses for its name; nothing when it has none, which the node itself refuses."""
+    """Resolve `HOST:PORT` to endpoints. Return [] if the host does not resolve, which the server itself reports later."""
     host, port = endpoint(address)
     if not host:
         return [(host, port)]

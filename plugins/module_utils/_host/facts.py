@@ -2,7 +2,7 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""What there is on a host, seen without a change. Private to holdfast.raft."""
+"""Read-only inspection of a host."""
 
 from __future__ import annotations
 
@@ -20,12 +20,12 @@ import ssl
 from ansible_collections.holdfast.raft.plugins.module_utils._address import endpoint
 from ansible_collections.holdfast.raft.plugins.module_utils._host import config
 
-LOST = "lost+found"  # in the root of many file systems, and nobody's data
+LOST = "lost+found"  # exists at the root of many file systems, and is not node data
 
 
 @dataclasses.dataclass(frozen=True)
 class Installed:
-    """What is installed below a prefix: complete environments, and the one that C(current) points to ("" without one)."""
+    """The complete installations under a prefix, and the one that the link `current` points to ("" if there is no link)."""
 
     complete: tuple[str, ...]
     current: str
@@ -39,7 +39,7 @@ class Installed:
 
 
 def in_use(place: str) -> bool:
-    """Whether a process or a unit runs from below C(place)."""
+    """Return whether a process or a systemd unit runs a program under the directory `place`."""
     for path in (*glob.glob("/proc/[0-9]*/cmdline"), *glob.glob(f"{config.SYSTEMD}/*.service")):
         text = text_of(path)
         if text.startswith(f"{place}/") or f"={place}/" in text:
@@ -48,9 +48,11 @@ def in_use(place: str) -> bool:
 
 
 def has_state(data: str) -> bool:
-    """Whether a data directory belongs to a cluster: it holds a Raft journal or the identity that belongs to one. OpenBao and Vault make
-    an empty journal at their first start."""
-    journal = os.path.join(data, "raft", "raft.db")  # of OpenBao or Vault
+    """Return whether a data directory belongs to a cluster, that is, holds a Raft log or a cluster identity.
+
+    The empty log that OpenBao and Vault create at their first start does not count.
+    """
+    journal = os.path.join(data, "raft", "raft.db")  # OpenBao and Vault
     if os.path.exists(journal):
         with open(journal, "rb") as stream:
             return os.path.getsize(journal) > 0 and mmap.mmap(stream.fileno(), 0, access=mmap.ACCESS_READ).find(b"CurrentTerm") >= 0
@@ -59,13 +61,13 @@ def has_state(data: str) -> bool:
 
 
 def storage(configuration: str) -> str:
-    """Where a configuration has its data: C(raft), or the kind and the table of a database; "" when there is none."""
+    """Return the storage that a configuration uses: `raft`, a database type followed by its table, or "" if there is none."""
     found = re.search(r'^storage "(\w+)" \{(?:\s*table\s*=\s*("(?:[^"\\]|\\.)*"))?', configuration, re.MULTILINE)
     return "" if not found else found.group(1) if not found.group(2) else f"{found.group(1)} {json.loads(found.group(2))}"
 
 
 def text_of(path: str) -> str:
-    """The content of a file, with its line ends as they are; "" when it is not there."""
+    """Return a file's content with its line endings unchanged, or "" if it cannot be read."""
     try:
         with open(path, encoding="utf-8", errors="replace", newline="") as stream:
             return stream.read()
@@ -74,13 +76,15 @@ def text_of(path: str) -> str:
 
 
 def certificates(path: str) -> str:
-    """The certificates of a PEM file, and nothing else that stands in it."""
+    """Return only the certificates in a PEM file, without keys or other content."""
     return "\n".join(re.findall(r"-----BEGIN CERTIFICATE-----.+?-----END CERTIFICATE-----", text_of(path), re.DOTALL))
 
 
 def hash_of_process(pid: int) -> str | None:
-    """The configuration's hash that a process was started with; None when it has ended. Raises PermissionError: only root may read it,
-    and in many containers not even root."""
+    """Return the configuration hash that a process was started with, or None if the process has exited.
+
+    Raises PermissionError if its environment is unreadable. Only root can read it, and in many containers not even root.
+    """
     try:
         with open(f"/proc/{pid}/environ", "rb") as stream:
             pairs = [pair.split(b"=", 1) for pair in stream.read().split(b"\0") if b"=" in pair]
@@ -92,9 +96,10 @@ def hash_of_process(pid: int) -> str | None:
 
 
 def served(listen: str) -> str:
-    """The hash of the certificate that a listener shows, as _node_files.certificate_digest has it. "" when it shows none.
+    """Return the hash of the certificate that a listener presents, in the format of `config.certificate_digest`, or "".
 
-    Nothing is verified and nothing is sent: the question is only whether the process has loaded the file that is there."""
+    The certificate is not verified and no request is sent. This only checks whether the process has loaded the current file.
+    """
     host, port = endpoint(listen)
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     context.check_hostname = False

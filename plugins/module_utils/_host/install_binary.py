@@ -2,7 +2,7 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""OpenBao and Vault on a host: one program, from a file that their makers have published. Private to holdfast.raft."""
+"""Installation of OpenBao and Vault, each a single binary from an official release file."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ MARK = ".complete"
 
 
 class Program:
-    """See installer.Server. The mark of an installation is the digest of its program."""
+    """The `installer.Server` for OpenBao and Vault. An installation's marker file contains the hash of its binary."""
 
     target = ""
     needs: t.Sequence[str] = ()
@@ -66,7 +66,7 @@ class Program:
                         shutil.rmtree(f"{self._prefix}/{name}")
 
     def _fill(self, archive: str, home: str) -> None:
-        shutil.rmtree(home, ignore_errors=True)  # what an interrupted run left
+        shutil.rmtree(home, ignore_errors=True)  # left over from an interrupted run
         for directory in ("bin", "libexec"):
             os.makedirs(f"{home}/{directory}")
         program = f"{home}/bin/{self._kind.program}"
@@ -83,7 +83,7 @@ class Program:
 
 
 def _point(link: str, name: str) -> None:
-    """At any moment it leads to the old place or the new one."""
+    """Point the symbolic link `link` to `name` atomically."""
     partial = f"{link}.new"
     if os.path.lexists(partial):
         os.unlink(partial)

@@ -2,7 +2,7 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""holdfast on a host: an environment of Python, made by the installer that comes with the archive. Private to holdfast.raft."""
+"""Installation of holdfast into a Python environment, using the installer in its archive."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftE
 
 LEAST = (3, 11)
 
-# Asked of the interpreter that is to run the node, which need not be the one that runs this.
+# This script runs on the node's interpreter, which may differ from the one that runs this module.
 ABOUT = """
 import json, platform, sys, sysconfig
 name, version = platform.libc_ver()
@@ -35,8 +35,12 @@ print(json.dumps({"version": sys.version_info[:3], "soabi": soabi, "target": tar
 
 @dataclasses.dataclass(frozen=True)
 class Python:
-    """An interpreter: what environments made with it are called, which wheels (C(cp311-x86_64-glibc2.36)) it can use, and where is what
-    they need of it."""
+    """A Python interpreter on the host.
+
+    - `soabi`: its ABI tag, which is part of the names of its environments.
+    - `target`: the wheels that it can use, such as `cp311-x86_64-glibc2.36`.
+    - `places`: the paths that its environments depend on.
+    """
 
     path: str
     soabi: str
@@ -45,7 +49,7 @@ class Python:
 
     @classmethod
     def of(cls, module: AnsibleModule, name: str) -> Python:
-        """Raises RaftError when it is not there, or too old."""
+        """Inspect the interpreter `name`. Raises RaftError if it is missing, broken or too old."""
         path = shutil.which(os.path.expanduser(name))
         if path is None:
             raise RaftError(f"there is no Python interpreter {name} on this host; name one with holdfast_node_python. Nothing was changed")
@@ -66,7 +70,7 @@ class Python:
 
 
 class Holdfast:
-    """See installer.Server."""
+    """The `installer.Server` for holdfast."""
 
     def __init__(self, module: AnsibleModule) -> None:
         self._module, self._version = module, module.params["_given"]["version"]
@@ -88,14 +92,14 @@ class Holdfast:
         return self._python.places
 
     def works(self, home: str) -> bool:
-        """Its interpreter may have gone, or be another version since the system was upgraded."""
+        """Return whether the installation can import holdfast. A system upgrade may have removed or replaced its interpreter."""
         try:
             return bool(self._module.run_command([f"{home}/bin/python", "-I", "-c", "import holdfast"], handle_exceptions=False)[0] == 0)
         except OSError:
             return False
 
     def install(self, archive: str, home: str) -> None:
-        """The installer runs on the interpreter that the node will have."""
+        """Run the archive's installer with the interpreter that the node will use."""
         prefix = os.path.dirname(home)
         with tempfile.TemporaryDirectory(dir=prefix, prefix=".installer-") as place:
             with tarfile.open(archive) as tar:

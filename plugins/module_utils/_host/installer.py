@@ -2,7 +2,7 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""What holdfast_node needs of a server that it installs. Private to holdfast.raft."""
+"""The interface through which holdfast_node installs a product."""
 
 from __future__ import annotations
 
@@ -10,22 +10,22 @@ import typing as t
 
 
 class Server(t.Protocol):
-    """The version that the options ask for, on this host. Methods raise RaftError with what this host lacks, or what went wrong."""
+    """The requested version of a product on this host. Methods raise RaftError for a missing prerequisite or a failed step."""
 
     @property
     def name(self) -> str:
-        """Of its directory below the prefix, where earlier versions stay beside it."""
+        """Return the name of this version's directory under the prefix. Earlier versions stay next to it."""
 
     @property
     def target(self) -> str:
-        """What its archive has to be made for; "" where every archive will do."""
+        """Return the platform that the archive must be built for, or "" if any archive works."""
 
     @property
     def needs(self) -> t.Sequence[str]:
-        """What it has to reach on the host beside its own directory."""
+        """Return the paths outside its own directory that the server must be able to read."""
 
     def works(self, home: str) -> bool:
-        """Whether the installation C(home) can run."""
+        """Return whether the installation in `home` can run."""
 
     def install(self, archive: str, home: str) -> None:
-        """Makes C(home), with its mark C(.complete) last, and has C(current) point to it."""
+        """Install into `home`, write the marker file `.complete` last, and point the link `current` to it."""

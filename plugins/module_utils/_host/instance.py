@@ -2,10 +2,10 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""One node on one host: looked at, brought to what it should be, switched and removed. Private to holdfast.raft.
+"""Inspection, installation, restart and removal of one node on one host.
 
-A process runs with the files that it was started with. One that is out of date keeps them, and its version, until it is switched:
-it would take up new ones after a crash, too. A switch that does not work is undone.
+The files on disk match the running process. An outdated node keeps its old files and version until it is deliberately restarted, because
+a crash would otherwise activate the new ones. A failed restart is rolled back.
 """
 
 from __future__ import annotations
@@ -37,13 +37,13 @@ from ansible_collections.holdfast.raft.plugins.module_utils._products import HOL
 from ansible_collections.holdfast.raft.plugins.module_utils._seal import blocks
 
 Result = t.Dict[str, t.Any]
-COMMANDS = "/usr/local/bin"  # where sudo finds them too
+COMMANDS = "/usr/local/bin"  # also on sudo's PATH
 LISTED = 5
 NOT_SWITCHED = "it could not be switched to its new configuration or version"
 
 
 class ArchiveNeeded(Exception):
-    """The version is not installed here, and its archive is not on this host yet. C(target) is what it must hold wheels for."""
+    """A signal that the version is not installed and its archive is not on this host yet. `target` is the platform to build it for."""
 
     def __init__(self, target: str) -> None:
         super().__init__(target)
@@ -51,7 +51,7 @@ class ArchiveNeeded(Exception):
 
 
 class Node:
-    """One instance. C(dry): nothing is changed, only predicted."""
+    """One server instance on a host. With `dry`, changes are only predicted."""
 
     def __init__(self, module: AnsibleModule, dry: bool) -> None:
         given = module.params["_given"]
@@ -70,7 +70,10 @@ class Node:
         self._account = self.options["user"] if self.options["create_user"] else pwd.getpwuid(os.getuid()).pw_name
 
     def look(self) -> Result:
-        """What is there. C(running), C(has_data) (Raft state), C(storage) (see _node_sight.storage), C(ca) and C(certificate) as PEM."""
+        """Return the node's current state for the module's result.
+
+        `has_data` means that it has Raft state, `storage` is from `facts.storage`, and `ca` and `certificate` are PEM.
+        """
         return {
             "server": " ".join(self._release[:2]) or self.kind.name,
             "configuration": self.places.configuration,
@@ -83,9 +86,11 @@ class Node:
         }
 
     def present(self, switch: bool, always: bool = False) -> Result:
-        """Installs, configures and starts it. C(switch): one that is out of date is restarted; C(always): any one that runs is.
+        """Install, configure and start the node.
 
-        Raises ArchiveNeeded, with nothing done yet, and RaftError.
+        With `switch`, an outdated node is restarted. With `always`, any running node is restarted.
+
+        Raises ArchiveNeeded before anything is installed, and RaftError.
         """
         found = self.look()
         self._refuse(found)
@@ -94,14 +99,14 @@ class Node:
         fault = self._out_of_reach(start.home, self._server.needs)
         if fault:
             raise Refused(f"{fault}. Nothing was changed")
-        owed = found["running"] and os.path.exists(self.places.owed)  # a run was cut off before the process had read its files again
+        owed = found["running"] and os.path.exists(self.places.owed)  # an earlier run was interrupted before the reload
         if owed and not self.changes.dry:
             bring_back(self.places.kept)
             os.unlink(self.places.owed)
         self._install(start)
         self._surround()
         hashes = (self._service.running() or "").split("-"), start.digest.split("-")
-        # A server that holds data has no use for retry_join: other stanzas wait for its next start.
+        # A server that has data ignores retry_join, so changed stanzas can wait for its next start.
         outdated = found["running"] and (hashes[0][0] != hashes[1][0] or (not found["has_data"] and hashes[0] != hashes[1]))
         restarted = found["running"] and (always or (outdated and switch))
         if restarted:
@@ -120,7 +125,7 @@ class Node:
         return {**found, "restart": bool(outdated and not restarted), "version": os.path.basename(start.home)}
 
     def _seal(self, configuration: str) -> blocks.HostSeal:
-        """Describe the seal that the host has, and the one of the new configuration."""
+        """Describe the host's current seal and the seal in the new configuration."""
         variables = config.variables(self.options)
         elsewhere = blocks.is_set_elsewhere(self.options["settings"], variables)
         missing = blocks.missing_settings(json.loads(self.options["seal"] or "{}"), variables, self.kind == HOLDFAST)
@@ -131,7 +136,7 @@ class Node:
         )
 
     def previous(self) -> Result:
-        """Has a switched node run as before; one that was not switched, or has no way back, stays as it is."""
+        """Roll back to the previous configuration and version. Do nothing if there are none, or if rollback is disabled."""
         if os.path.exists(self.places.kept) and self.options["way_back"]:
             self.changes.do("back", self._back)
         return self.look()
@@ -141,11 +146,14 @@ class Node:
             self._service.again()
 
     def absent(self) -> Result:
-        """Stops it and removes what is its own; with the last instance of the host also the installed versions, empty directories and the
-        account. Nothing that others have put there is touched. C(kept) says why a server stays that O(remove_only) protects."""
+        """Stop the node and remove its files, leaving other software untouched.
+
+        With the host's last instance, also remove the installed versions, empty directories and the account. If the server is not
+        removed, for example because of `remove_only`, `kept` in the result gives the reason.
+        """
         found = self.look()
         only = self.options["remove_only"]
-        if self.changes.dry and only == LEFT:  # where nothing is changed, it has not left yet
+        if self.changes.dry and only == LEFT:  # in a dry run, the server has not left its cluster yet
             only = CLUSTER
         kept = conflicts.others(self.places, self._service.unit) or why_it_stays(
             facts.text_of(self.places.configuration), only, self.options["cluster_name"], found["running"]
@@ -162,7 +170,7 @@ class Node:
                 f"the node still runs (PID {left[0]}), and not under {'systemd' if self._systemd else 'the supervisor'}; its data were not "
                 "removed. Name what runs it with holdfast_node_service_manager, or stop it"
             )
-        # The configuration last: it tells the next run whose server this was, when something could not be removed.
+        # Remove the configuration last. If a removal fails, the next run needs it to identify the server.
         faults: list[str] = []
         for directories in ((places.data, places.run, places.log), (places.config,)):
             for directory in filter(removable, directories):
@@ -170,12 +178,12 @@ class Node:
             _complain(faults)
         if os.path.isdir(self.prefix) and not self.changes.dry:
             with open(os.path.join(self.prefix, ".lock"), "w", encoding="utf-8") as lock:
-                fcntl.flock(lock, fcntl.LOCK_EX)  # instances of one host may leave at the same time
+                fcntl.flock(lock, fcntl.LOCK_EX)  # instances on one host may be removed at the same time
                 self._leave()
         return {**found, "running": False, "has_data": False, "kept": ""}
 
     def _refuse(self, found: Result) -> None:
-        """What could never work, or would harm others, before anything changes."""
+        """Raise Refused, before any change, if the request cannot work or would harm other software."""
         options, there = self.options, found["storage"] if found["has_data"] else ""
         if not options["_given"].get("looks"):
             check_kind(self._module.params, self.kind)
@@ -191,13 +199,16 @@ class Node:
             raise Refused(f"{other}. Nothing was changed")
 
     def _out_of_reach(self, home: str, interpreter: t.Sequence[str]) -> str:
-        """What the server would not find. A host that is only rebooted has it, and a changed unit may show it."""
+        """Return the reason why the server could not access a path that it needs, or "".
+
+        The check is skipped if the run only inspects the host, or if a drop-in may have changed what the unit can see.
+        """
         if self.options["_given"].get("looks") or self._service.altered:
             return ""
         return out_of_reach(self.options, self.places, home, interpreter, self._systemd)
 
     def _wanted(self) -> tuple[Start, dict[str, str]]:
-        """What the process is to run with, and the files for it."""
+        """Return the desired start parameters, and the content of each file by path."""
         options, places = self.options, self.places
         package = options["_given"]
         self._server: Server = Holdfast(self._module) if self.kind == HOLDFAST else Program(self._module, self.prefix)
@@ -232,11 +243,11 @@ class Node:
         self.changes.do(f"version {name}", lambda: self._run_installer(archive, start.home))
 
     def _works(self, home: str) -> bool:
-        """Whether the server can run from an installation, whose Python may have gone, or be one that it cannot reach."""
+        """Return whether the server can run from `home`. Its Python interpreter may be gone, or inaccessible to the server."""
         return self._server.works(home) and not self._out_of_reach(home, [f"{home}/bin/python"])
 
     def _run_installer(self, archive: str, home: str) -> None:
-        """It makes anew what has no mark."""
+        """Run the installer. A broken installation loses its marker file first, so that it is rebuilt."""
         mark = f"{home}/.complete"
         if os.path.exists(mark) and not self._works(home):
             with contextlib.suppress(FileNotFoundError):  # another instance of this host was faster
@@ -245,28 +256,28 @@ class Node:
         self._server.install(archive, home)
 
     def _owner(self, mode: int) -> Owner:
-        """Of what the process reads: with an account of its own it cannot change that."""
+        """Return the ownership for a file that the server reads. A server with its own account cannot modify it."""
         if not self.options["create_user"]:
             return Owner(None, None, mode & 0o700)
         return Owner("root", self._group(), mode)
 
     def _its_own(self, mode: int) -> Owner:
-        """Of what only the account of the process has a right to."""
+        """Return the ownership for a file that belongs to the server's account."""
         options = self.options
         return Owner(options["user"], options["group"] or options["user"], mode) if options["create_user"] else Owner(None, None, mode)
 
     def _group(self) -> str:
-        """The group that the process has. The supervisor gives it that of its account, whatever the option says."""
+        """Return the group that the process runs with. Under the supervisor, it is always the account's primary group."""
         wanted = str(self.options["group"] or self.options["user"])
         if self._systemd:
             return wanted
         try:
             return grp.getgrgid(pwd.getpwnam(self.options["user"]).pw_gid).gr_name
-        except KeyError:  # a prediction: there is no account yet
+        except KeyError:  # in a dry run, the account may not exist yet
             return wanted
 
     def _surround(self) -> None:
-        """Account, directories, certificates, and what keeps others from restarting the node."""
+        """Create the account, directories, certificates, the needrestart exclusion and the link to the CLI."""
         options, places, changes = self.options, self.places, self.changes
         if options["create_user"]:
             changes.account(options["user"], options["group"] or options["user"], options["data_dir"])
@@ -274,12 +285,13 @@ class Node:
         wanted = {options["config_dir"]: self._owner(0o750), options["data_dir"]: own}
         instance = {places.config: self._owner(0o750), places.data: own}
         if not self._systemd:
-            # The supervisor's own: as root it believes what is in them, so they are nothing that a server could change.
+            # The supervisor runs as root and trusts the content of these directories, so the server must not be able to write there.
             its = Owner("root", "root", 0o700) if options["create_user"] else Owner(None, None, 0o700)
             wanted.update({options["run_dir"]: its, options["log_dir"]: its})
             instance.update({places.run: its, places.log: its})
         for directory, owner in wanted.items():
-            # One that is there may be everybody's, such as /var/log. Those of the supervisor were the account's in an earlier version.
+            # Leave existing directories alone, because they may be shared, like /var/log. An exception is a supervisor directory that an
+            # earlier version gave to the server's account.
             supervised = not self._systemd and directory in (options["run_dir"], options["log_dir"])
             if not os.path.isdir(directory) or (supervised and self._has_account(directory)) or left_over(directory, owner.mode):
                 changes.directory(directory, owner)
@@ -301,7 +313,7 @@ class Node:
 
     @property
     def _program(self) -> str:
-        """The command line, of whichever version is current."""
+        """Return the path of the current version's executable."""
         return f"{self.prefix}/current/bin/{self.kind.program}"
 
     @property
@@ -313,7 +325,7 @@ class Node:
         return f"{config.NEEDRESTART[-1]}/{self.kind.word}.conf"
 
     def _has_account(self, directory: str) -> bool:
-        """Whether C(directory) belongs to the account of the node, and that has fewer rights than root."""
+        """Return whether `directory` is owned by the node's account and that account is not root."""
         try:
             account = pwd.getpwnam(self.options["user"]).pw_uid if self.options["create_user"] else 0
         except KeyError:
@@ -321,11 +333,11 @@ class Node:
         return account != 0 and os.stat(directory).st_uid == account
 
     def _differs(self, configuration: str) -> bool:
-        """Whether there is something in it for a process that runs."""
+        """Return whether `configuration` differs from the file on disk in a way that affects a running server."""
         return config.without_joins(facts.text_of(self.places.configuration)) != config.without_joins(configuration)
 
     def _reload(self, start: Start, texts: t.Mapping[str, str]) -> None:
-        """Has the process read new files, which it can start with, too."""
+        """Write and validate the new files, then reload the server. The old files are restored if validation fails."""
         places = self.places
         keep(places.kept, [places.configuration, places.environment, *self._service.files])
         with open(places.owed, "w", encoding="utf-8"):
@@ -339,10 +351,10 @@ class Node:
             raise RaftError(f"{NOT_SWITCHED}, and runs with the old ones. The reason: {exc}") from exc
         self._service.reload()
         os.unlink(places.owed)
-        shutil.rmtree(places.kept)  # it was not switched, so there is no way back
+        shutil.rmtree(places.kept)  # there was no restart, so there is nothing to roll back
 
     def _stale(self) -> bool:
-        """Whether the listener shows another certificate than the file: a run may have been cut off before the reload."""
+        """Return whether the listener presents a different certificate from the desired one, as after an interrupted run."""
         wanted = config.certificate_digest(self.options["tls_cert_content"] or "")
         return bool(wanted) and facts.served(config.Addresses.of(self.options).listen) not in ("", wanted)
 
@@ -383,7 +395,7 @@ class Node:
             raise RaftError(f"{NOT_SWITCHED}, and {now}. The reason: {exc}") from exc
 
     def _leave(self) -> None:
-        """What the instances of a host share, after the last of them. Another one keeps a directory here, or runs from here."""
+        """Remove what the host's instances share, unless another instance still has a directory here or runs from the prefix."""
         options = self.options
         units = filter(conflicts.is_ours, map(facts.text_of, glob.glob(f"{config.SYSTEMD}/{self.kind.word}*.service")))
         spared = config.NEEDRESTART if self._systemd and not any(units) else ()
@@ -409,7 +421,7 @@ class Node:
 
 
 def _complain(faults: list[str]) -> None:
-    """Raises RaftError for what could not be removed."""
+    """Raise RaftError if any paths could not be removed."""
     if faults:
         more = f" and {len(faults) - LISTED} more" if len(faults) > LISTED else ""
         raise RaftError(
@@ -418,7 +430,7 @@ def _complain(faults: list[str]) -> None:
 
 
 def _processes(word: str) -> list[int]:
-    """Those that were started with C(word) as an argument."""
+    """Return the PIDs of the processes that have `word` as an argument."""
     found = ((path.split("/")[2], facts.text_of(path).split("\0")) for path in glob.glob("/proc/[0-9]*/cmdline"))
     return [int(pid) for pid, words in found if word in words]
 

@@ -2,7 +2,7 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""Whose server is on a host, before it is removed with its data. Private to holdfast.raft."""
+"""Checks of which product and cluster a host's server belongs to, before it is replaced or removed with its data."""
 
 from __future__ import annotations
 
@@ -20,17 +20,17 @@ from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import t
 from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST, KINDS, Product
 
 ANY, CLUSTER, LEFT = "any", "cluster", "left"
-PATIENCE = 20.0  # seconds: a server learns of its removal from the others
+PATIENCE = 20.0  # seconds for a server to learn that it was removed from its cluster
 HERE = {"0.0.0.0": "127.0.0.1", "::": "::1", "": "127.0.0.1"}
 
 
 def kind_here(options: Options) -> Product:
-    """Which server of the cluster is on this host, by its configuration: the inventory may not say it any more."""
+    """Return the product of this cluster's server on the host, from its configuration. The inventory may no longer specify it."""
     return next((kind for kind, cluster, _places in _ours(options) if cluster == options["cluster_name"]), HOLDFAST)
 
 
 def check_kind(options: Options, wanted: Product) -> None:
-    """Raises Refused where a server of another kind has the name or the place of the one that is wanted: none can read another's data."""
+    """Raise Refused if a different product has the same cluster name or configuration directory. Products cannot share data."""
     own = InstancePaths.of(named(options, wanted), wanted)
     for kind, cluster, places in _ours(options):
         if kind != wanted and (cluster == options["cluster_name"] or places.config == own.config):
@@ -42,7 +42,7 @@ def check_kind(options: Options, wanted: Product) -> None:
 
 
 def _ours(options: Options) -> t.Iterator[tuple[Product, str, InstancePaths]]:
-    """Servers that holdfast_node has made as this instance of the host, and the names of their clusters."""
+    """Yield the product, cluster name and paths of each server that holdfast_node installed under this instance name."""
     for kind in KINDS.values():
         places = InstancePaths.of(named(options, kind), kind)
         text = text_of(places.configuration)
@@ -51,8 +51,12 @@ def _ours(options: Options) -> t.Iterator[tuple[Product, str, InstancePaths]]:
 
 
 def why_it_stays(configuration: str, only: str, cluster: str, running: bool) -> str:
-    """Why the server of this host is not to be removed; "" when it may be. C(configuration) is the text that it was started with, C(only)
-    one of the words above, C(cluster) the name of the cluster whose server may go."""
+    """Return the reason why this host's server must not be removed, or "" if it may be.
+
+    - `configuration`: the text of the server's configuration.
+    - `only`: ANY, CLUSTER or LEFT, from the option `remove_only`.
+    - `cluster`: the name of the cluster whose server may be removed.
+    """
     if only == ANY or not configuration:
         return ""
     found = setting(configuration, "cluster_name")
@@ -67,15 +71,16 @@ def why_it_stays(configuration: str, only: str, cluster: str, running: bool) -> 
 
 
 def setting(configuration: str, name: str) -> str:
-    """A text in a configuration that holdfast_node has written; "" when it is not there."""
+    """Return a string setting from a configuration that holdfast_node wrote, or "" if it is missing."""
     found = re.search(rf'^\s*{name} = ("(?:[^"\\]|\\.)*")', configuration, re.MULTILINE)
     return t.cast(str, json.loads(found.group(1))) if found else ""
 
 
 def is_member(configuration: str) -> bool:
-    """Whether the server says that it has a cluster's data and was not removed. One that does not answer has nothing to say.
+    """Return whether the local server reports that it is initialised and was not removed. Return False if it does not respond.
 
-    Its certificate is not verified, for nothing is sent that would be secret."""
+    Its certificate is not verified, because the request contains no secret.
+    """
     host, port = endpoint(setting(configuration, "address"))
     host = HERE.get(host, host)
     if setting(configuration, "tls_cert_file"):

@@ -2,8 +2,7 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""Release files of OpenBao and Vault, as their makers publish them: what is in one, read without running anything of it.
-Private to holdfast.raft."""
+"""Inspection of official OpenBao and Vault release files, without executing anything in them."""
 
 from __future__ import annotations
 
@@ -22,10 +21,10 @@ from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftE
 from ansible_collections.holdfast.raft.plugins.module_utils._products import OPENBAO, VAULT, Product
 
 EXAMPLE = "openbao_2.6.2_linux_amd64.tar.gz"
-# Of an ELF header, as the kernel calls them.
+# ELF machine numbers, and the kernel's names for them.
 PROCESSORS = {3: "i686", 21: "ppc64le", 22: "s390x", 40: "armv7l", 62: "x86_64", 183: "aarch64", 243: "riscv64"}
 LINUX = (0, 3)
-# Where the sources of a program are, which a program in Go says.
+# The Go module path that is embedded in each product's binary.
 SOURCES = {OPENBAO: b"github.com/openbao/openbao", VAULT: b"github.com/hashicorp/vault"}
 PACKED: dict[bytes, t.Callable[[t.Any], t.Any]] = {b"\x1f\x8b": gzip.open, b"\xfd7": lzma.open, b"BZ": bz2.open}
 RPM = b"\xed\xab\xee\xdb"
@@ -35,7 +34,7 @@ PIECE = 1 << 20
 
 
 class Release(t.NamedTuple):
-    """C(digest): the SHA-256 of the program, whatever it was packed in."""
+    """The contents of a release file. `digest` is the SHA-256 of the binary, regardless of its packaging."""
 
     server: str
     version: str
@@ -44,7 +43,10 @@ class Release(t.NamedTuple):
 
 
 def is_release(path: str) -> bool:
-    """Whether C(path) is to be read here: the archive of holdfast is a tar that begins with its installer."""
+    """Return whether to treat `path` as a release file, that is, whether it is not a holdfast archive.
+
+    A holdfast archive is a tar file whose first member is its installer.
+    """
     try:
         with tarfile.open(path) as tar:
             return getattr(tar.next(), "name", "") != "install.py"
@@ -53,7 +55,7 @@ def is_release(path: str) -> bool:
 
 
 def read(path: str, target: str = "") -> Release:
-    """What a release file holds; its program is written to C(target). Raises RaftError with what is wrong with the file."""
+    """Identify a release file, and extract its binary to `target` if that is given. Raises RaftError for an unusable file."""
     found = None
     try:
         with open(path, "rb") as stream, open(target or os.devnull, "wb") as copy:
@@ -72,7 +74,7 @@ def read(path: str, target: str = "") -> Release:
 
 
 def _read(path: str, kind: Product, head: bytes, content: t.IO[bytes], copy: t.IO[bytes]) -> Release:
-    """Of the program that begins with C(head)."""
+    """Hash, copy and identify the binary whose first bytes are `head` and whose remainder is in `content`."""
     named = re.search(r"_v?(\d+\.\d+\.\d+)([0-9A-Za-z.+~-]*)_", os.path.basename(path))
     if named is None:
         raise RaftError(f"the name of {path} does not say the version: give it the one under which it was published, such as {EXAMPLE}")
@@ -92,7 +94,7 @@ def _read(path: str, kind: Product, head: bytes, content: t.IO[bytes], copy: t.I
 
 
 class _Part:
-    """The next C(size) bytes of a file."""
+    """A reader for the next `size` bytes of a file."""
 
     def __init__(self, stream: t.IO[bytes], size: int) -> None:
         self._stream, self._left = stream, size
@@ -104,7 +106,7 @@ class _Part:
 
 
 def _contents(stream: t.IO[bytes]) -> t.Iterator[tuple[str, t.IO[bytes]]]:
-    """Name and content of each file in a .tar.gz, .zip or .deb, to be read in this order."""
+    """Yield the name and content of each file in a .tar.gz, .zip or .deb. The contents must be read in order."""
     if stream.read(len(RPM)) == RPM:
         raise RaftError(f"{stream.name} is an rpm package, which cannot be unpacked here: fetch the .tar.gz or .zip of the same release")
     if zipfile.is_zipfile(stream):
@@ -119,7 +121,7 @@ def _contents(stream: t.IO[bytes]) -> t.Iterator[tuple[str, t.IO[bytes]]]:
         stream.seek(0)
         yield from _unpacked(stream, size)
         return
-    while header := stream.read(60):  # of a .deb: its files are in data.tar
+    while header := stream.read(60):  # a .deb, whose files are in data.tar
         size = int(header[48:58])
         if header.startswith(b"data.tar"):
             yield from _unpacked(stream, size)
@@ -128,7 +130,7 @@ def _contents(stream: t.IO[bytes]) -> t.Iterator[tuple[str, t.IO[bytes]]]:
 
 
 def _unpacked(stream: t.IO[bytes], size: int) -> t.Iterator[tuple[str, t.IO[bytes]]]:
-    """The files of a tar, which is read to its very end: there is the sum that says whether it is whole."""
+    """Yield the files of a tar archive, then read it to the end so that its checksum is verified."""
     start = stream.read(2)
     stream.seek(-len(start), os.SEEK_CUR)
     if start == ZSTD:

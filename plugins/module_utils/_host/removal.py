@@ -2,8 +2,10 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""Directories of a node, removed without what the administrator made: mount points, a link in the place of a directory, and
-C(lost+found). Private to holdfast.raft."""
+"""Removal of a node's directories.
+
+Whatever the administrator set up is preserved: mount points, a symbolic link in place of a directory, and `lost+found`.
+"""
 
 from __future__ import annotations
 
@@ -18,14 +20,14 @@ from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import L
 
 
 def removable(directory: str) -> bool:
-    """Whether C(remove) would take something away there."""
+    """Return whether `remove` would delete anything in `directory`."""
     if os.path.islink(directory):
         return os.path.isdir(directory) and any(_goes(f"{directory}/{name}") for name in os.listdir(directory))
     return os.path.isdir(directory) and _goes(directory)
 
 
 def remove(directory: str) -> list[str]:
-    """Returns what could not be removed, with the reason; all else is gone."""
+    """Remove as much of `directory` as possible, and return the paths that remain, each with the reason."""
     faults: list[str] = []
     try:
         place = os.open(directory, os.O_RDONLY | os.O_DIRECTORY | (0 if _trusted(directory) else os.O_NOFOLLOW))
@@ -40,7 +42,7 @@ def remove(directory: str) -> list[str]:
 
 
 def drop(directory: str) -> bool:
-    """Removes a directory if it is empty, and neither a mount point nor a link; whether it did."""
+    """Remove a directory if it is empty and is neither a mount point nor a link. Return whether it was removed."""
     try:
         os.rmdir(directory)
     except OSError:
@@ -49,7 +51,10 @@ def drop(directory: str) -> bool:
 
 
 def left_over(directory: str, mode: int) -> bool:
-    """Whether it stayed after its account was removed: the next one may have another number, and could not enter it."""
+    """Return whether a directory with this `mode` belongs to a deleted user or group.
+
+    A recreated account may get a different ID, and could then not enter the directory.
+    """
     status = os.stat(directory)
     try:
         pwd.getpwuid(status.st_uid)
@@ -60,7 +65,10 @@ def left_over(directory: str, mode: int) -> bool:
 
 
 def _empty(place: int, path: str, faults: list[str]) -> None:
-    """Goes by descriptors: the node's account, which other instances have too, cannot put a link in the way."""
+    """Delete the contents of the open directory `place`, adding failures to `faults`.
+
+    It uses file descriptors, so that the node's account, which other instances share, cannot redirect it with a symbolic link.
+    """
     for name in os.listdir(place):
         if name == LOST:
             continue
@@ -77,13 +85,13 @@ def _empty(place: int, path: str, faults: list[str]) -> None:
             else:
                 os.unlink(name, dir_fd=place)
         except OSError as exc:
-            # A mount point is busy, and what has one in it is not empty.
+            # A mount point gives EBUSY, and its parent gives ENOTEMPTY.
             if exc.errno not in (errno.ENOENT, errno.ENOTEMPTY) and not (inner and exc.errno == errno.EBUSY):
                 faults.append(f"{path}/{name} ({exc.strerror})")
 
 
 def _trusted(directory: str) -> bool:
-    """Whether only the administrator can have made a link there."""
+    """Return whether a symbolic link at `directory` can only have been created by the administrator."""
     return any(os.lstat(path).st_uid in (0, os.getuid()) for path in (directory, os.path.dirname(directory)))
 
 
@@ -97,6 +105,6 @@ def _goes(path: str) -> bool:
 
 
 def _mounts() -> set[str]:
-    """Where something is mounted; also what is of the same file system, which os.path.ismount does not see."""
+    """Return all mount points, including bind mounts within one file system, which os.path.ismount misses."""
     places = (line.split()[4] for line in text_of("/proc/self/mountinfo").splitlines())
     return {re.sub(r"\\(\d{3})", lambda found: chr(int(found.group(1), 8)), place) for place in places}

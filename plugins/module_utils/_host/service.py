@@ -2,7 +2,7 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""What keeps a node running: systemd, or supervise.py where there is none. Private to holdfast.raft."""
+"""The service managers that run a node: systemd, or supervise.py on hosts without it."""
 
 from __future__ import annotations
 
@@ -21,75 +21,75 @@ from ansible_collections.holdfast.raft.plugins.module_utils._host.config import 
 from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import hash_of_process, text_of
 
 LINES = 5
-QUIET = tuple(f'{{"@level":"{level}"' for level in ("trace", "debug", "info"))  # lines of a log that say nothing of a failure
+QUIET = tuple(f'{{"@level":"{level}"' for level in ("trace", "debug", "info"))  # log lines that cannot explain a failure
 
 
 def telling(log: str) -> str:
-    """The last lines that may say why a server has ended, in one."""
+    """Return the last log lines that may explain why a server exited, joined into one line."""
     lines = log.strip().splitlines()
     return " | ".join(([line for line in lines if not line.startswith(QUIET)] or lines)[-LINES:])
 
 
 class Start(t.NamedTuple):
-    """What a process is started with."""
+    """The parameters for starting a server process."""
 
-    home: str  # the installation
-    account: str  # "" for that of this module
+    home: str  # the installation directory
+    account: str  # "" for the user that runs this module
     has_environment: bool
     digest: str
     listen: str
 
 
 class Service(t.Protocol):
-    """One instance. Every method that changes something raises RaftError with what went wrong."""
+    """The service of one instance. Methods that change something raise RaftError on failure."""
 
     @property
     def files(self) -> tuple[str, ...]:
-        """What it reads at a start, beside configuration and environment."""
+        """Return the files that the service reads at startup, apart from the configuration and the environment file."""
 
     @property
     def log_command(self) -> str:
-        """What shows its log, on the host."""
+        """Return the command that shows the log on the host."""
 
     @property
     def pid(self) -> int:
-        """Of the node itself; 0 when it does not run."""
+        """Return the PID of the server process, or 0 if it is not running."""
 
     @property
     def unit(self) -> str:
-        """The file of the systemd unit that has its name, whoever wrote it; "" without one."""
+        """Return the file of the systemd unit with this service's name, whoever wrote it, or "" if there is none."""
 
     @property
     def altered(self) -> bool:
-        """Whether the administrator has changed what it runs with, so that nobody can tell what it reaches."""
+        """Return whether the administrator has customised the service, so that its access to files cannot be predicted."""
 
     def running(self) -> str | None:
-        """The hash of the configuration that it was started with; None when it does not run."""
+        """Return the configuration hash that the server was started with, or None if it is not running."""
 
     def settled(self) -> bool:
-        """Whether it is as a start would leave it: enabled, and known as it is written."""
+        """Return whether the service is enabled and the service manager has loaded its current definition."""
 
     def start(self, start: Start) -> None:
-        """Returns when the node says that it is ready."""
+        """Start the server and wait until it reports that it is ready."""
 
     def restart(self, start: Start) -> None:
-        """The same, of one that runs."""
+        """Restart a running server and wait until it reports that it is ready."""
 
     def again(self) -> None:
-        """Restarts it with the files that are there now, which it has run with before."""
+        """Restart the server after its previous files have been restored."""
 
     def reload(self) -> None:
-        """Has it read its certificates again, and of its configuration what needs no restart."""
+        """Make the server reload its certificates and the settings that need no restart."""
 
     def stop(self) -> None:
-        """Ends it, and forgets it."""
+        """Stop the server and remove its service."""
 
     def last_lines(self) -> str:
-        """The end of its log, in one line."""
+        """Return the end of the log as one line."""
 
 
 class Systemd:
-    """A unit."""
+    """A service that runs as a systemd unit."""
 
     def __init__(self, module: AnsibleModule, places: InstancePaths) -> None:
         self._module = module
@@ -123,18 +123,18 @@ class Systemd:
 
     @property
     def altered(self) -> bool:
-        """Also by files for a unit that is not there yet, which systemd does not tell."""
+        """Return whether the unit has drop-ins. The directory is checked too, because systemd lists none for a missing unit."""
         own = f"/{self._places.kind.word}"
         return own in self._show().get("DropInPaths", own) or bool(glob.glob(f"{self._places.unit_file}.d/*.conf"))
 
     def running(self) -> str | None:
-        """One that systemd tries to start again and again does not run, also in the moments in which it has a process."""
+        """Return the running configuration's hash, or None. A unit in a restart loop is not running, even while it has a process."""
         state = self._show()
         if not self.pid or (state.get("ActiveState") == "activating" and state.get("NRestarts", "0") != "0"):
             return None
         try:
             return hash_of_process(self.pid)
-        except PermissionError:  # root in a container: systemd knows what it has started the process with
+        except PermissionError:  # even root may be denied in a container, so ask systemd
             found = re.search(r"\bHOLDFAST_CONFIG_HASH=([\w-]+)", state.get("Environment", ""))
             return found.group(1) if found else ""
 
@@ -142,9 +142,12 @@ class Systemd:
         return self._show().get("UnitFileState") == "enabled" and self._show().get("NeedDaemonReload") == "no"
 
     def start(self, start: Start) -> None:
-        """One that never worked is not tried again by systemd, now or after a reboot: it could take what others need."""
+        """Start and enable the unit.
+
+        A new unit that fails is stopped and not enabled. Otherwise systemd would retry it, and it could take another program's port.
+        """
         known = self._show().get("UnitFileState") == "enabled"
-        trying = self.pid and self.running() is None  # with the old files; one that runs is not to be restarted
+        trying = self.pid and self.running() is None  # in a restart loop with the old files; a healthy server must not be restarted
         self._call("daemon-reload")
         try:
             self._call("restart" if trying else "start", self._places.unit)
@@ -181,7 +184,7 @@ class Systemd:
 
 
 class Process:
-    """A process under supervise.py, which every installation brings."""
+    """A service that runs under supervise.py, which is part of every installation."""
 
     def __init__(self, module: AnsibleModule, places: InstancePaths, prefix: str) -> None:
         self._module = module
@@ -194,7 +197,7 @@ class Process:
 
     def _call(self, home: str, *arguments: str) -> dict[str, t.Any]:
         python = f"{home}/bin/python"
-        if not os.path.exists(python):  # its interpreter has gone; what stops a node runs on any
+        if not os.path.exists(python):  # the installation has no interpreter, and the supervisor runs on any
             python = sys.executable
         status, output, error = self._module.run_command([python, "-I", f"{home}/libexec/supervise.py", *arguments])
         if status:
@@ -206,14 +209,14 @@ class Process:
         return ["--run", self._places.run, *environment, *(["--user", start.account] if start.account else [])]
 
     def check(self, start: Start) -> None:
-        """Has the version that will run check the configuration, under the account of the node. Raises RaftError with what it says."""
+        """Validate the configuration with the version that will run, under the node's account. Raises RaftError with its output."""
         words = check(self._places, start.home)
         if words:
             self._call(start.home, "check", *self._surroundings(start), "--", *words)
 
     @property
     def pid(self) -> int:
-        """Also of one that ends, after its supervisor did."""
+        """Return the server's PID, or 0. This includes a server that is still exiting after its supervisor has gone."""
         found = re.search(r'"pid": (\d+)', text_of(f"{self._places.run}/state.json"))
         words = text_of(f"/proc/{found.group(1)}/cmdline").split("\0") if found else []
         return int(found.group(1)) if found and f"-config={self._places.configuration}" in words else 0

@@ -2,9 +2,9 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""Whether the controller's CA is the one that a cluster has already, and its certificates the newest. Private to holdfast.raft.
+"""Checks that the controller has the cluster's existing CA and its newest certificates.
 
-A CA is known by its key: one that was renewed with its key is the same CA. Bundles of several CAs match when they share one.
+A CA is identified by its key, so a CA that was renewed with the same key is the same CA. Two bundles match if they share a CA.
 """
 
 from __future__ import annotations
@@ -29,11 +29,11 @@ try:
     from cryptography import x509
     from cryptography.hazmat.primitives import serialization
 except ImportError:
-    pass  # _x509.require_library tells
+    pass  # reported by x509.require_library
 
 PATIENCE = 5.0
 NONE, OWN, FOREIGN = "none", "own", "foreign"
-# OpenSSL's verdicts on the issuer: an expired certificate, say, may well be this CA's.
+# OpenSSL's verification codes that concern the issuer. With other errors, such as expiry, the certificate may be from this CA.
 OF_THE_ISSUER = (2, 7, 18, 19, 20, 21)
 ADVICE = (
     "nothing was changed. Ask the administrator who built the cluster for its PKI directory, and put it there (or name its place with "
@@ -43,7 +43,7 @@ ADVICE = (
 
 @dataclasses.dataclass(frozen=True)
 class ControllerCa:
-    """The controller's CA. C(key) is set where the run would make and renew it itself."""
+    """The controller's CA. `key` is set if the run itself would create and renew it."""
 
     cert: str
     key: str = ""
@@ -52,8 +52,12 @@ class ControllerCa:
 
 @dataclasses.dataclass(frozen=True)
 class HostCertificates:
-    """What one host has: the PEM of its CA and of its certificate, and whether it holds data of a cluster. C(own), C(key): the
-    files of the certificate that this controller would give it, and of its key."""
+    """The certificates of one host.
+
+    - `ca`, `certificate`: the PEM that is on the host.
+    - `state`: whether the host has a cluster's data.
+    - `own`, `key`: the certificate file and key file that this controller would install.
+    """
 
     host: str
     url: str
@@ -65,9 +69,9 @@ class HostCertificates:
 
 
 def check(own: ControllerCa, hosts: t.Sequence[HostCertificates]) -> None:
-    """Raises Refused when the run would replace the CA that a cluster has.
+    """Raise Refused if the run would replace a cluster's existing CA.
 
-    Hosts that show no file (those outside of the run, say) are judged by what listens at their address.
+    If a host's files are unknown, for example because it is outside the run, the certificate at its API address is used.
     """
     pki_x509.require_library()
     asked = [evidence.url for evidence in hosts if not evidence.ca and not evidence.certificate]
@@ -92,18 +96,20 @@ def check(own: ControllerCa, hosts: t.Sequence[HostCertificates]) -> None:
 
 
 def check_newest(ca_cert: str, hosts: t.Sequence[HostCertificates], remade: t.Collection[str], new_keys: bool) -> None:
-    """Raises Refused when the run would put an older certificate in the place of a host's: its key may have been replaced after a leak.
+    """Raise Refused if the run would replace a host's certificate with an older one, whose key may have leaked.
 
-    C(remade): the hosts whose certificate the run makes anew first, with C(new_keys) or with the key that this controller has."""
+    `remade` lists the hosts whose certificates the run reissues first. They get new keys if `new_keys` is set, and otherwise keep the
+    keys that this controller has.
+    """
     pki_x509.require_library()
     trusted, older = _authorities(_read(ca_cert)), []
     for evidence in hosts:
         theirs, own = _authorities(evidence.certificate), _authorities(_read(evidence.own) if evidence.own else "")
-        # Without the certificate, one would be made with the key that is here.
+        # A missing certificate would be issued for the key on this controller.
         mine = own[0] if own else pki_certificate.load_key(evidence.key) if evidence.key else None
         if not theirs or mine is None or (own and pki_x509.not_before(theirs[0]) <= pki_x509.not_before(own[0])):
             continue
-        # After a change of the CA that this controller has not seen, it would sign with the one before.
+        # If this controller missed a CA rotation, it would sign with the old CA.
         known = not trusted or any(issued_by(one, authority) for one in theirs for authority in trusted)
         same_key = _fingerprint(theirs[0]) == _fingerprint(mine)
         if not (evidence.host in remade and known and (new_keys or same_key)):
@@ -118,7 +124,7 @@ def check_newest(ca_cert: str, hosts: t.Sequence[HostCertificates], remade: t.Co
 
 
 def check_there(hosts: t.Sequence[HostCertificates]) -> None:
-    """Raises Refused when a certificate that the run only copies, or its key, is not on this controller."""
+    """Raise Refused if this controller lacks a certificate or key that the run has to copy to a host."""
     missing = [path for evidence in hosts if evidence.own for path in (evidence.own, evidence.key) if path and not os.path.isfile(path)]
     if missing:
         raise Refused(
@@ -129,8 +135,10 @@ def check_there(hosts: t.Sequence[HostCertificates]) -> None:
 
 
 def check_switched(ca_cert: str, servers: t.Sequence[t.Mapping[str, t.Any]]) -> None:
-    """Raises Refused when one of C(servers) (C(host), C(url)) does not show a certificate of the first CA in C(ca_cert) while others are
-    trusted too: it is the one that is left when a rotation ends, and nobody could reach that server any more."""
+    """Raise Refused unless every server presents a certificate from the first CA in `ca_cert`, if that file has several CAs.
+
+    Only the first CA remains after a rotation, so any other server would become unreachable. Each of `servers` has `host` and `url`.
+    """
     trusted = pki_certificate.certificates_in(_read(ca_cert).encode())
     if len(trusted) < 2:
         return
@@ -153,17 +161,17 @@ def check_switched(ca_cert: str, servers: t.Sequence[t.Mapping[str, t.Any]]) -> 
 
 
 def _missing(own: ControllerCa) -> str:
-    """What the controller lacks of its CA; empty when all is there."""
+    """Return a message if the controller lacks its CA's key or certificate, or ""."""
     if own.key and pki_certificate.load_key(own.key) is None:
         return f"there is no {own.key}"
     return "" if _authorities(_read(own.cert)) else f"there is no certificate in {own.cert}"
 
 
 def _difference(own: ControllerCa, evidence: HostCertificates) -> str:
-    """What the host's files have of another CA; empty when nothing."""
+    """Return a message if the host's files come from a different CA than the controller's, or ""."""
     authorities = _authorities(_read(own.cert))
     trusted = {_fingerprint(authority): authority for authority in authorities}
-    if own.key:  # what the run would sign with is the key, whatever stands in the certificate
+    if own.key:  # the run signs with the key, whatever the certificate file says
         key = pki_certificate.load_key(own.key)
         signer = _fingerprint(key) if key else ""
         trusted = {found: authority for found, authority in trusted.items() if found == signer}
@@ -184,7 +192,7 @@ def _difference(own: ControllerCa, evidence: HostCertificates) -> str:
 
 
 def _shown(url: str, trusted: str) -> str:
-    """C(NONE) when no TLS listener answers, C(FOREIGN) when its certificate is not of a CA in C(trusted) (PEM), else C(OWN)."""
+    """Classify the certificate at `url`: NONE without a TLS listener, FOREIGN if no CA in `trusted` (PEM) issued it, or else OWN."""
     parts = urlsplit(url)
     if parts.scheme != "https" or not parts.hostname:
         return NONE
@@ -193,7 +201,7 @@ def _shown(url: str, trusted: str) -> str:
     context.verify_flags |= PARTIAL_CHAIN
     try:
         context.load_verify_locations(cadata=trusted)
-    except (ValueError, ssl.SSLError):  # there is none
+    except (ValueError, ssl.SSLError):  # `trusted` has no certificates
         context.verify_mode = ssl.CERT_NONE
     try:
         with socket.create_connection((parts.hostname, parts.port or 443), timeout=PATIENCE) as plain, context.wrap_socket(plain):
@@ -205,7 +213,7 @@ def _shown(url: str, trusted: str) -> str:
 
 
 def _authorities(pem: str) -> list[x509.Certificate]:
-    """Every certificate of a PEM text that can be read."""
+    """Return every readable certificate in a PEM string."""
     found = []
     for block in re.findall(r"-----BEGIN CERTIFICATE-----.+?-----END CERTIFICATE-----", pem, re.DOTALL):
         try:
@@ -216,7 +224,7 @@ def _authorities(pem: str) -> list[x509.Certificate]:
 
 
 def _fingerprint(holder: t.Any) -> str:
-    """Of the public key of a certificate or of a private key."""
+    """Return the SHA-256 fingerprint of the public key of a certificate or private key."""
     encoding, form = serialization.Encoding.DER, serialization.PublicFormat.SubjectPublicKeyInfo
     return hashlib.sha256(holder.public_key().public_bytes(encoding, form)).hexdigest()
 

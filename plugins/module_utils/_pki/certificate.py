@@ -2,9 +2,9 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""A small CA for the API listeners, on the cryptography library. Private to holdfast.raft.
+"""A small CA for the API listeners, built on the cryptography library.
 
-Keys are EC P-256. A renewal keeps the key, so a renewed CA goes on vouching for what it signed.
+Keys are EC P-256. A renewal keeps the key, so certificates stay valid when their CA is renewed.
 """
 
 from __future__ import annotations
@@ -30,19 +30,22 @@ try:
     from cryptography.hazmat.primitives.asymmetric import ec
     from cryptography.x509.oid import ExtendedKeyUsageOID, NameOID
 except ImportError:
-    pass  # _x509.require_library tells
+    pass  # reported by x509.require_library
 
 LONGEST_NAME = 64  # characters (RFC 5280, ub-common-name)
 MOST_DAYS = 36500
 CLOCK_SKEW = datetime.timedelta(minutes=5)
-EXPOSED = 0o026  # rights at a key that endanger it; a service may read it through its group
+EXPOSED = 0o026  # mode bits that make a key unsafe; group read access is allowed for services
 KEY_MODE = "mode of the key"
 
 
 @dataclasses.dataclass(frozen=True)
 class CertificateSpec:
-    """A certificate as it should be. C(usage) is C(ca), C(server) or C(client); C(names) are C(DNS:...) and C(IP:...). What it is for
-    stands in these; of a longer C(common_name) the beginning is taken. Raises RaftError for what no certificate can say."""
+    """The desired properties of a certificate. Raises RaftError for invalid values.
+
+    `usage` is `ca`, `server` or `client`. `names` are `DNS:...` and `IP:...` entries. They identify the subject, so a long `common_name`
+    is simply truncated.
+    """
 
     usage: str
     common_name: str
@@ -60,7 +63,7 @@ class CertificateSpec:
 
 @dataclasses.dataclass(frozen=True)
 class CertificatePaths:
-    """The files of one certificate and of the CA that signs it (its own, for a CA)."""
+    """The files of a certificate and of the CA that signs it. A CA signs itself."""
 
     cert: str
     key: str
@@ -70,14 +73,14 @@ class CertificatePaths:
 
 @dataclasses.dataclass(frozen=True)
 class Finding:
-    """What is there (C(shown), for a diff), and what is wrong with it. A new one must be issued for all C(reasons) but C(KEY_MODE)."""
+    """The state of an existing certificate (`shown`, for a diff) and its problems. All `reasons` but KEY_MODE need a new certificate."""
 
     shown: dict[str, t.Any]
     reasons: tuple[str, ...]
 
 
 def normal_names(names: t.Sequence[str]) -> tuple[str, ...]:
-    """The names in one spelling and order. Raises RaftError for one that is neither C(DNS:) nor C(IP:)."""
+    """Return the names normalised and sorted. Raises RaftError for a name that is not a valid `DNS:` or `IP:` entry."""
     result = set()
     for name in names:
         kind, _colon, value = name.partition(":")
@@ -97,7 +100,7 @@ def normal_names(names: t.Sequence[str]) -> tuple[str, ...]:
 
 
 def inspect(place: CertificatePaths, wanted: CertificateSpec, now: datetime.datetime) -> Finding:
-    """Compares what is there with C(wanted)."""
+    """Compare the existing certificate and key with `wanted`."""
     key, certificate = load_key(place.key), load_certificate(place.cert)
     reasons = []
     if key is None:
@@ -123,7 +126,7 @@ def inspect(place: CertificatePaths, wanted: CertificateSpec, now: datetime.date
 
 
 def require_usable_ca(place: CertificatePaths, wanted: CertificateSpec, now: datetime.datetime) -> None:
-    """Raises RaftError for a CA that is there and cannot sign now. It is never replaced automatically, since clients trust it."""
+    """Raise RaftError if the CA exists but cannot sign now. It is never replaced automatically, because clients trust it."""
     path, key_path = (place.cert, place.key) if wanted.usage == "ca" else (place.ca_cert, place.ca_key)
     ca = load_certificate(path)
     if ca is None:
@@ -140,7 +143,7 @@ def require_usable_ca(place: CertificatePaths, wanted: CertificateSpec, now: dat
 
 
 def outside(certificate: x509.Certificate, now: datetime.datetime) -> str:
-    """Why a certificate is not valid at C(now), after its name in a sentence; empty when it is."""
+    """Return a phrase such as "expired at ..." if the certificate is not valid at `now`, or "" if it is."""
     if not_before(certificate) > now:
         return f"is not valid before {_text(not_before(certificate))}, and the controller's clock says {_text(now)}"
     if not_after(certificate) <= now:
@@ -149,9 +152,10 @@ def outside(certificate: x509.Certificate, now: datetime.datetime) -> str:
 
 
 def faults(certificate: bytes, key: bytes, ca: bytes, now: datetime.datetime) -> list[str]:
-    """What is wrong with a server's certificate (its chain may follow it), its key, and the CA that clients check it with, all PEM.
+    """Return the problems with a server's certificate (optionally followed by its chain), its key and its CA, all in PEM.
 
-    Any certificate of C(ca) is an anchor, as for Go's clients; an empty C(ca) is not looked at."""
+    As in Go clients, every certificate in `ca` is a trust anchor. An empty `ca` is not checked.
+    """
     chain, anchors = certificates_in(certificate), certificates_in(ca)
     if not chain and certificates_in(key):
         return ["the file of the certificate has none, but that of the key: they are swapped"]
@@ -160,7 +164,7 @@ def faults(certificate: bytes, key: bytes, ca: bytes, now: datetime.datetime) ->
     found = [f"the certificate {outside(chain[0], now)}"] if outside(chain[0], now) else []
     try:
         if form(key) in (SHIFTED, OPENSSH):
-            raise ValueError  # cryptography reads it, and a server does not
+            raise ValueError  # cryptography accepts this format, but the servers do not
         public = _public(serialization.load_pem_private_key(key, password=None).public_key())
         if public != _public(chain[0].public_key()):
             if any(public == _public(other.public_key()) for other in chain):
@@ -177,7 +181,7 @@ def faults(certificate: bytes, key: bytes, ca: bytes, now: datetime.datetime) ->
 
 SHIFTED = "is indented or quoted, and each line of PEM must begin at the left"
 OPENSSH = "has the form of OpenSSH, which no server reads: openssl genpkey makes a new one for another certificate"
-# What begins or is within a file that is not what it should be. FILE stands for its name.
+# Patterns that recognise a file in the wrong format, each with its message. FILE stands for the file's name.
 FORMS = (
     (r"\A\s*\Z", "is missing"),
     (r"\A\x30.{1,5}\x02\x01\x03", "is PKCS#12: openssl pkcs12 -in FILE -nodes -out NEW writes both certificate and key to one file"),
@@ -193,7 +197,7 @@ FORMS = (
 
 
 def form(content: bytes) -> str:
-    """What is wrong with a file that has no certificate or key in PEM that can be read."""
+    """Return a phrase that explains why `content` has no readable PEM certificate or key."""
     found = (text for pattern, text in FORMS if re.search(pattern.encode("latin-1"), content, re.DOTALL | re.MULTILINE))
     return next(found, "is damaged, or something else than PEM")
 
@@ -203,7 +207,7 @@ def _called(name: x509.Name) -> str:
 
 
 def _untrusted(chain: list[x509.Certificate], anchors: list[x509.Certificate], now: datetime.datetime) -> list[str]:
-    """Why no way leads from the first of C(chain) to an anchor, over certificates that are valid now."""
+    """Return the reason why `chain` does not lead to a trust anchor through currently valid certificates, or [] if it does."""
     current = chain[0]
     for _step in chain:
         if current in anchors:
@@ -228,7 +232,7 @@ def _untrusted(chain: list[x509.Certificate], anchors: list[x509.Certificate], n
 
 
 def certificates_in(pem: bytes) -> list[x509.Certificate]:
-    """All certificates of a PEM text, [] when it has none that can be read."""
+    """Return all certificates in PEM data, or [] if it cannot be parsed."""
     try:
         return pki_x509.load_all(pem)
     except ValueError:
@@ -244,7 +248,10 @@ def _text(moment: datetime.datetime) -> str:
 
 
 def issue(place: CertificatePaths, wanted: CertificateSpec, now: datetime.datetime, new_key: bool = False) -> None:
-    """Writes key (kept when there is one, unless C(new_key)) and certificate; each file appears whole or not at all, new keys with 0600."""
+    """Issue a certificate. An existing key is reused unless `new_key` is set.
+
+    Each file is written atomically, and a new key gets mode 0600.
+    """
     key = None if new_key else load_key(place.key)
     if key is None:
         key = ec.generate_private_key(ec.SECP256R1())
@@ -258,7 +265,7 @@ def issue(place: CertificatePaths, wanted: CertificateSpec, now: datetime.dateti
         if signer is None or ca is None:
             raise RaftError(f"no CA in {place.ca_cert} and {place.ca_key}; make it first, with usage=ca")
         ca_key, ca_name = signer, ca.subject
-    # Beside a CA there may be others that are trusted too, while it is replaced.
+    # During a CA rotation, the CA's file also contains the other trusted CA.
     others = certificates_in(_content(place.cert) or b"")[1:] if wanted.usage == "ca" else []
     write(place.cert, pem_of([_certificate(wanted, key, ca_key, ca_name, now), *others]), 0o644)
 
@@ -266,10 +273,11 @@ def issue(place: CertificatePaths, wanted: CertificateSpec, now: datetime.dateti
 def keep(
     place: CertificatePaths, wanted: CertificateSpec, now: datetime.datetime, check_mode: bool, new_key: bool = False
 ) -> tuple[list[str], dict[str, t.Any], dict[str, t.Any]]:
-    """Makes or renews a certificate unless it is as wanted: why, and what a diff shows of it before and after. Raises RaftError.
-    A key that others may read gets another mode, and is no reason for a new certificate.
+    """Create or renew a certificate unless it already matches `wanted`. Raises RaftError.
 
-    C(new_key): a certificate that is made anew gets a new key, too."""
+    Returns the reasons for the change, and the certificate's description before and after it. A key that others can read only has its
+    mode fixed. With `new_key`, a reissued certificate also gets a new key.
+    """
     if wanted.renew_before_days >= wanted.valid_days:
         raise RaftError("renew_before_days must be less than valid_days, or every run would make a new certificate")
     require_usable_ca(place, wanted, now)
@@ -287,7 +295,7 @@ def keep(
 
 
 def describe(certificate: x509.Certificate) -> dict[str, t.Any]:
-    """What a diff shows of a certificate."""
+    """Return the fields of a certificate that a diff shows."""
     names = certificate.subject.get_attributes_for_oid(NameOID.COMMON_NAME)
     return {
         "common_name": names[0].value if names else "",
@@ -298,7 +306,7 @@ def describe(certificate: x509.Certificate) -> dict[str, t.Any]:
 
 
 def load_key(path: str) -> ec.EllipticCurvePrivateKey | None:
-    """The key in a file, or None when there is no file. Raises CustodyError for a file that holds no usable key."""
+    """Load a private key, or return None if the file is missing. Raises KeyStoreError if the file has no usable key."""
     content = _content(path)
     if content is None:
         return None
@@ -317,7 +325,7 @@ def load_key(path: str) -> ec.EllipticCurvePrivateKey | None:
 
 
 def load_certificate(path: str) -> x509.Certificate | None:
-    """The certificate in a file, or None when there is no file or none in it (a certificate can be made again)."""
+    """Load a certificate, or return None if the file is missing or invalid. Unlike a key, a certificate can be reissued."""
     content = _content(path)
     try:
         return x509.load_pem_x509_certificate(content) if content else None
@@ -399,7 +407,7 @@ def _pem_of(key: ec.EllipticCurvePrivateKey) -> bytes:
 
 
 def _exposed(key: str) -> bool:
-    """Whether a key can be read by others than its owner and group, or changed by others than its owner."""
+    """Return whether a key file is readable by other users, or writable by anyone but its owner."""
     return bool(os.stat(key).st_mode & EXPOSED)
 
 
@@ -421,7 +429,7 @@ def _content(path: str) -> bytes | None:
 
 
 def write(path: str, content: bytes, mode: int) -> None:
-    """Whole or not at all. Through a file of mode 0600 in the same directory; its name and final mode come last."""
+    """Write a file atomically, through a temporary file in the same directory that has mode 0600 until it is complete."""
     try:
         fd, partial = tempfile.mkstemp(prefix=".pki-", dir=os.path.dirname(os.path.abspath(path)))
         with os.fdopen(fd, "wb") as stream:

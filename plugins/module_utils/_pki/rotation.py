@@ -2,9 +2,9 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""Replacing a CA while its clients go on: both are trusted from the first stage to the last. Private to holdfast.raft.
+"""CA rotation without interrupting clients. Both CAs are trusted from the first stage until the last.
 
-The first certificate of ca.pem is the CA that signs, with ca.key; all of them are trusted. Each stage can be cut off and run again.
+All certificates in ca.pem are trusted. The first is the signing CA, and ca.key is its key. Each stage can be interrupted and run again.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ BEGIN, SWITCH, FINISH = "begin", "switch", "finish"
 
 
 class Rotation:
-    """The CA in C(directory), and the next one beside it."""
+    """The rotation of the CA in `directory`, where the next CA is also stored."""
 
     def __init__(self, directory: str, wanted: certificate.CertificateSpec, check_mode: bool) -> None:
         self._wanted = wanted
@@ -30,7 +30,7 @@ class Rotation:
         )
 
     def take(self, stage: str, now: datetime.datetime) -> list[str]:
-        """What was changed (would be, in check mode) by C(stage); [] when it was done before. Raises RaftError for one out of turn."""
+        """Run `stage` and return its changes, or [] if it is already done. Raises RaftError if the stage is out of order."""
         trusted = self._trusted()
         if not trusted:
             raise RaftError(f"there is no CA in {self._ca} to replace; build the cluster first")
@@ -49,10 +49,10 @@ class Rotation:
         found = []
         if not os.path.exists(self._next):
             if len(self._trusted()) > 1:
-                return []  # it signs already
+                return []  # the new CA is already signing
             found.append("a next CA")
             place = certificate.CertificatePaths(self._next, self._next_key, "", "")
-            # Without its certificate, a key is what a switch that was cut off has left: that of the CA which signs now.
+            # A key without a certificate is left over from an interrupted switch. It is the current CA's key, so do not reuse it.
             self._do(lambda: certificate.issue(place, self._wanted, now, new_key=True))
             if self._check_mode:
                 return [*found, "the next CA is trusted"]
@@ -74,7 +74,7 @@ class Rotation:
         return ["the next CA signs from now on"]
 
     def _take_over(self, following: t.Any, trusted: list[t.Any]) -> None:
-        """In an order in which the key always is that of the first certificate, or the next CA is still there to go on with."""
+        """Make `following` the signing CA. The next CA's files are deleted last, so that an interrupted switch can be repeated."""
         certificate.write(self._ca, certificate.pem_of([following, *(one for one in trusted if one != following)]), 0o644)
         with open(self._next_key, "rb") as stream:
             certificate.write(self._key, stream.read(), 0o600)

@@ -2,7 +2,7 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""The CA and the certificates of a cluster's API, in one directory of the controller. Private to holdfast.raft."""
+"""The directory on the controller that holds the CA and the certificates of a cluster's API."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._pki import ca_check
 from ansible_collections.holdfast.raft.plugins.module_utils._pki import certificate as pki_certificate
 from ansible_collections.holdfast.raft.plugins.module_utils._pki.rotation import FINISH, Rotation
 
-RESERVED = re.compile(r"ca|ca-next|client-.*|\..*|.*/.*", re.DOTALL)  # beside the names of hosts
+RESERVED = re.compile(r"ca|ca-next|client-.*|\..*|.*/.*", re.DOTALL)  # names that a host cannot have
 SPEC: dict[str, dict[str, t.Any]] = {
     "path": {"type": "path", "required": True},
     "state": {"type": "str", "choices": ["present", "absent"], "default": "present"},
@@ -37,7 +37,7 @@ SPEC: dict[str, dict[str, t.Any]] = {
 
 
 def certificates(params: t.Mapping[str, t.Any]) -> list[tuple[str, pki_certificate.CertificateSpec]]:
-    """Names of the files without their ending, and what they should be: the CA first. Raises RaftError."""
+    """Return the file stem and spec of each desired certificate, starting with the CA. Raises RaftError."""
 
     def wanted(usage: str, common_name: str, names: t.Sequence[str] = ()) -> pki_certificate.CertificateSpec:
         days = params["ca_valid_days" if usage == "ca" else "valid_days"]
@@ -61,8 +61,11 @@ def certificates(params: t.Mapping[str, t.Any]) -> list[tuple[str, pki_certifica
 
 
 def keep(params: t.Mapping[str, t.Any], check_mode: bool) -> dict[str, t.Any]:
-    """Makes and renews what C(params), the options of holdfast_pki, ask for, and returns the module's result. Raises RaftError, also where
-    what is made would be gone with a job's container: the next one could sign nothing without the key of the CA."""
+    """Create and renew the certificates for `params`, the options of holdfast_pki, and return the module's result.
+
+    Raises RaftError on failure, and also if new files would be lost with a job's container. The next job could not sign anything without
+    the CA's key.
+    """
     x509.require_library()
     if not params["allow_ephemeral"] and _ephemeral.fault(params["path"]):
         predicted = _keep(params, check_mode=True)
@@ -112,20 +115,22 @@ def _keep(params: t.Mapping[str, t.Any], check_mode: bool) -> dict[str, t.Any]:
 def _outdated(
     place: pki_certificate.CertificatePaths, wanted: pki_certificate.CertificateSpec, days: int | None, now: datetime.datetime
 ) -> str:
-    """Why a certificate that is as wanted is to be replaced all the same, where those are that were made C(days) ago; else empty."""
+    """Return the reason to reissue a valid certificate, or "": it is at least `days` old, or its lifetime differs from `wanted`."""
     certificate = pki_certificate.load_certificate(place.cert)
     if days is None or certificate is None:
         return ""
     begin, end = x509.not_before(certificate), x509.not_after(certificate)
     if now - begin >= datetime.timedelta(days=days):
         return f"made {(now - begin).days} days ago"
-    # It begins a little before it was made.
+    # Whole days are compared, because a certificate is backdated by a few minutes.
     return f"valid for {(end - begin).days} days" if (end - begin).days != wanted.valid_days else ""
 
 
 def due(options: dict[str, t.Any]) -> dict[str, list[str]]:
-    """What C(keep) would make or renew, and why, by the names of the files, with these options of holdfast_pki as a user gives them. Where
-    only the mode of a key is to be mended, no new certificate is made, and the name is that of the key. Raises RaftError."""
+    """Predict which files `keep` would change for these raw holdfast_pki options, and map each name to the reasons.
+
+    If only a key's mode needs fixing, the key file is listed instead of the certificate. Raises RaftError.
+    """
     checked = ArgumentSpecValidator(SPEC).validate(options)
     if checked.error_messages:
         raise RaftError(f"pki: {'; '.join(checked.error_messages)}")

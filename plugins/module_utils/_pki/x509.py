@@ -2,9 +2,9 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""What the collection reads of certificates, also with the cryptography of Debian 12 (38) or Ubuntu 22.04. Private to holdfast.raft.
+"""Certificate helpers that also work with the old cryptography versions in Debian 12 (38) and Ubuntu 22.04.
 
-These have no way to load several, none to check an issuer, and times without a time zone.
+Those versions cannot load several certificates at once or verify an issuer, and they return times without a time zone.
 """
 
 from __future__ import annotations
@@ -30,7 +30,7 @@ except ImportError:
 
 
 def require_library() -> None:
-    """Raises MissingLibrary when cryptography is not there, RaftError when it is too old. Called before anything is written."""
+    """Raise MissingLibrary if cryptography is missing, or RaftError if it is too old. Call this before writing anything."""
     if IMPORT_ERROR:
         raise MissingLibrary("cryptography", IMPORT_ERROR)
     if _numbers(cryptography.__version__) < _numbers(OLDEST):
@@ -45,7 +45,7 @@ def _numbers(version: str) -> list[int]:
 
 
 def load_all(pem: bytes) -> list[x509.Certificate]:
-    """All certificates of a PEM text. Raises ValueError when one cannot be read, or there is none."""
+    """Return all certificates in PEM data. Raises ValueError if there are none, or if one cannot be parsed."""
     if hasattr(x509, "load_pem_x509_certificates"):
         return x509.load_pem_x509_certificates(pem)
     found = re.findall(rb"-----BEGIN CERTIFICATE-----.+?-----END CERTIFICATE-----", pem, re.DOTALL)
@@ -68,7 +68,7 @@ def _moment(certificate: x509.Certificate, name: str) -> datetime.datetime:
 
 
 def issued_by(certificate: x509.Certificate, issuer: x509.Certificate) -> bool:
-    """Whether C(issuer) has signed C(certificate), by name and signature."""
+    """Return whether `issuer` signed `certificate`, checking both the name and the signature."""
     try:
         if hasattr(certificate, "verify_directly_issued_by"):
             certificate.verify_directly_issued_by(issuer)
@@ -81,7 +81,7 @@ def issued_by(certificate: x509.Certificate, issuer: x509.Certificate) -> bool:
 
 
 def _verified(certificate: x509.Certificate, key: t.Any) -> bool:
-    """Raises InvalidSignature, or UnsupportedAlgorithm for RSA-PSS."""
+    """Verify the certificate's signature with `key`. Raises InvalidSignature, or UnsupportedAlgorithm for RSA-PSS."""
     signed = (certificate.signature, certificate.tbs_certificate_bytes)
     if isinstance(key, rsa.RSAPublicKey):
         key.verify(*signed, padding.PKCS1v15(), t.cast(t.Any, certificate.signature_hash_algorithm))

@@ -2,10 +2,10 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""Discovery expressions (C(provider=aws tag_key=...)), in the syntax of go-discover. Private to holdfast.raft.
+"""Parsing of discovery expressions in go-discover syntax, such as `provider=aws tag_key=...`.
 
-Which keys a provider has is known to the server alone, for anybody may add providers; which of them are secret is told here by their
-names, since a value must be masked before the server is asked.
+Only the server knows a provider's keys, because anyone can add providers. Secret keys are therefore recognised by their names here, since
+their values must be masked before the server is contacted.
 """
 
 from __future__ import annotations
@@ -15,17 +15,17 @@ import typing as t
 
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 
-# A word, an equals sign, and what they may be surrounded by. Only the space separates; quotes count only where a word begins.
+# A token is an equals sign, a quoted string or a bare word. Only spaces separate tokens, and a quote is special only at the start.
 _TOKEN = re.compile(r' *(?:(=)|("(?:[^"\\]|\\.)*")|([^ ="][^ =]*))', re.DOTALL)
 _ESCAPE = re.compile(r"\\(?:x([0-9a-fA-F]{2})|u([0-9a-fA-F]{4})|U([0-9a-fA-F]{8})|([0-7]{3})|(.))", re.DOTALL)
 _LETTERS = {"n": "\n", "t": "\t", "r": "\r", "a": "\a", "b": "\b", "f": "\f", "v": "\v"}
 _SECRET = re.compile(r"secret|token|passw|passphrase|credential|api_?key|access_?key|private_?key", re.IGNORECASE)
 _QUOTES = "a value with a space, an equals sign, a quote or a backslash stands in double quotes, its quotes and backslashes escaped"
-_SHORTEST = 4  # of a malformed expression only longer words are masked: the others are too common
+_SHORTEST = 4  # minimum length of a word to mask in a malformed expression; shorter ones are too common
 
 
 class Setting(t.NamedTuple):
-    """One C(key=value). C(raw) is the value as it is written."""
+    """One `key=value` pair. `raw` is the value as written, with its quotes and escapes."""
 
     key: str
     value: str
@@ -33,12 +33,12 @@ class Setting(t.NamedTuple):
 
 
 def is_secret(key: str) -> bool:
-    """Whether the value of C(key) must not be shown."""
+    """Return whether the value of `key` must be masked."""
     return bool(_SECRET.search(key))
 
 
 def settings_of(text: str) -> dict[str, str]:
-    """The settings of an expression, C(provider) among them. Raises RaftError, which repeats no value."""
+    """Return the settings of an expression, including `provider`. Raises RaftError, whose message never contains a value."""
     found: dict[str, str] = {}
     for setting in _parsed(text):
         if setting.key in found:
@@ -50,7 +50,7 @@ def settings_of(text: str) -> dict[str, str]:
 
 
 def secrets_in(text: t.Any) -> set[str]:
-    """What is to be masked wherever it appears; of an expression that cannot be read, whatever might be a secret."""
+    """Return the strings in an expression that must be masked. For a malformed expression, return everything that might be secret."""
     if not isinstance(text, str):
         return set()
     try:
@@ -63,7 +63,7 @@ def secrets_in(text: t.Any) -> set[str]:
 
 
 def _parsed(text: str) -> list[Setting]:
-    """The settings in order. Raises RaftError."""
+    """Return the settings of an expression in order. Raises RaftError."""
     found: list[Setting] = []
     rest = text.strip()
     while rest:
@@ -81,7 +81,7 @@ def _parsed(text: str) -> list[Setting]:
 
 
 def _word(text: str, problem: str) -> tuple[str, str]:
-    """The first word of C(text) as it is written, and what follows it. Raises RaftError(C(problem))."""
+    """Split `text` into its first word, as written, and the rest. Raises `RaftError(problem)` if it does not start with a word."""
     token = _TOKEN.match(text)
     if token is None or token[1]:
         raise RaftError(problem)
@@ -89,7 +89,7 @@ def _word(text: str, problem: str) -> tuple[str, str]:
 
 
 def _plain(word: str) -> str:
-    """A word without its quotes and escapes."""
+    """Return a word with its quotes removed and its escapes decoded."""
     if not word.startswith('"'):
         return word
 

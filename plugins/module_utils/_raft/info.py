@@ -2,7 +2,7 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""The state of a cluster as the module raft_info returns it. Private to holdfast.raft."""
+"""The cluster report that the module raft_info returns."""
 
 from __future__ import annotations
 
@@ -21,11 +21,11 @@ UNKNOWN = (
     "; this cluster does not know that token: it was revoked, has expired, or is another cluster's. Give another one (token_file; for "
     "playbooks holdfast_token_file or BAO_TOKEN)"
 )
-PATIENCE = 3.0  # seconds for autopilot, which begins anew with each leader; where it is off they are spent in vain
+PATIENCE = 3.0  # seconds to wait for autopilot, which restarts with each leader; wasted if autopilot is off
 
 
 def member_rows(view: ClusterView, nodes: list[Node]) -> list[dict[str, object]]:
-    """Members with the applied index that their own address tells, or the last one that autopilot heard of."""
+    """Return one row per member. The applied index comes from the member itself, or from autopilot if it is unreachable."""
     own = {node.url: node.applied_index for node in nodes if node.reachable}
     rows = []
     for server in view.servers:
@@ -46,19 +46,19 @@ def member_rows(view: ClusterView, nodes: list[Node]) -> list[dict[str, object]]
 
 
 def tolerance_of(view: ClusterView, nodes: list[Node]) -> int:
-    """Autopilot's number, but never so many that no server would be left that can lead: a sealed one votes and cannot."""
+    """Return autopilot's failure tolerance, capped so that a server that can lead remains. A sealed server votes but cannot lead."""
     if view.failure_tolerance is None:
         return -1
     sealed = {node.url for node in nodes if node.reachable and node.sealed}
     able = [server for server in view.voters if server.healthy and server.api_address.rstrip("/") not in sealed]
-    # OpenBao and Vault do not tell the address of a sealed member: any one without an address may be it.
+    # OpenBao and Vault do not report a sealed member's address, so any member without an address may be the sealed one.
     unnamed = len(sealed - {server.api_address.rstrip("/") for server in view.servers})
     able_at_least = len(able) - min(unnamed, sum(1 for server in able if not server.api_address))
     return max(0, min(view.failure_tolerance, able_at_least - 1))
 
 
 def lines(rows: list[dict[str, object]]) -> list[str]:
-    """The members as a table of aligned columns, for a terminal."""
+    """Format the member rows as a table with aligned columns."""
     heading = ["node_id", "address", "state", "voter", "applied_index", "healthy", "api_address"]
     table = [heading, *[[str(row[name]) for name in heading] for row in rows]]
     widths = [max(len(cells[column]) for cells in table) for column in range(len(heading))]
@@ -66,7 +66,7 @@ def lines(rows: list[dict[str, object]]) -> list[str]:
 
 
 def problems_of(nodes: list[Node], view: ClusterView | None, leader: str, membership_error: str) -> list[str]:
-    """What a person who watches the cluster must know, each fault once."""
+    """Return the problems that an operator should know about, without duplicates."""
     found = [node.error for node in nodes if not node.reachable]
     answering = [node for node in nodes if node.reachable]
     found += [f"{node.url} is not initialised" for node in answering if not node.initialized]
@@ -85,8 +85,10 @@ def problems_of(nodes: list[Node], view: ClusterView | None, leader: str, member
 
 
 def serving(cluster: Cluster, nodes: list[Node]) -> tuple[Client, str, str]:
-    """A server that answers for the cluster, and the leader's address: the leader itself, or a standby that knows it and passes
-    requests on; then also why the leader cannot be asked. Raises Unreachable when there is neither."""
+    """Return a client that can serve cluster requests, the leader's address, and the error from contacting the leader, if any.
+
+    The client is for the leader or, failing that, for a standby that forwards to it. Raises Unreachable if there is neither.
+    """
     try:
         leader = cluster.leader()
         return leader, leader.url, ""
@@ -98,7 +100,7 @@ def serving(cluster: Cluster, nodes: list[Node]) -> tuple[Client, str, str]:
 
 
 def read(cluster: Cluster, nodes: list[Node], hint: str = "") -> dict[str, t.Any]:
-    """What C(nodes) show of themselves, and the membership where the token may read it; C(hint) is added to the error where it may not."""
+    """Return the report on `nodes` and, if the token may read it, the membership. Otherwise `hint` is appended to the error."""
     result: dict[str, t.Any] = {
         "nodes": [node.as_dict() for node in nodes],
         "initialized": any(node.initialized for node in nodes),

@@ -2,7 +2,7 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""Letting a server join a cluster. Private to holdfast.raft."""
+"""The steps that join a server to a cluster."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._seal.unseal import 
 MOVE = "stop it, move its data directory away, start it, and run again"
 NO_LEADER = "unable to fetch leadership entry"
 NO_ACTIVE = "active cluster node not found"
-NO_CHALLENGE = "failed to get raft challenge"  # all that OpenBao and Vault say of a leader that they cannot talk to
+NO_CHALLENGE = "failed to get raft challenge"  # OpenBao's and Vault's only error for a leader that they cannot talk to
 ALL_LOST = (
     "Start and unseal the servers that formed the cluster. If the Raft directories of all of them are lost, stop every server, run UPDATE "
     "openbao_kv_store_fence SET cluster_id = '' in the database (with another holdfast_postgresql_table, its name and _fence), and use the "
@@ -36,8 +36,10 @@ FIELDS = ("leader_api_addr", "auto_join", "auto_join_scheme", "auto_join_port", 
 
 
 def request_of(params: t.Mapping[str, t.Any]) -> dict[str, t.Any]:
-    """The body of C(join): the fields that were given, certificates read from their files. Raises RaftError for what no server
-    could use; no value of a secret is repeated."""
+    """Build the body of the join request from the options, reading certificates from their files.
+
+    Raises RaftError for invalid options. Its message never contains a secret.
+    """
     body = {name: params[name] for name in (*FIELDS, *PEM) if params[name]}
     for name in PEM:
         if params[f"{name}_file"]:
@@ -64,7 +66,7 @@ def request_of(params: t.Mapping[str, t.Any]) -> dict[str, t.Any]:
 
 
 def taken(node_id: str, url: str) -> str:
-    """What is said of an empty server with the identity of a voter."""
+    """Return the error message for an empty server that has the node ID of an existing voter."""
     return (
         f"{node_id} is a voter of this cluster already, but {url} is empty: give it another node_id, or, if it lost its disk, remove "
         f"the old member first: with playbooks, ansible-playbook holdfast.raft.shrink -e holdfast_remove={node_id} "
@@ -74,7 +76,7 @@ def taken(node_id: str, url: str) -> str:
 
 @dataclasses.dataclass
 class Join:
-    """One run: observe, join, finish. C(cluster) is None without a token: then the membership stays unknown."""
+    """One join: call `observe`, `join` and then `finish`. Without a token, `cluster` is None and the membership is unknown."""
 
     joiner: Client
     node_id: str
@@ -85,16 +87,16 @@ class Join:
     wait_for: str
     replace: bool
     waiter: Waiter
-    log_command: str = ""  # shows the log of the joining server, on its host
+    log_command: str = ""  # shows the joining server's log on its host
     node: Node = dataclasses.field(init=False)
     view: ClusterView | None = None
-    background: bool = False  # the server asks on by itself, and this run does not wait for it
-    asked: bool = False  # whether the server has accepted the request
-    predicted: bool = False  # check mode has only predicted the cluster, so there are no token and no shares yet
-    unseen: str = ""  # why the membership could not be read the last time; empty when it was
+    background: bool = False  # the server retries in the background, and this run does not wait
+    asked: bool = False  # the server has accepted the join request
+    predicted: bool = False  # in check mode, the cluster does not exist yet, so there is no token and there are no keys
+    unseen: str = ""  # the error from the last attempt to read the membership, or ""
 
     def observe(self) -> dict[str, t.Any]:
-        """Reads both sides. Raises Refused when the server does not belong here, or could not use the request."""
+        """Read the server and the membership, and return the server's state. Raises Refused if it must not or cannot join."""
         self.node = self.waiter.until(lambda: read_node(self.joiner), lambda node: True, f"{self.joiner.url} to answer", (Unreachable,))
         self.view = self._read_view()
         self._judge()
@@ -106,7 +108,7 @@ class Join:
         return self._state()
 
     def predict(self) -> dict[str, t.Any]:
-        """The state that the run would lead to."""
+        """Return the state that the run would produce, for check mode."""
         sealed = self.node.sealed and not self.shares and self.node.seal_type == "shamir" and not self.predicted
         member, role = self._member(), self.role if self.cluster or self.predicted else "unknown"
         if role == VOTER and self.wait_for == "member" and not (member and member.voter):
@@ -116,13 +118,13 @@ class Join:
         return {"initialized": True, "sealed": sealed, "role": role, **({"joining": False} if self.background else {})}
 
     def join(self) -> None:
-        """Phase one, where it is needed."""
+        """Send the join request (phase one), unless the server has already joined."""
         if self.node.shared:
             self._open()
         member = self._member()
         if not self.node.outside and (member or self.view is None or not self.node.sealed):
             return
-        seen, self.view = self.view, None  # no longer what is there, from here on
+        seen, self.view = self.view, None  # the view is stale from here on
         if member and self.cluster:
             reconcile(self.cluster, {self.node_id: ABSENT}, self.waiter, seen=seen)
         try:
@@ -138,7 +140,7 @@ class Join:
         self.node = self.waiter.until(lambda: read_node(self.joiner), lambda node: not node.outside, f"{self.joiner.url} to begin the join")
 
     def _ask(self) -> None:
-        """The request. With C(ha_storage) it has no address: the leader is found through the storage, when it has left word there."""
+        """Send the request. With `ha_storage` it has no address, and is retried until the leader has registered in the storage."""
         if not self.node.shared:
             self.joiner.put(f"{RAFT}/join", self.request)
             return
@@ -161,9 +163,9 @@ class Join:
             raise TimedOut(f"{exc}. {ALL_LOST}", **exc.details) from exc
 
     def _open(self) -> None:
-        """C(ha_storage): a server is unsealed before it joins. Raises Refused without the shares for that."""
+        """Unseal a server with `ha_storage`, which must happen before it joins. Raises Refused if the keys are missing."""
         if not self.node.initialized:
-            # It may have started before another server initialised the storage, and looks again when it is asked.
+            # It may have started before the storage was initialised. A join request makes it check again.
             reason = ""
             try:
                 self.joiner.put(f"{RAFT}/join", {})
@@ -184,7 +186,10 @@ class Join:
         self._judge()
 
     def _judge(self) -> None:
-        """C(_refuse), with patience for a member that has just started: it shows nothing of its cluster until the leader has sent to it."""
+        """Run `_refuse`, but first wait briefly for a member that has just started.
+
+        Such a member reports no cluster until the leader has contacted it.
+        """
         if self.node.initialized and self.node.outside and self._member():
             patience = Waiter(min(HEALTH_PATIENCE, self.waiter.left()))
             with contextlib.suppress(TimedOut):
@@ -192,13 +197,13 @@ class Join:
         self._refuse()
 
     def finish(self, wait: bool) -> dict[str, t.Any]:
-        """Phase two and the waiting: unsealed, a member, and in its role, as far as shares and token allow it."""
+        """Unseal the server (phase two) and wait until it is a member with its role, as far as the keys and the token allow."""
         if self.background and not self.node.initialized:
             self.view = self._read_view()
             return self._state(joining=True)
         if self.node.sealed:
             self.view = None
-            # With an automatic seal there is nothing to give, but the server still takes its time.
+            # Auto-unseal needs no keys, but still takes time.
             opens = self.shares or self.node.seal_type != "shamir"
             self.node = unseal(self.joiner, self.shares, self.waiter, wait) if opens else read_node(self.joiner)
         if self.cluster and wait and not self.node.sealed:
@@ -209,22 +214,22 @@ class Join:
         return self._state(joining=False) if self.background else self._state()
 
     def status(self) -> JoinStatus | None:
-        """What the server says of its attempts; None when it does not tell."""
+        """Return the server's report of its join attempts, or None if it gives none."""
         return read_join_status(self.joiner)
 
     def told(self, status: JoinStatus | None) -> str:
-        """Class and number of the failed attempts, and where their reasons are."""
+        """Describe the failed join attempts, and say where to find their exact causes."""
         return f"{status}; {self._log()}" if status and status.pending else self._log()
 
     def explained(self, exc: TimedOut) -> RaftError:
-        """C(exc) with what the server says of a join that it goes on with by itself."""
+        """Return the timeout `exc`, extended with the server's report of the join that it keeps retrying."""
         status = self.status()
         details = {"join_status": status.as_result()} if status else {}
         told = f"{self._unheard()}; {self._log()}" if status is None and self.node.outside else self.told(status)
         return TimedOut(f"{exc}; {told}", **{**exc.details, **details})
 
     def _unheard(self) -> str:
-        """What to do when the joining server cannot talk to the leader, and does not say why."""
+        """Return advice for a joining server that cannot talk to the leader and gives no reason."""
         cure = "check leader_api_addr, leader_ca_cert_file and leader_tls_servername"
         if "leader_ca_cert" not in self.request:
             cure = "give the CA of that certificate with leader_ca_cert_file, and check leader_api_addr"
@@ -235,10 +240,12 @@ class Join:
         return f"the exact reasons are in the log of that server{shown}"
 
     def _arrive(self) -> ClusterView | None:
-        """Waits until the leader lists the server, and returns what it lists then; a server that is unsealed and not listed soon,
-        while there is a leader, was removed from the cluster or belongs to another one."""
+        """Wait until the leader lists the server, and return that view.
+
+        If there is a leader and it does not list an unsealed server soon, the server was removed or belongs to another cluster.
+        """
         seen = False
-        patience: list[Waiter] = []  # from the first answer of a leader on
+        patience: list[Waiter] = []  # starts with the first response from a leader
 
         def listed() -> ClusterView | None:
             nonlocal seen
@@ -265,7 +272,7 @@ class Join:
             ) from exc
 
     def _read_view(self) -> ClusterView | None:
-        """None when the membership is unknown: no token, or no leader (all sealed after a restart, say)."""
+        """Read the membership, or return None if there is no token or no leader, for example because all servers are sealed."""
         if self.cluster is None:
             return None
         try:
@@ -285,7 +292,7 @@ class Join:
         return {"initialized": self.node.initialized, "sealed": self.node.sealed, "role": role, **more}
 
     def _refuse_both(self) -> None:
-        """OpenBao and Vault answer 500 to an address together with an expression, and say why in their log only."""
+        """Reject an address combined with `auto_join` on OpenBao and Vault. They would return 500 and only log the reason."""
         if self.status() is None:
             raise Refused(
                 f"{self.joiner.url} is not a holdfast server, and OpenBao and Vault refuse leader_api_addr together with auto_join: "
@@ -309,15 +316,17 @@ class Join:
             needed(node, self.shares)
 
     def _shares_storage(self) -> bool:
-        """Whether the server has the leader's storage and is in no Raft cluster yet: then it may join."""
+        """Return whether the server uses the leader's storage and is in no Raft cluster yet, in which case it may join."""
         return self.node.shared and self.node.outside and self.node.cluster_id == self._leader().cluster_id
 
     def _stranger(self) -> str:
-        """What an unsealed server is that the leader does not list as C(node_id). The one that answers may be the only one that holds
-        its data, so nothing is advised that would cost them."""
+        """Return the error message for an unsealed server that the leader does not list as `node_id`.
+
+        The server may hold the only copy of its data, so the message never advises wiping it unconditionally.
+        """
         node, view, leader = self.node, self.view, self._leader()
         at = next((s.node_id for s in view.servers if s.api_address.rstrip("/") == node.url), "") if view else ""
-        # A cluster that was restored from a snapshot of this one has its cluster_id: then their leaders differ.
+        # A cluster that was restored from this one's snapshot has the same cluster_id, but a different leader.
         own = not (node.leader_address and leader.leader_address) or node.leader_address == leader.leader_address
         if at or (own and node.cluster_id and node.cluster_id == leader.cluster_id):
             return (
@@ -330,7 +339,7 @@ class Join:
         )
 
     def _leader(self) -> Node:
-        """The leader as it shows itself; without any field when it does not answer now."""
+        """Return the leader's state, or an empty Node if it does not respond."""
         try:
             return read_node(self.cluster.leader()) if self.cluster else Node(url="")
         except RaftError:

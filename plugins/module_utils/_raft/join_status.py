@@ -2,7 +2,7 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""What a server says of its own attempts to join. Private to holdfast.raft."""
+"""A server's report of its own attempts to join a cluster."""
 
 from __future__ import annotations
 
@@ -23,7 +23,11 @@ CLASSES = {
 
 @dataclasses.dataclass(frozen=True)
 class JoinStatus:
-    """C(attempts) that failed since C(since) (RFC 3339), and the class of each address (host:port) that the last of them asked."""
+    """The progress of a background join.
+
+    `attempts` counts the failures after the time `since` (RFC 3339). `candidates` has the address (host:port) and error class of each
+    server that the last attempt tried.
+    """
 
     pending: bool
     since: str
@@ -31,7 +35,7 @@ class JoinStatus:
     candidates: tuple[tuple[str, str], ...]
 
     def as_result(self) -> dict[str, t.Any]:
-        """For a module's result."""
+        """Return the status as a dictionary for a module's result."""
         candidates = [{"address": address, "class": kind} for address, kind in self.candidates]
         return {"pending": self.pending, "since": self.since, "attempts": self.attempts, "candidates": candidates}
 
@@ -47,7 +51,7 @@ class JoinStatus:
 
 
 def read_join_status(client: Client) -> JoinStatus | None:
-    """None where the server does not tell: it is no holdfast, or does not answer now."""
+    """Read the join status, or return None if the server is not holdfast or does not respond."""
     try:
         body = client.get(f"{RAFT}/join-status").body
     except (ApiError, Unreachable):

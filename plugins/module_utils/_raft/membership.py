@@ -2,7 +2,7 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""Carries out the planner's steps over the API, reading the membership again after each. Private to holdfast.raft."""
+"""Execution of the planner's steps through the API. The membership is read again after each step."""
 
 from __future__ import annotations
 
@@ -35,17 +35,17 @@ from ansible_collections.holdfast.raft.plugins.module_utils._raft.planner import
 )
 from ansible_collections.holdfast.raft.plugins.module_utils._raft.replication import proven
 
-# What OpenBao answers when a member is already what it should become.
+# OpenBao's errors for a member that already has the requested role.
 ALREADY = {"demote": "already a non-voter", "promote": "is not a non-voter"}
 CALLS = {"transfer": "sys/step-down", "remove": f"{RAFT}/remove-peer", "promote": f"{RAFT}/promote", "demote": f"{RAFT}/demote"}
 NOT_YET = (Unreachable, Sealed)
 HEALTH_PATIENCE = 15.0
-LATE = 10.0  # seconds in which autopilot of OpenBao and Vault hears of all voters after an election; it calls them unhealthy until then
+LATE = 10.0  # seconds after an election in which OpenBao's and Vault's autopilot may still call healthy voters unhealthy
 
 
 @dataclasses.dataclass(frozen=True)
 class Outcome:
-    """What was, what is (or would be, in check mode), the steps between, and what the server said of them."""
+    """The membership before and after a change (predicted, in check mode), the steps taken, and the server's warnings."""
 
     before: ClusterView
     after: ClusterView
@@ -63,11 +63,13 @@ def reconcile(
     seen: ClusterView | None = None,
     removal: t.Mapping[str, str] | None = None,
 ) -> Outcome:
-    """Brings the membership of C(wanted) about (see _planner.plan), one safe step at a time.
+    """Change the membership to `wanted` (see `planner.plan`), one safe step at a time.
 
-    C(seen): what informed_view has just returned, when nothing was changed since. C(removal): further fields of a removal.
-    Raises Refused, with nothing done, when the way is unsafe or a server that should be there never joined. With
-    C(wait=False) it does not wait for what autopilot does in its own time (learners becoming voters).
+    - `wait`: whether to wait for autopilot to promote learners.
+    - `seen`: a result of `informed_view` that is still current, to save a request.
+    - `removal`: extra fields for each remove-peer request.
+
+    Raises Refused, before any change, if the plan is unsafe or a wanted server is not a member.
     """
     before = view = seen or informed_view(cluster, waiter)
     try:
@@ -80,7 +82,7 @@ def reconcile(
         for step in steps:
             view = after(view, step, wanted)
         return Outcome(before, view, tuple(steps))
-    if len(needs(steps)) > 1:  # else a refusal comes before anything is done
+    if len(needs(steps)) > 1:  # a single denied request cannot leave a partial change
         capabilities.check(cluster.leader(confirm=False), needs(steps))
     if not force and any(step.action in ("remove", "demote", "transfer") for step in steps):
         view = _proven(cluster, view)
@@ -105,7 +107,7 @@ def reconcile(
 
 
 def needs(steps: t.Iterable[Step]) -> dict[str, t.Sequence[str]]:
-    """What a token has to be allowed for C(steps)."""
+    """Return the capabilities that a token needs for `steps`, by path."""
     return {
         CALLS[step.action]: capabilities.SUDO if step.action == "transfer" else capabilities.UPDATE
         for step in steps
@@ -114,15 +116,17 @@ def needs(steps: t.Iterable[Step]) -> dict[str, t.Sequence[str]]:
 
 
 def hand_over(cluster: Cluster, node_ids: t.Collection[str], waiter: Waiter, check_mode: bool, wait: bool = True) -> tuple[str, str]:
-    """Has another server lead when one of C(node_ids) does: the node_id of the leader before, and now ("" where that is only predicted or
-    not waited for). Raises Refused when no other healthy voter could."""
+    """Move leadership away from `node_ids`, and return the IDs of the old and the new leader.
+
+    The new leader is "" if a transfer is only predicted or not waited for. Raises Refused if no other healthy voter can take over.
+    """
     view = informed_view(cluster, waiter)
     strangers = sorted(node_id for node_id in node_ids if view.get(node_id) is None)
     if strangers:
         raise Refused(f"leadership stays where it is: {stranger(view, strangers)}")
     first = leader = view.leader.node_id if view.leader else ""
     try:
-        while leader in node_ids:  # it may go to another of them at first
+        while leader in node_ids:  # leadership may first move to another of them
             others = dict.fromkeys(node_ids, ABSENT)
             try:
                 check_transfer(view, leader, others)
@@ -147,8 +151,10 @@ def hand_over(cluster: Cluster, node_ids: t.Collection[str], waiter: Waiter, che
 
 
 def _heard(cluster: Cluster, view: ClusterView, waiter: Waiter) -> ClusterView:
-    """C(view), or a later one in which as many members are healthy as servers answer unsealed: a moment after an election autopilot knows
-    only the leader."""
+    """Return `view`, or wait for a newer one in which as many members are healthy as there are reachable, unsealed servers.
+
+    Just after an election, autopilot knows only the leader.
+    """
 
     def late(view: ClusterView) -> bool:
         answering = [node for node in read_nodes(cluster.urls, cluster.settings) if node.reachable and not node.sealed]
@@ -162,7 +168,7 @@ def _heard(cluster: Cluster, view: ClusterView, waiter: Waiter) -> ClusterView:
 
 
 def _proven(cluster: Cluster, view: ClusterView) -> ClusterView:
-    """C(view), in which voters that do not get the log are not healthy. Where no entry can be written, autopilot's word has to do."""
+    """Return `view` with voters that do not receive the log marked unhealthy. If the test write fails, return it unchanged."""
     try:
         return proven(cluster, view)
     except (ApiError, Unreachable):
@@ -170,12 +176,12 @@ def _proven(cluster: Cluster, view: ClusterView) -> ClusterView:
 
 
 def informed_view(cluster: Cluster, waiter: Waiter) -> ClusterView:
-    """The membership; right after an election it waits a little until autopilot knows which voters are healthy."""
+    """Read the membership. After an election, wait briefly until autopilot knows the health of the voters."""
     return patient_view(cluster.view, waiter.left())
 
 
 def patient_view(read: t.Callable[[], ClusterView], seconds: float) -> ClusterView:
-    """What C(read) returns, as soon as autopilot knows which voters are healthy, or may not be asked; at last the last reading."""
+    """Poll `read` until the health of all voters is known or the token may not read it. On timeout, return the last view."""
     seen: list[ClusterView] = []
 
     def look() -> ClusterView:
@@ -192,8 +198,10 @@ def patient_view(read: t.Callable[[], ClusterView], seconds: float) -> ClusterVi
 
 
 def _choose(cluster: Cluster, view: ClusterView, wanted: Wanted, waiter: Waiter, force: bool) -> tuple[ClusterView, Step | None]:
-    """The next step from C(view), the last reading, and the view that it was chosen from. What was safe when the run began may be
-    refused for a moment after an election: that is waited out."""
+    """Choose the next step, starting from `view`. Return the view that it is based on, and the step.
+
+    An election can briefly make a safe step look unsafe, so a refusal is retried until the deadline.
+    """
     try:
         return view, next_step(view, wanted, force)
     except Refused:
@@ -207,10 +215,10 @@ def _choose(cluster: Cluster, view: ClusterView, wanted: Wanted, waiter: Waiter,
 
 
 def _execute(cluster: Cluster, step: Step, removal: t.Mapping[str, str]) -> list[str]:
-    """One call, and the warnings of its answer. An unknown outcome is left to the reading that follows."""
+    """Send the request for one step, and return the server's warnings. If the outcome is unknown, the next view shows it."""
     if step.action == "wait":
         return []
-    # A follower passes every call on, except this one: it would step down itself, which changes nothing.
+    # A follower forwards every request except step-down, which would have no effect there.
     leader = cluster.leader(confirm=step.action == "transfer")
     try:
         if step.action == "transfer":
@@ -223,7 +231,7 @@ def _execute(cluster: Cluster, step: Step, removal: t.Mapping[str, str]) -> list
         return []
     except ApiError as exc:
         if exc.says(ALREADY.get(step.action, "\n")):
-            return []  # autopilot's state, which the step was chosen by, is seconds old
+            return []  # the step was based on autopilot's state, which lags by seconds
         if exc.status != 404:
             raise
         raise Refused(f"{leader.url} does not support {step.action}: {exc}", status=exc.status, url=exc.url) from exc
@@ -231,8 +239,11 @@ def _execute(cluster: Cluster, step: Step, removal: t.Mapping[str, str]) -> list
 
 
 def _take_effect(cluster: Cluster, step: Step, waiter: Waiter) -> ClusterView:
-    """The first view that shows C(step). Raises TimedOut, with the way on for a server that agrees to step down and cannot: a server of
-    OpenBao or Vault that was unsealed twice while it joined never does."""
+    """Wait until `step` has taken effect, and return that view. Raises TimedOut.
+
+    The error has extra advice for a leader that accepts a step-down but stays the leader. This happens to an OpenBao or Vault server that
+    was unsealed twice while it joined.
+    """
     leaders: list[str] = []
 
     def read() -> ClusterView:
@@ -262,5 +273,5 @@ def _effective(view: ClusterView, step: Step) -> bool:
 
 
 def as_lines(steps: t.Iterable[Step]) -> list[str]:
-    """The steps as text for a module's result."""
+    """Return the steps as strings for a module's result."""
     return [str(step) for step in steps]

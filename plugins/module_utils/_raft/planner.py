@@ -2,20 +2,19 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""From the membership that is to the membership that is wanted, as ordered safe steps. Pure. Private to holdfast.raft.
+"""A planner that orders membership changes into safe steps. This module does no I/O.
 
-Invariants, whatever the order of events and wherever a run is cut off:
+These invariants hold in any order of events, and wherever a run is interrupted:
 
-* One member changes at a time, and the next step depends on nothing but what is seen now. So the plan from any
-  intermediate state is the rest of the plan, and running again after an interruption finishes the work.
-* A step never leaves fewer healthy voters than a majority of the voters that remain (unless forced), and never none.
-* The whole plan is checked before its first step: what cannot be finished is not begun.
+- One member changes at a time, and the next step depends only on the current view. Running again after an interruption therefore finishes
+  the same plan.
+- After every step, the healthy voters form a quorum of the remaining voters (unless forced), and at least one voter remains.
+- The whole plan is checked before its first step, so a plan that cannot finish never starts.
+- A restart is treated like a removal: the other voters must form a quorum that is known to be healthy and unsealed. Unknown health counts
+  as unhealthy.
 
-* A restart is a step like a removal: the others must be a majority that is known to be healthy and unsealed meanwhile.
-  What is not known counts as not healthy.
-
-Order: dead servers leave first (they only cost tolerance), then learners become stable and voters,
-then live servers leave: non-voters, voters, the leader last, after leadership has moved.
+Dead servers are removed first, because they only reduce the failure tolerance. Next, learners become voters. Live servers are removed
+last: non-voters, then voters, then the leader after a leadership transfer.
 """
 
 from __future__ import annotations
@@ -33,7 +32,7 @@ Wanted = t.Mapping[str, str]
 
 @dataclasses.dataclass(frozen=True)
 class Step:
-    """One action on one member: C(wait), C(promote), C(demote), C(transfer) (leadership away from it) or C(remove)."""
+    """One action on one member: `wait`, `promote`, `demote`, `transfer` (leadership away from it) or `remove`."""
 
     action: str
     node_id: str
@@ -43,9 +42,10 @@ class Step:
 
 
 def plan(view: ClusterView, wanted: Wanted, force: bool = False) -> list[Step]:
-    """All steps from C(view) to C(wanted) (node_id -> voter | non_voter | absent; servers not named stay as they are).
+    """Return all steps from `view` to `wanted`.
 
-    Raises Refused, before anything is done, when one of them would be unsafe or a server that should be there is not a member.
+    `wanted` maps node IDs to `voter`, `non_voter` or `absent`. Other members stay as they are. Raises Refused if a step would be unsafe
+    or a wanted server is not a member.
     """
     steps: list[Step] = []
     while True:
@@ -57,7 +57,7 @@ def plan(view: ClusterView, wanted: Wanted, force: bool = False) -> list[Step]:
 
 
 def next_step(view: ClusterView, wanted: Wanted, force: bool = False) -> Step | None:
-    """The next step, or None when C(wanted) is reached. Raises Refused when it would be unsafe or a server is not a member."""
+    """Return the next step, or None if `wanted` is reached. Raises Refused if it is unsafe or a wanted server is not a member."""
     strangers = sorted(node_id for node_id, role in wanted.items() if role != ABSENT and view.get(node_id) is None)
     if strangers:
         raise Refused(f"not a member of this cluster: {', '.join(strangers)}; let them join first, with raft_join")
@@ -68,7 +68,7 @@ def next_step(view: ClusterView, wanted: Wanted, force: bool = False) -> Step | 
 
 
 def after(view: ClusterView, step: Step, wanted: Wanted) -> ClusterView:
-    """What is seen once C(step) has taken effect."""
+    """Predict the view after `step` has taken effect."""
     server = view.get(step.node_id)
     if step.action == "remove":
         return view.without(step.node_id)
@@ -84,7 +84,7 @@ def after(view: ClusterView, step: Step, wanted: Wanted) -> ClusterView:
 
 
 def check_transfer(view: ClusterView, leader: str, wanted: Wanted | None = None) -> None:
-    """Raises Refused when no other healthy voter could take over from C(leader)."""
+    """Raise Refused if no other healthy voter could take over from `leader`."""
     if not _successors(view, wanted or {}, leader):
         if _successors(_hopeful(view), wanted or {}, leader):
             raise _unseen(view)
@@ -94,14 +94,15 @@ def check_transfer(view: ClusterView, leader: str, wanted: Wanted | None = None)
 def check_restart(
     view: ClusterView | None, serving: t.Mapping[str, bool | None], node_id: str, alone: bool = False, unknown: str = ""
 ) -> None:
-    """Raises Refused when C(node_id) may not be restarted now.
+    """Raise Refused if it is unsafe to restart `node_id` now.
 
-    C(view) is None when the membership cannot be read, C(unknown) says why. C(serving) tells of every member whether it is
-    unsealed; None (or no entry) where it does not answer. C(alone): it is the only server of the inventory.
+    - `view`: the membership, or None if it cannot be read. `unknown` then gives the reason.
+    - `serving`: whether each member is unsealed. None or a missing entry means unreachable.
+    - `alone`: whether this is the only server in the inventory.
     """
     if view is None or view.leader is None:
         if alone and serving.get(node_id) is None:
-            return  # it does not answer, and no other server could need it
+            return  # it is unreachable, and no other server depends on it
         raise Refused(
             f"{node_id} is not restarted: the membership cannot be read, so it is not known whether the others can do without it"
             f"{f' ({unknown})' if unknown else ''}"
@@ -115,7 +116,7 @@ def check_restart(
     if cut_off := view.without(node_id).behind:
         raise Refused(f"{node_id} is not restarted: {cut_off}")
     unable = [f"{other.node_id} {reason}" for other in others for reason in [inability(other, serving)] if reason]
-    # With one or two voters a restart always interrupts the service; the others must be able to go on after it.
+    # With one or two voters, a restart always interrupts the service. All other voters must be able to resume after it.
     needed = view.majority if len(view.voters) > 2 else len(others)
     if len(others) - len(unable) < needed:
         raise Refused(
@@ -127,14 +128,14 @@ def check_restart(
 
 
 def stranger(view: ClusterView, node_ids: t.Sequence[str]) -> str:
-    """Why nothing is done about servers that are no members: what is not known is not safe."""
+    """Return the error message for `node_ids` that are not members. Acting on an unknown server is never safe."""
     members = ", ".join(f"{server.node_id} ({server.api_address or server.address})" for server in view.servers)
     verb = "is no member" if len(node_ids) == 1 else "are no members"
     return f"{', '.join(node_ids)} {verb} of this cluster, which has {members}; name servers by their node_id (holdfast_node_id)"
 
 
 def inability(server: Server, serving: t.Mapping[str, bool | None]) -> str:
-    """Why a voter does not count while another one restarts; empty when it counts."""
+    """Return the reason why a voter does not count towards the quorum during another's restart, or "" if it counts."""
     if serving.get(server.node_id) is None:
         return "does not answer"
     if not serving[server.node_id]:
@@ -143,7 +144,7 @@ def inability(server: Server, serving: t.Mapping[str, bool | None]) -> str:
 
 
 def _candidates(view: ClusterView, wanted: Wanted) -> t.Iterator[Step]:
-    """The steps that are open, best first."""
+    """Yield the outstanding steps in order of priority."""
     going = [s for s in view.servers if wanted.get(s.node_id) == ABSENT]
     dead = [s for s in going if s.healthy is False]
     for server in sorted(dead, key=lambda s: s.voter):
@@ -162,12 +163,15 @@ def _candidates(view: ClusterView, wanted: Wanted) -> t.Iterator[Step]:
         if not server.leader:
             yield Step("remove", server.node_id)
     for server in going + leaving_vote:
-        # A last voter has no successor: the check of the removal itself gives the better reason.
+        # The last voter has no successor. Yield its removal, whose check gives the clearer error.
         yield Step("transfer" if len(view.voters) > 1 else "remove", server.node_id)
 
 
 def _would_vote(server: Server) -> bool:
-    """Also one that autopilot does not know yet: OpenBao forgets that it joined as a non-voter, and would make it a voter."""
+    """Return whether the server votes or may be promoted.
+
+    This includes a server that autopilot does not list yet, because OpenBao forgets that it joined as a non-voter.
+    """
     return server.voter or server.permanent_non_voter is False or server.unseen
 
 
@@ -176,7 +180,7 @@ def _successors(view: ClusterView, wanted: Wanted, leader: str) -> list[Server]:
 
 
 def _check(view: ClusterView, step: Step, wanted: Wanted, force: bool) -> None:
-    """Raises Refused when C(step) is not safe."""
+    """Raise Refused if `step` is unsafe."""
     server = view.get(step.node_id)
     if step.action == "transfer":
         check_transfer(view, step.node_id, wanted)
@@ -206,12 +210,12 @@ def _check(view: ClusterView, step: Step, wanted: Wanted, force: bool) -> None:
 
 
 def _hopeful(view: ClusterView) -> ClusterView:
-    """The view, if all servers of which it is not known are healthy."""
+    """Return the view with every server of unknown health assumed to be healthy."""
     return dataclasses.replace(view, servers=tuple(dataclasses.replace(s, healthy=s.healthy is not False) for s in view.servers))
 
 
 def _unseen(view: ClusterView) -> Refused:
-    """For a step that may be safe, but nobody tells: to bring servers back, or to recover the quorum, would be bad advice."""
+    """Return the error for a step that is only blocked by unknown health. Advising a quorum recovery would be wrong here."""
     unknown = ", ".join(view.unknown)
     return Refused(
         f"no further change of the membership is known to be safe, since {unknown} cannot be known to be healthy: {view.silence}"

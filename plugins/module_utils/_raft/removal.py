@@ -2,10 +2,10 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""Which members of a cluster an inventory wants to leave. Pure. Private to holdfast.raft.
+"""Selection of the members that an inventory wants to remove. This module does no I/O.
 
-Names alone do not tell: a host is often called otherwise than its server. So a member is the host at its API address, then the host of its
-node_id, and a host that may be a member under another name and address keeps everything as it is.
+A host's name often differs from its node ID, so hosts are matched to members by address first and by node ID second. If an unmatched host
+might be a member under another name and address, nothing is removed.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._products import KIN
 
 
 class Host(t.NamedTuple):
-    """What the inventory says of a server."""
+    """A server as the inventory describes it."""
 
     host: str
     node_id: str
@@ -28,9 +28,14 @@ class Host(t.NamedTuple):
 
 @dataclasses.dataclass(frozen=True)
 class RemovalPlan:
-    """The members that leave and those that stay; those that no host of the inventory is (C(unnamed)); what each host is called in the
-    cluster (C(called)), and why nobody may leave (C(problem)). C(answering): of those that leave, the addresses that go on answering from
-    old data."""
+    """The result of matching an inventory to a cluster's members.
+
+    - `leave`, `stay`: the members to remove and to keep.
+    - `unnamed`: the members that match no host.
+    - `called`: the node ID of each matched host.
+    - `problem`: the reason why no member may be removed, if any.
+    - `answering`: the addresses of the removed members that would keep serving their old data.
+    """
 
     leave: tuple[str, ...]
     stay: tuple[str, ...]
@@ -41,8 +46,10 @@ class RemovalPlan:
 
 
 def leaving(view: ClusterView, nodes: t.Mapping[str, Node], wanted: t.Sequence[Host], going: t.Sequence[Host], only: bool) -> RemovalPlan:
-    """C(wanted): the hosts that are to be members, C(going): those that are not. With C(only) no others leave than these, without it also
-    every member that is no host. C(nodes): URL -> what it says."""
+    """Plan the removal of the hosts in `going`, keeping those in `wanted`.
+
+    Unless `only` is set, members that match no host are removed too. `nodes` maps each URL to its state.
+    """
     found = {host.host: view.meant(host.node_id, host.url, host.cluster_addr) for host in [*wanted, *going]}
     called = {host: server.node_id for host, server in found.items() if server}
     members = [server.node_id for server in view.servers]
@@ -69,8 +76,11 @@ def leaving(view: ClusterView, nodes: t.Mapping[str, Node], wanted: t.Sequence[H
 
 
 def _outside(node: Node | None, clusters: t.Collection[str], alive: bool) -> bool:
-    """Whether a server is known to be no member. C(clusters): the id of the cluster; C(alive): the members in question answer, so that one
-    which refuses connections is none of them."""
+    """Return whether a server is known not to be a member.
+
+    `clusters` holds the cluster's ID. `alive` means that all unmatched members are healthy, so a server that refuses connections cannot
+    be one of them.
+    """
     if node is None:
         return False
     if not node.reachable:

@@ -2,10 +2,11 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""Whether every voter gets the log. Private to holdfast.raft.
+"""A check that every voter receives the Raft log.
 
-Autopilot of OpenBao and Vault calls a server healthy that reaches the leader and is not reached by it. Such a server answers, and does not
-count when another one is restarted or leaves. So an entry is written, and each server tells itself how far it has applied the log.
+OpenBao's and Vault's autopilot calls a server healthy if it can reach the leader, even if the leader cannot reach it. Such a server
+responds to requests, but cannot help form a quorum when another one restarts or leaves. This check writes a log entry and asks each
+server for its applied index.
 """
 
 from __future__ import annotations
@@ -23,22 +24,22 @@ from ansible_collections.holdfast.raft.plugins.module_utils._api.waiter import W
 from ansible_collections.holdfast.raft.plugins.module_utils._api.workers import for_each
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import ApiError, Forbidden, TimedOut, Unreachable
 
-ENTRY = "cubbyhole/holdfast-check"  # what only this token sees, and what the policy default allows
-ARRIVAL = 5.0  # seconds in which an entry reaches a server that gets the log
+ENTRY = "cubbyhole/holdfast-check"  # private to the token, and allowed by the default policy
+ARRIVAL = 5.0  # seconds for the entry to reach every voter
 
 
 def proven(cluster: Cluster, view: ClusterView, urls: t.Mapping[str, str] | None = None, write: bool = True) -> ClusterView:
-    """C(view), in which voters that answer and do not get the log are C(behind), and not healthy.
+    """Return `view` with reachable voters that do not receive the log marked as `behind` and unhealthy.
 
-    C(urls): node_id -> API address, where it is not the one that the member has. Without C(write) the last entry that there is has to do.
-    So it is, with a warning, when the token may not write one. Raises Unreachable or ApiError when no server accepts the entry.
+    `urls` overrides the members' API addresses, by node ID. Without `write`, the latest existing entry is used. That also happens, with a
+    warning, if the token may not write. Raises Unreachable or ApiError if the write fails.
     """
     leader = cluster.leader(confirm=False)
     if write:
         _write(leader)
     addresses = {server.node_id: (urls or {}).get(server.node_id) or server.api_address for server in view.voters if not server.leader}
     clients = {node_id: Client(url, cluster.settings.reading(url)) for node_id, url in addresses.items() if url}
-    newest = 0  # the leader has applied the entry, or the entry would not be written
+    newest = 0  # the highest applied index after the write, which the leader has applied
 
     def arrived() -> bool:
         nonlocal newest
@@ -57,7 +58,7 @@ def proven(cluster: Cluster, view: ClusterView, urls: t.Mapping[str, str] | None
 
 
 def _write(leader: Client) -> None:
-    """An entry of the log that changes nothing: what is removed is not there. It is written also where there is no room for values."""
+    """Write a log entry that changes nothing, by deleting a key that does not exist. This works even if the storage is full."""
     try:
         leader.delete(ENTRY)
     except Forbidden:
@@ -68,7 +69,7 @@ def _write(leader: Client) -> None:
 
 
 def _applied(client: Client) -> int | None:
-    """How far a server has applied the log. None when it is sealed or does not answer, which others judge."""
+    """Return a server's applied index, or None if it is sealed or unreachable. Other checks handle those cases."""
     try:
         return int(client.get("sys/leader").body.get("raft_applied_index") or 0)
     except (ApiError, Unreachable):

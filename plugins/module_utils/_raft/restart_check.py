@@ -2,7 +2,7 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""Restarts, one server at a time: whether one may begin, and when it is over. Private to holdfast.raft."""
+"""Checks for a rolling restart: whether a server may be restarted, and whether it is back in service."""
 
 from __future__ import annotations
 
@@ -29,9 +29,12 @@ NEXT = "Look at the log of that server and at the playbook status, remove the ca
 
 @dataclasses.dataclass(frozen=True)
 class ClusterObservation:
-    """What can be seen of a cluster at one moment: the membership (None: C(unknown) says why), and which members are unsealed.
+    """The state of a cluster at one point in time.
 
-    C(versions): of members whose version cannot go back once a newer one has led, as it is with OpenBao and Vault."""
+    - `view`: the membership, or None if it cannot be read. `unknown` then gives the reason.
+    - `serving`: whether each member is unsealed, or None if it is unreachable.
+    - `versions`: the versions of OpenBao and Vault members, which cannot be rolled back once a newer version has led.
+    """
 
     view: ClusterView | None
     serving: t.Mapping[str, bool | None]
@@ -39,7 +42,10 @@ class ClusterObservation:
     versions: t.Mapping[str, str] = dataclasses.field(default_factory=dict)
 
     def way_back(self, node_id: str) -> bool:
-        """Whether a server can run its present version again after a restart. When that of the leader restarts, another member leads."""
+        """Return whether the server could be rolled back to its current version after a restart.
+
+        If it is the leader, any other member may take over, so all of their versions count.
+        """
         leader = self.view.leader.node_id if self.view and self.view.leader else ""
         leading = [other for other in self.versions if other != leader] if leader == node_id else [leader]
         own = self.versions.get(node_id)
@@ -49,10 +55,13 @@ class ClusterObservation:
 def observe(
     cluster: Cluster, urls: t.Mapping[str, str], waiter: Waiter | None = None, prove: bool = False, write: bool = True
 ) -> ClusterObservation:
-    """Reads membership and seal state. C(urls): node_id -> API address, from the inventory, where a member may have another name than it
-    has; other members are asked at the address that the leader names, and not waited for longer than C(waiter) does. C(prove): voters
-    that do not get the log are not healthy, with C(write) seen by an entry that is written now. Raises Forbidden when the token may not
-    read the membership, which no waiting mends."""
+    """Read the membership and each member's seal status. Raises Forbidden if the token may not read the membership.
+
+    - `urls`: the inventory's API addresses by node ID, which may differ from the cluster's own IDs. Other members are contacted at the
+      address that the leader reports.
+    - `waiter`: limits the request timeouts.
+    - `prove`: mark voters that do not receive the log as unhealthy. With `write`, a new entry is written to test this.
+    """
     view, unknown = None, ""
     try:
         view = cluster.view()
@@ -76,26 +85,26 @@ def observe(
 
 
 def name_of(view: ClusterView | None, node_id: str, url: str | None) -> str:
-    """What the cluster calls the server that an inventory calls C(node_id)."""
+    """Return the cluster's node ID for the server that the inventory calls `node_id`."""
     server = view.meant(node_id, url or "") if view else None
     return server.node_id if server else node_id
 
 
 def _same_address(configured: str, replicated: str) -> bool:
-    """Whether a cluster_addr is the HOST:PORT of a member; one without a port leaves the port open."""
+    """Return whether a configured cluster_addr matches a member's HOST:PORT. An address without a port matches any port."""
     wanted = hostport(configured).lower()
     return wanted in (replicated.lower(), replicated.lower().rpartition(":")[0])
 
 
 def unsealed(node: Node) -> bool | None:
-    """Whether a server is unsealed; None when it does not answer."""
+    """Return whether a server is unsealed, or None if it is unreachable."""
     return node.initialized and not node.sealed if node.reachable else None
 
 
 def wait_until_dispensable(
     cluster: Cluster, urls: t.Mapping[str, str], node_id: str, waiter: Waiter, write: bool = True
 ) -> ClusterObservation:
-    """Waits until C(node_id) may be restarted. Raises Refused with the reason when that does not come about."""
+    """Wait until `node_id` can be restarted safely. On timeout, raise Refused with the reason."""
 
     def read() -> ClusterObservation:
         sight = observe(cluster, urls, waiter, prove=True, write=write)
@@ -111,7 +120,10 @@ def wait_until_dispensable(
 
 
 def _check_last(sight: ClusterObservation, node_id: str) -> None:
-    """Raises Refused when the leader would hand over to a newer version while a server is not healthy, which could still go back."""
+    """Raise Refused if restarting the leader would hand over to a newer version while another voter is unhealthy.
+
+    Until that handover, the unhealthy voter can still be rolled back.
+    """
     leads = sight.view is not None and sight.view.leader is not None and sight.view.leader.node_id == node_id
     if sight.view is None or not leads or sight.way_back(node_id):
         return
@@ -130,13 +142,13 @@ def _check_last(sight: ClusterObservation, node_id: str) -> None:
 def wait_until_back(
     cluster: Cluster, urls: t.Mapping[str, str], node_id: str, cluster_addr: str, sealed: bool, waiter: Waiter, write: bool = True
 ) -> ClusterObservation:
-    """Waits until C(node_id) serves again: unsealed, healthy, and replicated under the address that it is configured with. Every voter that
-    answers has to get the log then.
+    """Wait until `node_id` is unsealed, healthy and replicated at its configured address. Raises Refused on timeout.
 
-    With C(sealed) it is left as it is, and only has to answer."""
+    Every reachable voter must also receive the log. With `sealed`, the server only has to respond.
+    """
 
     def arrived(sight: ClusterObservation) -> str:
-        """What is missing; empty when nothing is."""
+        """Return the condition that is not met yet, or "" if the server is back."""
         name = name_of(sight.view, node_id, urls.get(node_id))
         state = sight.serving.get(name)
         if state is None:

@@ -2,7 +2,7 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""Describes the seal blocks of a configuration without their secrets, and finds the changes that would leave a server sealed. Pure."""
+"""Secret-free descriptions of seal blocks, and detection of changes that would leave a server sealed. This module does no I/O."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ import typing as t
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import seal_key_in
 
 PREVIOUS_KEY_FILE = "previous.seal.key"  # Beside seal.key. While it exists, the servers get its key as previous_key.
-# The settings without which no server starts. OpenBao and Vault have defaults for those of HOLDFAST_NEEDS.
+# The settings that a server needs in order to start. OpenBao and Vault have defaults for those in HOLDFAST_NEEDS.
 NEEDED = {"transit": ("mount_path", "key_name"), "awskms": ("kms_key_id",), "static": ("current_key_id",)}
 HOLDFAST_NEEDS = {"transit": ("address",)}
 VARIABLE_ENDINGS = {"address": ("_ADDR",), "kms_key_id": ("_SEAL_KEY_ID", "_WRAPPER_KEY_ID")}  # Others end with the name of their setting.
@@ -21,7 +21,7 @@ FORCE = "If you are sure that the new seal opens the data, set holdfast_force=tr
 
 
 class Block(t.TypedDict):
-    """One seal block. `fingerprints` has the static keys by ID, the current one first; empty for a key that only the host can read."""
+    """One seal block. `fingerprints` maps static key IDs to fingerprints, current key first ("" if only the host can read the key)."""
 
     disabled: bool
     fingerprints: dict[str, str]
@@ -32,7 +32,7 @@ Blocks = t.Dict[str, Block]  # by type of seal
 
 
 class HostSeal(t.TypedDict):
-    """The blocks that a host has and those that it would get. `wanted` is None if the seal is set up by other means."""
+    """A host's current and desired seal blocks. `wanted` is None if the seal is configured by other means."""
 
     configured: Blocks
     wanted: Blocks | None
@@ -106,9 +106,9 @@ def enabled(blocks: Blocks) -> str:
 
 
 def fault(wanted: Blocks, configured: t.Sequence[Blocks], protection: Protection, force: bool = False) -> str:
-    """Return why a server with the wanted blocks could not open its data, or nothing.
+    """Return the reason why a server with the wanted blocks could not decrypt its data, or "".
 
-    `configured` has the blocks of the hosts that hold data. `force` overrides the refusals that the cluster itself does not confirm.
+    `configured` has the blocks of the hosts that hold data. `force` overrides the errors that the cluster itself does not confirm.
     """
     guessed = set(map(enabled, configured))
     seal_type = protection.seal_type or (guessed.pop() if len(guessed) == 1 and not force else "")
@@ -136,9 +136,10 @@ def fault(wanted: Blocks, configured: t.Sequence[Blocks], protection: Protection
 
 
 def _static_fault(wanted: t.Mapping[str, str], present: t.Sequence[Block], key_id: str) -> str:
-    """Return why the wanted keys may not open the data. Without `key_id`, the current key of every host has to stay.
+    """Return the reason why the wanted static keys may not decrypt the data, or "".
 
-    No key is wanted while seal.key is missing, which the plan judges by itself.
+    Without `key_id`, every host's current key must be kept. `wanted` is empty while seal.key is missing, which the plan checks
+    separately.
     """
     keys = [list(block["fingerprints"].items()) for block in present]
     needed = [pair for pairs in keys for pair in (pairs if key_id else pairs[:1]) if key_id in ("", pair[0])]

@@ -2,7 +2,7 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""Initialising the first server of a cluster. Private to holdfast.raft."""
+"""Initialisation of a cluster's first server."""
 
 from __future__ import annotations
 
@@ -32,19 +32,21 @@ SHAMIR = ("secret_shares", "secret_threshold", "pgp_keys")
 HAS_STATE = "cluster already has state"
 OTHERS = "form a cluster; join it"
 ROOT_KEY = "root_token_pgp_key"
-PUBLIC_KEY = 6  # the kind of packet that a public PGP key begins with
+PUBLIC_KEY = 6  # the tag of the first packet in a public PGP key
 AUTOMATIC = ("recovery_shares", "recovery_threshold", "recovery_pgp_keys")
 
 
 def check_numbers(n: int, k: int, shares: str = SHAMIR[0], threshold: str = SHAMIR[1]) -> None:
-    """Raises RaftError when there can be no C(k) of C(n) shares."""
+    """Raise RaftError if a threshold of `k` out of `n` key shares is invalid."""
     if not 1 <= k <= n <= 255 or (k == 1 and n > 1):
         raise RaftError(f"{threshold} {k} of {shares} {n} is not possible: use 1 of 1, or 2 to n of n with n up to 255")
 
 
 def check_key(name: str, key: str) -> None:
-    """Raises RaftError when C(key) is no public PGP key as the API takes it. Some servers look at it only when they are initialised,
-    and then answer without the shares."""
+    """Raise RaftError unless `key` is a public PGP key in base64.
+
+    Some servers only check the key after they have initialised, and then return an error instead of the unseal keys.
+    """
     try:
         first = base64.b64decode("".join(key.splitlines()), validate=True)[:1]
     except ValueError:
@@ -58,7 +60,7 @@ def check_key(name: str, key: str) -> None:
 
 
 def request_of(params: t.Mapping[str, t.Any]) -> dict[str, t.Any]:
-    """The fields of C(sys/init) that were given. Raises RaftError when they cannot be right."""
+    """Return the fields of the `sys/init` request from the options. Raises RaftError for invalid values."""
     for shares, threshold, keys in (SHAMIR, AUTOMATIC):
         n = params[shares]
         check_numbers(n, params[threshold], shares, threshold)
@@ -73,20 +75,23 @@ def request_of(params: t.Mapping[str, t.Any]) -> dict[str, t.Any]:
 
 @dataclasses.dataclass
 class Bootstrap:
-    """One run: observe, then initialize, unseal, activate_ha_storage as wanted."""
+    """One bootstrap: call `observe`, then `initialize`, `unseal` and `activate_ha_storage` as needed."""
 
     client: Client
     peers: t.Sequence[str]
     custody: Custody
     request: t.Mapping[str, t.Any]
     waiter: Waiter
-    patient: bool = True  # whether peers that do not answer are waited for
+    patient: bool = True  # whether to wait for unreachable peers
     kept: bytes | None = None
     nodes: t.Sequence[Node] = ()
-    formed: bool = False  # by this run, with C(sys/init)
+    formed: bool = False  # this run initialised the cluster
 
     def observe(self) -> dict[str, t.Any]:
-        """Reads all servers and the custody. Raises Refused where going on would lose or overwrite shares."""
+        """Read all servers and the key store, and return the server's state.
+
+        Raises Refused if continuing could lose or overwrite keys.
+        """
         self.waiter.until(lambda: read_node(self.client), lambda node: True, f"{self.client.url} to answer", (Unreachable,))
         peers = [url.rstrip("/") for url in self.peers if url.rstrip("/") != self.client.url]
         self._read([self.client.url, *peers])
@@ -97,8 +102,7 @@ class Bootstrap:
         return self._state(self.nodes[0])
 
     def _read(self, urls: t.Sequence[str]) -> None:
-        """Reads all servers. Until one of them is initialised, those that do not answer yet (they may just be starting) are
-        waited for, all within one deadline."""
+        """Read all servers. Unless one is initialised, wait for the unreachable ones, which may still be starting."""
 
         waiter = self.waiter if self.patient else Waiter(0.0)
 
@@ -111,12 +115,12 @@ class Bootstrap:
 
     @property
     def initialized_url(self) -> str:
-        """A server that is initialised, unsealed and leading rather than not; empty when there is none."""
+        """Return the URL of an initialised server, preferring an unsealed leader, or "" if there is none."""
         found = sorted((n for n in self.nodes if n.initialized), key=lambda n: (n.sealed, not n.is_leader))
         return found[0].url if found else ""
 
     def predict(self, unseal: bool, ha_storage: bool) -> dict[str, t.Any]:
-        """The state that the run would lead to."""
+        """Return the state that the run would produce, for check mode."""
         state = self._state(self.nodes[0])
         if not self.initialized_url:
             state["initialized"] = True
@@ -127,7 +131,7 @@ class Bootstrap:
         return state
 
     def initialize(self) -> bytes | None:
-        """Initialises the server unless the cluster is; the answer is in custody before anything else happens."""
+        """Initialise the server, store the response immediately, and return it. Return None if the cluster is already initialised."""
         if self.initialized_url:
             return None
         automatic = self.nodes[0].seal_type not in ("", "shamir")
@@ -144,9 +148,11 @@ class Bootstrap:
         return answer
 
     def _look_after(self, error: RaftError) -> None:
-        """Raises Refused when the server is initialised in spite of an error of C(sys/init): OpenBao and Vault refuse some keys only then.
+        """Handle an error from `sys/init`. Raises Refused if the server was initialised anyway.
 
-        The mark of the attempt goes only when nothing can have come of it. A gateway that gives up may do so before the server is ready."""
+        OpenBao and Vault reject some PGP keys only after initialising. The marker of the attempt is removed only if the request certainly
+        had no effect, because a proxy may time out while the server is still working.
+        """
         refused = isinstance(error, ApiError) and error.status == 400
         unsent = isinstance(error, Unreachable) and not isinstance(error, OutcomeUnknown)
         node = try_node(self.client)
@@ -156,7 +162,7 @@ class Bootstrap:
             self.custody.abandon()
 
     def unseal(self, wait: bool) -> None:
-        """Unseals the server if it is initialised, and waits until it leads: only then can others join."""
+        """Unseal the server if it is initialised, and wait for a leader, because other servers cannot join before that."""
         if not self.nodes[0].initialized:
             return
         unseal(self.client, shares_in(self.kept), self.waiter, wait)
@@ -169,14 +175,16 @@ class Bootstrap:
             )
 
     def _will_lead(self) -> bool:
-        """Whether the server leads by itself once it is unsealed: it is the only one, and in a Raft cluster. One whose values were in
-        another storage before this run may be in none until activate_ha_storage."""
+        """Return whether the server will become the leader on its own once it is unsealed.
+
+        It must be the only initialised server, and be in a Raft cluster. A server whose external storage was initialised before this run
+        may be in none until `activate_ha_storage`.
+        """
         node = self.nodes[0]
         return len([node for node in self.nodes if node.initialized]) == 1 and (not node.shared or self.formed)
 
     def activate_ha_storage(self) -> bool:
-        """Bootstraps Raft where it is used for ha_storage only and has no members yet. False: other servers form the cluster, so this
-        one has to join it."""
+        """Bootstrap Raft for `ha_storage` if it has no members yet. Return False if this server must join an existing cluster instead."""
         client = self._with_token()
         if _members(client):
             return True
@@ -185,7 +193,7 @@ class Bootstrap:
         except ApiError as exc:
             if exc.says(OTHERS):
                 return False
-            if not exc.says(HAS_STATE):  # of its own: it has just started, and hears from its leader in a moment
+            if not exc.says(HAS_STATE):  # it has its own state, has just started, and will soon hear from its leader
                 raise
         self.waiter.until(lambda: _members(client), bool, f"Raft to be active on {client.url}")
         return True
@@ -230,7 +238,7 @@ class Bootstrap:
 
 
 def _members(client: Client) -> bool:
-    """Whether Raft has members on this server."""
+    """Return whether this server's Raft configuration has any members."""
     try:
         return bool((client.get(f"{RAFT}/configuration").data.get("config") or {}).get("servers"))
     except ApiError as exc:

@@ -2,7 +2,7 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""Replaces the key shares in a user's file, and keeps its format, its encoding and all its other content."""
+"""Replacement of the key shares in a user's file, preserving its format, its encoding and all its other content."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ WORD = re.compile(r"[A-Za-z0-9+/]+={0,2}")
 
 
 def replace_shares(content: bytes, shares: t.Sequence[bytes], threshold: int) -> bytes:
-    """Return the content with these shares in the place of its own. Check it with `check_replaceable` first."""
+    """Return `content` with its key shares replaced by `shares`. Call `check_replaceable` first."""
     codec = next((name for mark, name in BYTE_ORDER_MARKS if content.startswith(mark)), "utf-8")
     whole = content.decode(codec, "surrogateescape")
     text = whole.lstrip("\ufeff")
@@ -42,7 +42,7 @@ def replace_shares(content: bytes, shares: t.Sequence[bytes], threshold: int) ->
 
 
 def check_replaceable(content: bytes, place: str, count: int, threshold: int) -> None:
-    """Raise CustodyError unless the content can take this number of new shares, and nothing else, without a change of format."""
+    """Raise KeyStoreError unless the shares in `content` can be replaced by `count` new ones without changing its format."""
     trial = [b"\xff1" + os.urandom(31) for _share in range(count)]
     try:
         fits = {share_bytes(share) for share in shares_in(replace_shares(content, trial, threshold))} == set(trial)
@@ -56,7 +56,7 @@ def check_replaceable(content: bytes, place: str, count: int, threshold: int) ->
 
 
 def _encoded(share: bytes, like: str) -> str:
-    """Encode a share in hexadecimal or base64, as an old one was."""
+    """Encode a share in the same way as the old share `like`, in hexadecimal or base64."""
     if not _is_hex(like):
         return base64.b64encode(share).decode()
     return share.hex().upper() if like.isupper() else share.hex()
@@ -69,7 +69,7 @@ def _is_hex(share: str) -> bool:
 def _in_json(document: t.Any, shares: t.Sequence[bytes], threshold: int) -> t.Any:
     if isinstance(document, list):
         return [_encoded(share, document[0]) for share in shares]
-    # After a seal migration, the names still are those that the file began with.
+    # After a seal migration, the file still uses its original field names.
     unseal = any(document.get(name) for name in OF_UNSEAL)
     names, counts = (OF_UNSEAL, UNSEAL_COUNTS) if unseal else (OF_RECOVERY, RECOVERY_COUNTS)
     new: dict[str, t.Any] = {name: [_encoded(share, str(document[name][0])) for share in shares] for name in names if document.get(name)}
@@ -120,7 +120,7 @@ def _has_notes(head: str, gaps: t.Sequence[str]) -> bool:
 
 
 def _gap_after_one(text: str, start: int, end: int) -> str:
-    """Return the text that repeats the line of the only share."""
+    """Return the separator that puts another share on a copy of the only share's line."""
     before = text[text.rfind("\n", 0, start) + 1 : start]
     if not re.search(r"\d|^[\s-]*$", ESCAPES.sub("", before)):
         raise ValueError("a second variable of the same name would hide the first")

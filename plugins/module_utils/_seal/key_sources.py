@@ -2,7 +2,7 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""Reading unseal shares and tokens from files and programs. Private to holdfast.raft."""
+"""Reading of unseal keys and tokens from files and commands."""
 
 from __future__ import annotations
 
@@ -18,24 +18,24 @@ import typing as t
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import KeyStoreError
 
 COMMAND_TIMEOUT = 60  # seconds
-LONGEST_SHARE = 65  # bytes: a share is one byte longer than the key, and what PGP has encrypted is far longer
+LONGEST_SHARE = 65  # bytes; a share is one byte longer than the key, and a PGP-encrypted share is far longer
 SHORTEST_SHARE = 16
 LIKE_SHARE = re.compile(r"(?=.*[0-9])(?=.*[A-Za-z])[A-Za-z0-9+/]{20,}={0,2}")
 NAMED = re.compile(r"^[A-Za-z_][A-Za-z0-9_]*=(?=[^=])|^[A-Za-z0-9]*_[A-Za-z0-9_]*=$")
-ESCAPES = re.compile(r"\x1b\[[0-9;?]*[ -/]*[@-~]")  # colours of a terminal, as script(1) and tmux save them
+ESCAPES = re.compile(r"\x1b\[[0-9;?]*[ -/]*[@-~]")  # terminal colour codes, which script(1) and tmux save
 PRINTED = re.compile(r"^\s*(?:(Unseal|Recovery) Key \d+|Initial Root (Token)):\s*(\S+)\s*$", re.MULTILINE)
 
-# What the shares are called in the answer of C(sys/init), and by C(operator init).
+# The field names of the keys in the response of `sys/init` and in the output of `operator init`.
 OF_UNSEAL = ("keys_base64", "keys", "unseal_keys_b64", "unseal_keys_hex")
 OF_RECOVERY = ("recovery_keys_base64", "recovery_keys", "recovery_keys_b64", "recovery_keys_hex")
 
 VAULT_HEADER = b"$ANSIBLE_VAULT;"
-# The plain content of files that are encrypted with Ansible Vault, by path. Only the controller has the password, so it hands them in.
+# The decrypted content of Ansible Vault files, by path. Only the controller has the password, so it passes the content in.
 DECRYPTED: dict[str, bytes] = {}
 
 
 def share_bytes(share: str) -> bytes | None:
-    """The bytes of a share, hexadecimal or base64; None for what cannot be a share that opens a seal: a word, or one that is encrypted."""
+    """Decode a key share from hexadecimal or base64. Return None for anything else, such as a PGP-encrypted share."""
     text = share.strip()
     try:
         content = bytes.fromhex(text)
@@ -48,9 +48,13 @@ def share_bytes(share: str) -> bytes | None:
 
 
 def shares_in(content: bytes | None) -> list[str]:
-    """The unseal shares in C(content), however people keep them: the answer of C(sys/init), what C(operator init) prints, a list, variables
-    of a shell, notes with a share in each line. Where a word may be a damaged share, all words: C(share_bytes) judges them. Where there are
-    none, the recovery shares: they become unseal shares when a cluster leaves its automatic seal."""
+    """Return the unseal keys in `content` or, if it has none, the recovery keys.
+
+    Recovery keys become unseal keys when a cluster migrates away from auto-unseal.
+
+    Accepts the response of `sys/init`, the output of `operator init`, a list, shell variables, or notes with one key per line. If any
+    word looks like a damaged key, all words are returned, so that the caller's `share_bytes` check fails.
+    """
     values = parsed(content)
     if values is None:
         words = _words(_text_of(content))
@@ -63,7 +67,7 @@ def shares_in(content: bytes | None) -> list[str]:
 
 
 def damaged_line(content: bytes | None) -> int:
-    """The number of the first line with a word that looks like a share and is none; 0 when there is none."""
+    """Return the number of the first line with a word that looks like a key share but is invalid, or 0."""
     for number, line in enumerate(_text_of(content).splitlines(), 1):
         if any(LIKE_SHARE.fullmatch(word) and not share_bytes(word) for word in _words(line)):
             return number
@@ -71,7 +75,7 @@ def damaged_line(content: bytes | None) -> int:
 
 
 def _words(text: str) -> list[str]:
-    """The words of a text that is no JSON, without quotes, commas and the names of variables."""
+    """Split non-JSON text into words, dropping quotes, commas and variable names."""
     if any(line.lstrip().startswith("{") for line in text.splitlines()):
         return []
     found = [word for word in re.split(r"[\s,;\"'\[\]]+", text) if word]
@@ -79,7 +83,7 @@ def _words(text: str) -> list[str]:
 
 
 def fault_of(content: bytes | None, wanted: str) -> str:
-    """That there are no C(wanted) (unseal shares, token) in C(content), and why, as the end of a sentence."""
+    """Return the phrase "contains no `wanted`" for an error message, with the reason if `content` is empty or invalid JSON."""
     text = _text_of(content).strip()
     reason = "" if text else " (it is empty)"
     if text.startswith("{"):
@@ -91,13 +95,13 @@ def fault_of(content: bytes | None, wanted: str) -> str:
 
 
 def has_recovery_keys(content: bytes | None) -> bool:
-    """Whether C(content) is the answer of C(sys/init) of a cluster with an automatic seal, which has no unseal shares."""
+    """Return whether `content` has recovery keys, as the `sys/init` response of an auto-unseal cluster does."""
     values = parsed(content) or {}
     return any(values.get(name) for name in OF_RECOVERY)
 
 
 def token_in(content: bytes | None) -> str | None:
-    """The token in the answer of C(sys/init) or of a login, or the only word of a plain file."""
+    """Return the token from a `sys/init` or login response, or the only word of a plain file. Return None if there is none."""
     values = parsed(content)
     if values is None:
         words = [word for word in _words(_text_of(content)) if word != "export"]
@@ -107,7 +111,7 @@ def token_in(content: bytes | None) -> str | None:
 
 
 def word(value: t.Any, what: str) -> str:
-    """C(value) without the blanks and line ends around it, as it goes into a header. Raises CustodyError, which never shows it."""
+    """Return `value` stripped, for use in an HTTP header. Raises KeyStoreError, without showing the value, if it is not one word."""
     text = str(value or "").strip()
     if not all("!" <= character <= "~" for character in text):
         raise KeyStoreError(f"the {what} is not a single word of printable ASCII characters")
@@ -115,7 +119,7 @@ def word(value: t.Any, what: str) -> str:
 
 
 def from_file(path: str) -> bytes:
-    """The content of a file of shares or of a token. Raises CustodyError when it cannot be read."""
+    """Return the content of a key file or token file. Raises KeyStoreError if it cannot be read."""
     try:
         with open(path, "rb") as stream:
             return decrypted(path, stream.read())
@@ -124,7 +128,7 @@ def from_file(path: str) -> bytes:
 
 
 def decrypted(path: str, content: bytes) -> bytes:
-    """Return the plain content of a file. Raise CustodyError if it is encrypted with Ansible Vault and was not handed in."""
+    """Return a file's plaintext. Raises KeyStoreError if it is encrypted with Ansible Vault and the controller did not decrypt it."""
     if not content.startswith(VAULT_HEADER):
         return content
     if os.path.realpath(path) not in DECRYPTED:
@@ -138,7 +142,7 @@ def decrypted(path: str, content: bytes) -> bytes:
 def is_vault_encrypted(path: str) -> bool:
     """Return True for a file that is encrypted with Ansible Vault."""
     try:
-        if not os.path.isfile(path):  # To look into a pipe would empty it.
+        if not os.path.isfile(path):  # Reading from a pipe would consume its content.
             return False
         with open(path, "rb") as stream:
             return stream.read(len(VAULT_HEADER)) == VAULT_HEADER
@@ -153,12 +157,12 @@ def saved_key_files(directories: t.Iterable[str], ending: str = "keys.json") -> 
 
 
 def from_command(argv: t.Sequence[str]) -> bytes | None:
-    """What C(ARGV read) prints, None when that is nothing. Raises CustodyError when it fails."""
+    """Run `ARGV read` and return its output, or None if that is empty. Raises KeyStoreError if the command fails."""
     return call(argv, "read").strip() or None
 
 
 def call(argv: t.Sequence[str], verb: str, data: bytes = b"") -> bytes:
-    """Runs C(ARGV VERB) with C(data) on standard input; returns its output. Raises CustodyError when it fails."""
+    """Run `ARGV VERB` with `data` on standard input, and return its output. Raises KeyStoreError if the command fails."""
     try:
         done = subprocess.run([*argv, verb], input=data, capture_output=True, timeout=COMMAND_TIMEOUT, check=False)
     except OSError as exc:
@@ -172,8 +176,7 @@ def call(argv: t.Sequence[str], verb: str, data: bytes = b"") -> bytes:
 
 
 def parsed(content: bytes | None) -> dict[str, t.Any] | None:
-    """The JSON object that C(content) is, or the same of a list of shares, or of the text that C(operator init) prints; None for anything
-    else."""
+    """Parse a JSON object, a JSON list of keys or the output of `operator init` into a dictionary. Return None for anything else."""
     text = _text_of(content)
     try:
         values = json.loads(text)
@@ -194,12 +197,12 @@ def _printed(text: str) -> dict[str, t.Any] | None:
 
 
 def _text_of(content: bytes | None) -> str:
-    """Without the mark that some editors and shells put before it, and without the colours of a terminal."""
+    """Decode `content`, dropping a byte order mark and terminal colour codes."""
     return ESCAPES.sub("", (content or b"").decode(json.detect_encoding(content or b""), "replace")).lstrip("\ufeff")
 
 
 def seal_key_in(content: bytes) -> bytes:
-    """Return the static seal key that is given as 32 bytes, in hexadecimal or in base64. Return no bytes for anything else."""
+    """Decode a static seal key of 32 bytes, given raw, in hexadecimal or in base64. Return b"" for anything else."""
     if len(content) == 32:
         return content
     text = _text_of(content).strip().replace("-", "+").replace("_", "/")
@@ -208,7 +211,7 @@ def seal_key_in(content: bytes) -> bytes:
 
 
 def seal_key_from_file(path: str) -> bytes:
-    """Return the static seal key of a file, or no bytes without a path. Raise CustodyError if the file has none."""
+    """Return the static seal key in a file, or b"" if `path` is empty. Raises KeyStoreError if the file has no valid key."""
     key = seal_key_in(from_file(path)) if path else b""
     if path and not key:
         raise KeyStoreError(f"{path} has no seal key: expected 32 bytes, as they are, in hexadecimal or in base64")

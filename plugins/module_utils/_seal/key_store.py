@@ -2,11 +2,11 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""Where the answer of C(sys/init) (unseal shares, root token) is kept. Private to holdfast.raft.
+"""Key stores for the response of `sys/init`, which contains the unseal keys and the root token.
 
-C(sys/init) answers once: what is lost then is lost for ever, and the data with it. So the place is locked against other
-runs, then prepared before the call (created, filled, synced, read back), and the answer goes into the open file descriptor
-in one write. An answer that cannot be kept there goes to another private file, which the error names.
+`sys/init` responds only once, and losing the response means losing the data. The store is therefore locked against other runs and tested
+before the request (created, written, synced and read back). The response then goes to the open file descriptor in a single write. If that
+fails, it goes to another private file, which the error names.
 """
 
 from __future__ import annotations
@@ -33,18 +33,18 @@ from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources im
     shares_in,
 )
 
-ROOM = 1 << 16  # far more than any answer of sys/init; as blank space it keeps the JSON valid
-STORE_PAUSES = (1, 2, 4, 8)  # seconds between attempts to store an answer that is kept nowhere else yet
+ROOM = 1 << 16  # bytes to reserve, far more than any response needs; padding with spaces keeps the JSON valid
+STORE_PAUSES = (1, 2, 4, 8)  # seconds between attempts to store a response that has no other copy yet
 COMMAND_LOCK_PATIENCE = 60.0
 BUSY = "another run is initialising this cluster"
 
 
 class FileKeyStore:
-    """A file of mode 0600. While an init is under way its bytes go to C(PATH.pending), which a rename completes.
+    """A key store in a file with mode 0600. The response is written to `PATH.pending`, which is then renamed.
 
-    A run that may change either holds an exclusive lock on C(PATH.lock), which stays there (removing it would let two runs
-    lock two different files). That file names the servers whose shares these are, one address a line: directories may be those of
-    several clusters, and the shares themselves do not say it.
+    A run that may change either file holds an exclusive lock on `PATH.lock`. The lock file is never removed, because two runs could then
+    lock different files. It also lists the API addresses of the servers that the keys belong to, one per line. A directory may serve
+    several clusters, and the keys do not identify their own.
     """
 
     def __init__(self, path: str, allow_ephemeral: bool = False) -> None:
@@ -56,10 +56,10 @@ class FileKeyStore:
         self._exclusive = False
 
     def lock(self, change: bool = True) -> None:
-        """Shuts other runs out until C(release); with C(change=False) nothing is created, and nothing may be changed.
+        """Lock out other runs until `release`. With `change=False`, take a shared lock, create nothing and allow no changes.
 
-        Raises CustodyError while another run holds the lock. Where no lock can be made there is no place for shares
-        either, which C(prepare) tells if it comes to that.
+        Raises KeyStoreError if another run holds the lock. If the lock file cannot be created, keys cannot be stored either, which
+        `prepare` reports if it is called.
         """
         if change and self._is_ephemeral():
             return
@@ -77,19 +77,20 @@ class FileKeyStore:
             self.release()
 
     def release(self) -> None:
-        """Lets other runs in."""
+        """Release the lock."""
         if self._lock >= 0:
             os.close(self._lock)
         self._lock, self._exclusive = -1, False
 
     def servers(self) -> list[str]:
-        """The API addresses of the cluster whose shares are, or are about to be, here; [] when that is not known."""
+        """Return the API addresses of the cluster that this store belongs to, or [] if they are unknown."""
         return (_bytes(f"{self.path}.lock") or b"").decode("utf-8", "replace").split()
 
     def claim(self, servers: t.Sequence[str]) -> None:
-        """Notes that the shares are those of the cluster with these C(servers). Without the exclusive lock nothing is noted.
+        """Record that the keys belong to the cluster with these `servers`. Does nothing without the exclusive lock.
 
-        Raises CustodyError when it cannot be written."""
+        Raises KeyStoreError if the write fails.
+        """
         if not self._exclusive or self.servers() == list(servers):
             return
         content = "".join(f"{url}\n" for url in servers).encode()
@@ -101,8 +102,10 @@ class FileKeyStore:
             raise KeyStoreError(f"{self.path}.lock cannot be written: {exc.strerror}") from exc
 
     def read(self) -> bytes | None:
-        """What is kept, or None. An answer that was written but not renamed (killed between) counts, and under the lock the
-        rename is made up for."""
+        """Return the stored response, or None.
+
+        This includes a response that a killed run wrote but did not rename. With the exclusive lock, the rename is completed.
+        """
         if os.path.lexists(self.path):
             return _bytes(self.path)
         waiting = _bytes(self.pending)
@@ -117,11 +120,11 @@ class FileKeyStore:
         return waiting
 
     def interrupted(self) -> bool:
-        """Whether an earlier init was prepared here and its answer never arrived."""
+        """Return whether an earlier run prepared this store but never finished storing a response."""
         return os.path.lexists(self.pending) and not os.path.lexists(self.path)
 
     def prepare(self) -> None:
-        """Makes sure that an answer can be written, without asking the server anything yet. Takes the lock if need be."""
+        """Create and test the pending file before the server is initialised. Takes the lock if necessary."""
         if self._is_ephemeral():
             raise KeyStoreError(self._ephemeral())
         try:
@@ -151,9 +154,9 @@ class FileKeyStore:
             raise KeyStoreError(f"unseal shares could not be kept in {self.path}: {exc.strerror}; nothing was initialised") from exc
 
     def keep(self, answer: bytes) -> None:
-        """Writes the answer into the place prepared, syncs, then gives the file its name.
+        """Write the response to the prepared file, sync it and rename it.
 
-        Raises CustodyError when that fails; the message names the file that holds the answer then.
+        Raises KeyStoreError on failure. The message names the file that then holds the response.
         """
         try:
             if os.pwrite(self._fd, answer, 0) != len(answer):
@@ -181,7 +184,7 @@ class FileKeyStore:
             self._close()
 
     def obstacle(self) -> str:
-        """Why an answer could not be kept here, as far as can be told without a change; empty when it could."""
+        """Return the reason why a response could not be stored here, or "" if none is found. Changes nothing."""
         if self._is_ephemeral():
             return self._ephemeral()
         if shares_in(self.read()):
@@ -200,7 +203,7 @@ class FileKeyStore:
         return ""
 
     def abandon(self) -> None:
-        """Removes what prepare made: the server refused, so there is no answer to wait for."""
+        """Remove the pending file, after the server has rejected the request."""
         with contextlib.suppress(OSError):
             if self._holds_pending():
                 os.unlink(self.pending)
@@ -211,7 +214,7 @@ class FileKeyStore:
         return os.path.dirname(os.path.abspath(self.path))
 
     def _useless(self) -> str:
-        """What is said of a file in the place of the shares that has none. It may be a damaged one, so it is never overwritten."""
+        """Return the error message for an existing file without keys. It may be a damaged key file, so it is never overwritten."""
         return f"{self.path} {fault_of(_bytes(self.path), 'unseal shares')}: restore it, or move it away if it is no longer needed"
 
     def _ephemeral(self) -> str:
@@ -221,7 +224,7 @@ class FileKeyStore:
         return not self._allow_ephemeral and in_execution_environment() and _ephemeral.is_fleeting(self.path)
 
     def _holds_pending(self) -> bool:
-        """Whether the file of that name is the one that prepare made."""
+        """Return whether the pending path still refers to the file that `prepare` created."""
         if self._fd < 0:
             return False
         try:
@@ -236,17 +239,17 @@ class FileKeyStore:
 
 
 class CommandKeyStore:
-    """A program: C(ARGV store) gets the JSON on standard input, C(ARGV read) prints it (nothing, when there is none)."""
+    """A key store behind a command. `ARGV store` reads the JSON from standard input, and `ARGV read` prints it, or nothing."""
 
     def __init__(self, argv: t.Sequence[str]) -> None:
         self._argv = list(argv)
         self._lock = -1
 
     def lock(self, change: bool = True) -> None:
-        """Nothing yet: the program may serve many clusters, so C(prepare) locks it only while one is initialised."""
+        """Do nothing. The command may serve many clusters, so `prepare` locks it only during an initialisation."""
 
     def release(self) -> None:
-        """Lets other runs in."""
+        """Release the lock."""
         if self._lock >= 0:
             os.close(self._lock)
         self._lock = -1
@@ -258,7 +261,7 @@ class CommandKeyStore:
         return "holdfast_probe" in (parsed(self.read()) or {})
 
     def prepare(self) -> None:
-        """Stores a probe and reads it back. What is kept already is never overwritten, also not what came just now."""
+        """Test the command by storing a probe and reading it back. Stored keys are never overwritten, even if they just appeared."""
         self._lock_program()
         if shares_in(self.read()):
             raise KeyStoreError(f"{BUSY}: {self._argv[0]} holds shares that were not there a moment ago; run again")
@@ -268,8 +271,10 @@ class CommandKeyStore:
             raise KeyStoreError(f"{self._argv[0]} did not return the data it was given; nothing was initialised")
 
     def keep(self, answer: bytes) -> None:
-        """Stores the answer and reads it back, more than once if need be; at last a private file keeps it, which the
-        CustodyError then names."""
+        """Store the response and verify it by reading it back, with retries.
+
+        If all attempts fail, save it to a private file and raise a KeyStoreError that names the file.
+        """
         for pause in (*STORE_PAUSES, 0):
             try:
                 call(self._argv, "store", answer)
@@ -282,10 +287,10 @@ class CommandKeyStore:
         raise _rescued(answer, os.path.expanduser("~"), reason, f"{self._argv[0]} store")
 
     def abandon(self) -> None:
-        """The probe stays: it holds no secret, and the next run replaces it."""
+        """Do nothing. The probe contains no secret, and the next run replaces it."""
 
     def _lock_program(self) -> None:
-        """One init at a time on this machine; a program that may not be read is not locked."""
+        """Lock the command's executable, to allow one initialisation at a time on this machine. An unreadable one is not locked."""
         deadline = time.monotonic() + COMMAND_LOCK_PATIENCE
         try:
             self._lock = os.open(shutil.which(self._argv[0]) or self._argv[0], os.O_RDONLY | os.O_CLOEXEC)
@@ -304,13 +309,13 @@ class CommandKeyStore:
 
 
 class NoKeyStore:
-    """The answer is returned by the module, and kept nowhere."""
+    """A key store that stores nothing, for when the module returns the response."""
 
     def lock(self, change: bool = True) -> None:
-        """The server itself answers only one of two."""
+        """Do nothing. Of two concurrent runs, the server initialises for only one."""
 
     def release(self) -> None:
-        """Nothing is locked."""
+        """Do nothing, because there is no lock."""
 
     def read(self) -> bytes | None:
         return None
@@ -319,20 +324,20 @@ class NoKeyStore:
         return False
 
     def prepare(self) -> None:
-        """Nothing to prepare."""
+        """Do nothing, because there is no storage to test."""
 
     def keep(self, answer: bytes) -> None:
-        """The caller returns it."""
+        """Do nothing. The caller returns the response."""
 
     def abandon(self) -> None:
-        """Nothing was prepared."""
+        """Do nothing, because nothing was prepared."""
 
 
 Custody = t.Union[FileKeyStore, CommandKeyStore, NoKeyStore]
 
 
 def _rescued(answer: bytes, directory: str, reason: str, place: str) -> KeyStoreError:
-    """The error for an answer that could not go to C(place): it is in a file of mode 0600 now, which the message names."""
+    """Save a response that could not be stored in `place` to a file with mode 0600, and return the error that names this file."""
     for candidate in (directory, tempfile.gettempdir()):
         try:
             fd, path = tempfile.mkstemp(prefix="holdfast-init-", suffix=".json", dir=candidate)

@@ -2,9 +2,9 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""Shares that are encrypted for their keepers: public keys and messages as GnuPG writes them. Private to holdfast.raft.
+"""PGP-encrypted key shares: public keys and messages in GnuPG's formats.
 
-What is encrypted is done by the server; what is decrypted, by the keeper's own GnuPG, with the key that never leaves it.
+The server does the encryption. The key holder's own GnuPG does the decryption, so the private key never leaves it.
 """
 
 from __future__ import annotations
@@ -20,18 +20,18 @@ from ansible_collections.holdfast.raft.plugins.module_utils import _ephemeral
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import KeyStoreError
 
 KEY, MESSAGE = "PUBLIC KEY BLOCK", "MESSAGE"
-PATIENCE = 300  # seconds for somebody who has to type a passphrase
+PATIENCE = 300  # seconds to allow for typing a passphrase
 
 
 def public_key(path: str) -> str:
-    """A public key (binary, with ASCII armour, or base64) as C(sys/init) takes it: base64. Raises CustodyError."""
+    """Read a public key (binary, ASCII-armoured or base64), and return it in base64 for `sys/init`. Raises KeyStoreError."""
     try:
         with open(path, "rb") as stream:
             content = stream.read()
     except OSError as exc:
         raise KeyStoreError(f"the public key {path} cannot be read: {exc.strerror}") from exc
     binary = _unarmoured(content, KEY) if b"-----BEGIN PGP" in content else content
-    if binary and not binary[0] & 0x80:  # no PGP packet begins so
+    if binary and not binary[0] & 0x80:  # every PGP packet starts with the high bit set
         try:
             binary = base64.b64decode(b"".join(binary.split()), validate=True)
         except binascii.Error:
@@ -42,13 +42,13 @@ def public_key(path: str) -> str:
 
 
 def message(encrypted: str) -> str:
-    """A message that came as base64, with the armour that C(gpg --decrypt) and mail programs know."""
+    """Wrap a base64 message in ASCII armour, for `gpg --decrypt` and mail programs."""
     check = base64.b64encode(_crc24(base64.b64decode(encrypted)).to_bytes(3, "big")).decode()
     return f"-----BEGIN PGP {MESSAGE}-----\n\n{textwrap.fill(encrypted, 64)}\n={check}\n-----END PGP {MESSAGE}-----\n"
 
 
 def _crc24(content: bytes) -> int:
-    """The checksum of an armour (RFC 4880, 6.1). GnuPG 2.2 refuses some messages without it."""
+    """Return the armour checksum (RFC 4880, 6.1). GnuPG 2.2 rejects some messages without it."""
     found = 0xB704CE
     for byte in content:
         found ^= byte << 16
@@ -58,12 +58,12 @@ def _crc24(content: bytes) -> int:
 
 
 def is_message(content: bytes | None) -> bool:
-    """Whether this is what C(message) writes."""
+    """Return whether `content` is an ASCII-armoured PGP message."""
     return (content or b"").lstrip().startswith(f"-----BEGIN PGP {MESSAGE}-----".encode())
 
 
 def decrypted(content: bytes, source: str) -> bytes:
-    """What is in a message. GnuPG may ask for the passphrase in its own way. Raises CustodyError."""
+    """Decrypt a message with GnuPG, which may prompt for a passphrase. Raises KeyStoreError."""
     command = ("gpg", "--quiet", "--decrypt")
     try:
         done = subprocess.run(command, input=content, capture_output=True, timeout=PATIENCE, check=False)
@@ -78,7 +78,7 @@ def decrypted(content: bytes, source: str) -> bytes:
 
 
 def write(directory: str, keys: t.Sequence[str], shares: t.Sequence[str]) -> list[str]:
-    """Each encrypted share (base64) in a file that is called after the key's; the files. Raises OSError."""
+    """Write each encrypted share (base64) to a file named after its PGP key, and return the paths. Raises OSError."""
     paths = files(directory, keys)
     os.makedirs(directory, mode=0o700, exist_ok=True)
     for path, share in zip(paths, shares):
@@ -90,7 +90,10 @@ def write(directory: str, keys: t.Sequence[str], shares: t.Sequence[str]) -> lis
 
 
 def files(directory: str, keys: t.Sequence[str]) -> list[str]:
-    """Where C(write) puts them: called after the key's file; where two have one name, after its directory too, else numbered."""
+    """Return the paths that `write` uses, named after the PGP key files.
+
+    If two names clash, the key's directory name is added. If they still clash, they are numbered.
+    """
     parts = [os.path.splitext(os.path.abspath(key))[0].split(os.sep) for key in keys]
     names = [part[-1] for part in parts]
     if len(set(names)) < len(keys):
@@ -101,7 +104,7 @@ def files(directory: str, keys: t.Sequence[str]) -> list[str]:
 
 
 def check_place(directory: str, keys: t.Sequence[str], allow_ephemeral: bool) -> None:
-    """Raises CustodyError when a share would have to take the place of another file, or would be gone with a job's container."""
+    """Raise KeyStoreError if a share would overwrite a file, or would be lost with a job's container."""
     _ephemeral.check(directory, allow_ephemeral)
     for path in files(directory, keys):
         if os.path.lexists(path):
@@ -109,7 +112,7 @@ def check_place(directory: str, keys: t.Sequence[str], allow_ephemeral: bool) ->
 
 
 def _unarmoured(content: bytes, kind: str) -> bytes:
-    """The binary form; empty for another kind of text."""
+    """Decode an ASCII-armoured block of this `kind`, or return b"" if there is none."""
     lines = [line.strip() for line in content.decode("ascii", "replace").splitlines()]
     try:
         begin, end = lines.index(f"-----BEGIN PGP {kind}-----"), lines.index(f"-----END PGP {kind}-----")

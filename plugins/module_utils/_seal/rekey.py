@@ -2,8 +2,10 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""Other shares for a cluster. The new ones are kept before the old ones stop working, and the old ones are saved for the snapshots that
-they open. Private to holdfast.raft."""
+"""Replacement of a cluster's unseal keys or recovery keys.
+
+The new keys are stored before the old ones stop working. The old keys are saved, because earlier snapshots need them.
+"""
 
 from __future__ import annotations
 
@@ -27,11 +29,11 @@ from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources im
     shares_in,
 )
 
-BEFORE = "before-rekey-"  # the shares that a rekey has replaced
+BEFORE = "before-rekey-"  # the prefix of files with replaced keys
 
 
 class KeyLocation:
-    """Where the shares are: a file, or a program that gets C(read) and C(store)."""
+    """The location of the keys: a file, or a command that accepts `read` and `store`."""
 
     def __init__(self, path: str, argv: t.Sequence[str]) -> None:
         self._path, self._argv = path, argv
@@ -44,7 +46,7 @@ class KeyLocation:
         return (from_command(self._argv) or b"") if self._argv else from_file(self._path)
 
     def check_writable(self) -> None:
-        """Raise CustodyError for a file that could not be written back as its owner keeps it."""
+        """Raise KeyStoreError if the file is encrypted with Ansible Vault, or its directory is not writable."""
         if self._argv:
             return
         if is_vault_encrypted(self._path):
@@ -57,7 +59,7 @@ class KeyLocation:
             raise KeyStoreError(f"the new shares could not be kept, since {directory} cannot be written; nothing was changed")
 
     def store(self, content: bytes) -> None:
-        """In the place of what was there. Raises CustodyError unless it can be read again."""
+        """Replace the stored content. Raises KeyStoreError unless it reads back unchanged."""
         if self._argv:
             call(self._argv, "store", content)
         else:
@@ -67,40 +69,40 @@ class KeyLocation:
 
 
 def _rewrite(path: str, content: bytes) -> None:
-    """Replace the file that a path or a symbolic link names. It keeps its owner, and its mode unless everybody could read it."""
+    """Replace a file, following symbolic links. It keeps its owner, and also its mode unless other users had access."""
     target = os.path.realpath(path)
     try:
         before = os.stat(target)
     except OSError as exc:
         raise KeyStoreError(f"{path} cannot be written: {exc.strerror}") from exc
     write(target, content, 0o600)
-    with contextlib.suppress(OSError):  # It stays private then.
+    with contextlib.suppress(OSError):  # On failure, the file stays private.
         os.chown(target, before.st_uid, before.st_gid)
         if not before.st_mode & 0o007:
             os.chmod(target, before.st_mode & 0o770)
 
 
 class Rekey:
-    """One attempt at the leader. C(base): the paths for it, which differ between servers and seals."""
+    """A client for the leader's rekey endpoints. `base` is their path, which depends on the product and the seal."""
 
     def __init__(self, leader: Client, base: str, automatic: bool) -> None:
         self.leader, self.automatic, self._base = leader, automatic, base
 
     def under_way(self) -> str:
-        """The nonce of an attempt that somebody has begun; "" without one."""
+        """Return the nonce of the rekey in progress, or "" if there is none."""
         state = self.leader.get(f"{self._base}/init").data
         return str(state.get("nonce") or "") if state.get("started") else ""
 
     def begin(self, wish: t.Mapping[str, t.Any]) -> str:
-        """Its nonce."""
+        """Start a rekey and return its nonce."""
         return str(self.leader.put(f"{self._base}/init", wish).data["nonce"])
 
     def cancel(self, nonce: str) -> None:
-        """The old shares stay valid, also while the new ones are to be verified."""
+        """Cancel the rekey. The old keys stay valid, even if new ones were waiting for verification."""
         self.leader.delete(f"{self._base}/init", {"nonce": nonce})
 
     def give(self, shares: t.Sequence[str], nonce: str, verify: bool = False) -> t.Mapping[str, t.Any]:
-        """The answer to the last share that is needed. Raises Refused when they are too few, or not the right ones."""
+        """Submit keys until the threshold is reached, and return the final response. Raises Refused if they are too few or wrong."""
         for share in shares:
             try:
                 answer = self.leader.put(f"{self._base}/{'verify' if verify else 'update'}", {"key": share, "nonce": nonce}).data
@@ -113,7 +115,7 @@ class Rekey:
         raise Refused(f"the cluster needs more than the {len(shares)} shares that there are")
 
     def takes(self, shares: t.Sequence[str]) -> bool:
-        """Whether they are the cluster's. What it makes for them is given up before it counts."""
+        """Return whether the cluster accepts these keys. The test starts a rekey, and cancels it before it takes effect."""
         nonce = self.begin({"secret_shares": 1, "secret_threshold": 1, "require_verification": True})
         try:
             self.give(shares, nonce)
@@ -130,11 +132,14 @@ class Rekey:
 def rekey(
     job: Rekey, kept: KeyLocation, place: str, wish: t.Mapping[str, t.Any], force: bool = False, earlier: t.Sequence[str] = ()
 ) -> tuple[dict[str, t.Any], str]:
-    """The server's answer with the new shares, and the file in the directory C(place) that has the old ones.
+    """Replace the keys. Return the server's response with the new keys, and the file in `place` that holds the old ones.
 
-    C(wish): the body of the request. Where it has PGP keys, the new shares count at once, for only their keepers could verify them. What a
-    run that was cut off has left is taken up: C(force) also ends the attempt of somebody else. Raises RaftError; the old shares are valid
-    then unless it says otherwise. C(earlier): other directories where such a run may have left the old shares."""
+    - `wish`: the request body. With PGP keys, the new keys take effect immediately, because only their holders could verify them.
+    - `force`: also cancel someone else's rekey. A rekey from an interrupted run is always cancelled and redone.
+    - `earlier`: other directories where an interrupted run may have saved the old keys.
+
+    Raises RaftError. The old keys are then still valid, unless the message says otherwise.
+    """
     saved = [path for path in saved_key_files([place, *earlier]) if os.path.basename(path).startswith(BEFORE)]
     if not _plain(kept.read()):
         what = "recovery" if job.automatic else "unseal"
@@ -174,7 +179,10 @@ def rekey(
 
 
 def _valid(job: Rekey, kept: KeyLocation, saved: t.Sequence[str]) -> bytes:
-    """The kept shares, or those that they took the place of when a run was cut off before the cluster knew the new ones."""
+    """Return the key file content that the cluster accepts.
+
+    This is the stored content, or the latest backup if a run was interrupted before its new keys took effect.
+    """
     content = kept.read()
     if job.takes(_plain(content)):
         return content
@@ -189,12 +197,12 @@ def _valid(job: Rekey, kept: KeyLocation, saved: t.Sequence[str]) -> bytes:
 
 
 def _plain(content: bytes) -> list[str]:
-    """The shares that can be given: none that are encrypted."""
+    """Return the keys in `content` that are not encrypted."""
     return [share for share in shares_in(content) if share_bytes(share)]
 
 
 def _forget(job: Rekey, nonce: str, before: str) -> None:
-    """Nothing has changed, so nothing is left."""
+    """Cancel a rekey that changed nothing, and delete its backup of the old keys."""
     with contextlib.suppress(RaftError):
         job.cancel(nonce)
     with contextlib.suppress(OSError):
@@ -202,7 +210,10 @@ def _forget(job: Rekey, nonce: str, before: str) -> None:
 
 
 def _undo(job: Rekey, kept: KeyLocation, old: bytes, new: bytes, before: str, cause: RaftError) -> None:
-    """Returns when the cluster has the new shares all the same. Raises RaftError when the old ones are valid, and kept again."""
+    """Recover from a failure to store or verify the new keys.
+
+    Returns if the cluster uses the new keys anyway. Otherwise restores the old keys to their location and raises RaftError.
+    """
     try:
         if nonce := job.under_way():
             job.cancel(nonce)

@@ -2,7 +2,7 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""Submitting unseal shares. Private to holdfast.raft."""
+"""Submission of unseal keys to a server."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._errors import (
 )
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import share_bytes
 
-# How Vault, OpenBao and holdfast say that a key does not fit. Any other error is not the fault of the shares.
+# The errors with which Vault, OpenBao and holdfast reject a wrong key. Other errors are not caused by the keys.
 WRONG = ("message authentication failed", "invalid key", "combined key", "decrypting challenge")
 
 SHAMIR = "shamir"
@@ -30,17 +30,17 @@ OPENS_BY_RESTART = "has an automatic seal. Once it was sealed over the API, it o
 
 
 def opens_by_restart(node: Node) -> bool:
-    """Whether no share unseals C(node): it does that itself, when it starts."""
+    """Return whether `node` is initialised and uses auto-unseal, so that it unseals itself at startup and takes no keys."""
     return node.initialized and not takes_shares(node)
 
 
 def takes_shares(node: Node) -> bool:
-    """Whether C(node) is unsealed with shares: always, or once, to have another seal from then on."""
+    """Return whether `node` is unsealed with keys, because it has a Shamir seal or is in a seal migration."""
     return node.seal_type in ("", SHAMIR) or node.migrates
 
 
 def needed(node: Node, shares: t.Sequence[str]) -> list[str]:
-    """As many distinct shares as C(node) asks for. Raises RaftError when there are too few."""
+    """Return as many distinct keys as the threshold of `node`. Raises KeyStoreError if there are too few."""
     distinct = list(dict.fromkeys(shares))
     if len(distinct) < node.threshold:
         raise KeyStoreError(f"{node.url} needs {node.threshold} different unseal shares, {len(distinct)} were given")
@@ -48,10 +48,10 @@ def needed(node: Node, shares: t.Sequence[str]) -> list[str]:
 
 
 def unseal(client: Client, shares: t.Sequence[str], waiter: Waiter, wait: bool = True) -> Node:
-    """Unseals one server and returns its state afterwards; does nothing to an unsealed one.
+    """Unseal one server, unless it is already unsealed, and return its state.
 
-    Progress that another client left is reset first. A joining server stays sealed until it has the cluster's data, so
-    the end is polled for. Raises SharesRefused when the shares are refused, TimedOut when the server stays sealed.
+    Progress from another client is reset first. The result is polled for, because a joining server stays sealed until it has the
+    cluster's data. Raises SharesRefused if the keys are rejected, and TimedOut if the server stays sealed.
     """
     node = read_node(client)
     if not node.initialized:
@@ -70,12 +70,12 @@ def unseal(client: Client, shares: t.Sequence[str], waiter: Waiter, wait: bool =
 
 
 def submit(client: Client, node: Node, shares: t.Sequence[str]) -> None:
-    """Gives C(node), as it was just read, the shares that it asks for; its data may be there only later. Raises as C(unseal)."""
+    """Reset any unseal progress and submit the keys that `node` needs, without waiting. Raises the same errors as `unseal`."""
     add(client, node, needed(node, shares), afresh=bool(node.progress))
 
 
 def add(client: Client, node: Node, shares: t.Sequence[str], afresh: bool = False) -> None:
-    """Gives C(node) these shares beside those that it has, or, C(afresh), instead of them. Raises as C(unseal)."""
+    """Submit keys to `node`, on top of its progress or, with `afresh`, after a reset. Raises the same errors as `unseal`."""
     if not all(map(share_bytes, shares)):
         raise KeyStoreError(
             f"{node.url} got no unseal shares: those given are encrypted or damaged, for each is a word in hexadecimal or base64"

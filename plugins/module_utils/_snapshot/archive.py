@@ -2,10 +2,10 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""Check of a snapshot file as Vault, OpenBao and holdfast write it. Private to holdfast.raft.
+"""Verification of snapshot files from Vault, OpenBao and holdfast.
 
-A gzip stream of one tar with exactly four members: C(meta.json), C(state.bin), C(SHA256SUMS) and C(SHA256SUMS.sealed).
-The sealed copy of the sums can be opened by the cluster only; that it is there proves that the writer came to its end.
+A snapshot is a gzipped tar with exactly four members: `meta.json`, `state.bin`, `SHA256SUMS` and `SHA256SUMS.sealed`. Only the cluster
+can decrypt the sealed checksums, but their presence proves that the writer finished.
 """
 
 from __future__ import annotations
@@ -28,9 +28,9 @@ MEMBERS = ("meta.json", "state.bin", "SHA256SUMS", "SHA256SUMS.sealed")
 SMALL = 8192
 CHUNK = 1 << 18
 GZIP = b"\x1f\x8b"
-MOST_GROWTH = 64  # how many times larger a file is below one more layer of gzip; a snapshot is packed already
-MOST_LAYERS = 4  # of gzip: there are files that unpack to themselves
-# How files begin that something else has packed, and the command that unpacks them.
+MOST_GROWTH = 64  # maximum expansion from removing extra gzip layers; a snapshot is already compressed
+MOST_LAYERS = 4  # limit on nested gzip layers, because some files decompress to themselves
+# The magic bytes of other formats, and the command that unpacks each.
 UNPACK = {
     b"BZh": "bzip2 -dc",
     b"\xfd7zXZ": "xz -dc",
@@ -43,8 +43,10 @@ UNPACK = {
 
 @dataclasses.dataclass(frozen=True)
 class Archive:
-    """What a complete snapshot says of itself. C(state_sha256) is the hash of C(state.bin): equal states, equal hash. C(made): when, as
-    Unix time; 0 when it does not say."""
+    """The metadata of a complete snapshot.
+
+    `state_sha256` is the hash of `state.bin`, so equal states have equal hashes. `made` is the Unix time of creation, or 0 if unknown.
+    """
 
     index: int
     term: int
@@ -55,9 +57,9 @@ class Archive:
 
 
 def check(path: str, on_state: t.Callable[[bytes], None] | None = None) -> Archive:
-    """Reads C(path) to its last byte. Raises ArchiveError when anything is missing, added, or does not match its hash.
+    """Verify a whole snapshot and return its metadata. Raises ArchiveError if a member is missing, unexpected or corrupt.
 
-    C(on_state) gets every piece of C(state.bin), before it is known whether the archive is whole.
+    `on_state` receives each chunk of `state.bin`, before the archive is known to be intact.
     """
     hashes: dict[str, str] = {}
     small: dict[str, bytes] = {}
@@ -72,7 +74,7 @@ def check(path: str, on_state: t.Callable[[bytes], None] | None = None) -> Archi
                         size, made = member.size, int(member.mtime)
                     hashes[member.name], small[member.name] = _digest(tar, member, on_state)
             while stream.read(CHUNK):
-                pass  # to the end: only there are length and checksum of the gzip stream compared
+                pass  # gzip verifies its length and checksum only at the end
     except (EOFError, OSError, tarfile.TarError, zlib.error) as exc:
         raise ArchiveError(_repacked(path) or f"{path} is not a complete snapshot: {exc}") from exc
     missing = [name for name in MEMBERS if name not in hashes or (name != "state.bin" and not small[name])]
@@ -83,14 +85,14 @@ def check(path: str, on_state: t.Callable[[bytes], None] | None = None) -> Archi
 
 
 def _way_out(path: str, member: str) -> str:
-    """What to do with an archive that has C(member) in it."""
+    """Return advice for an archive with the unexpected member `member`."""
     if member == "." or os.path.basename(member) in MEMBERS:
         return f"If you have packed it yourself, do it where its four files are: tar -czf NEW {' '.join(MEMBERS)}"
     return f"If that is one, unpack it: tar -xf {quote(path)}"
 
 
 def _below(layer: t.BinaryIO, stack: contextlib.ExitStack, most: int = MOST_LAYERS) -> tuple[t.BinaryIO, int, bytes]:
-    """What is below up to C(most) layers of gzip, from its beginning; how many there were, and the first block."""
+    """Open up to `most` nested gzip layers. Return the rewound inner stream, the number of layers and the first block."""
     layers = 0
     head = layer.read(tarfile.BLOCKSIZE)
     while head.startswith(GZIP) and layers < most:
@@ -103,13 +105,13 @@ def _below(layer: t.BinaryIO, stack: contextlib.ExitStack, most: int = MOST_LAYE
 
 @contextlib.contextmanager
 def as_saved(path: str) -> t.Iterator[str]:
-    """C(path), or a copy of it in the form that servers write, where a snapshot was gzipped again or unpacked to a tar on its way."""
+    """Yield `path`, or a temporary copy in the servers' format if the snapshot was gzipped again or unpacked to a tar."""
     with contextlib.ExitStack() as stack:
         yield _copied(path, stack) or path
 
 
 def _copied(path: str, stack: contextlib.ExitStack) -> str:
-    """The copy of C(as_saved), which goes with C(stack); empty where none is needed or can be made."""
+    """Make the copy for `as_saved`, which is deleted when `stack` closes. Return its path, or "" if none is needed or possible."""
     try:
         with open(path, "rb") as packed, contextlib.ExitStack() as reading:
             _layer, layers, head = _below(packed, reading)
@@ -127,11 +129,11 @@ def _copied(path: str, stack: contextlib.ExitStack) -> str:
             copy.flush()
             return copy.name
     except (EOFError, OSError, zlib.error):
-        return ""  # whoever reads the file says what is wrong
+        return ""  # the later verification reports the error
 
 
 def _repacked(path: str) -> str:
-    """What to do with a file that somebody has packed once more, or unpacked, on its way here; empty for any other."""
+    """Return advice for a snapshot that was compressed again or unpacked after it was saved, or "" for any other file."""
     try:
         with open(path, "rb") as packed, contextlib.ExitStack() as stack:
             _layer, layers, head = _below(packed, stack)
@@ -149,21 +151,24 @@ def _repacked(path: str) -> str:
 
 
 class StopReading(Exception):
-    """The rest of an archive need not be sent."""
+    """A signal that the rest of the archive is not needed."""
 
 
 class StateScanner:
-    """Gives C(state.bin) to C(on_state) while an archive comes in. C(feed) raises Enough behind it, and C(on_state) may do so before."""
+    """A streaming reader that passes `state.bin` to `on_state` while an archive is downloaded.
+
+    `feed` raises StopReading after the state, and `on_state` may raise it earlier.
+    """
 
     def __init__(self, on_state: t.Callable[[bytes], None]) -> None:
         self._on_state = on_state
         self._unpacker = zlib.decompressobj(wbits=31)
         self._rest = b""
         self._member = tarfile.TarInfo()
-        self._left = 0  # bytes of the member that are still to come, with those that fill its last block
+        self._left = 0  # remaining bytes of the member, including its padding
 
     def feed(self, piece: bytes) -> None:
-        """The next piece, of any size."""
+        """Process the next chunk, which may have any size."""
         try:
             self._rest += self._unpacker.decompress(piece)
             while len(self._rest) >= (1 if self._left else tarfile.BLOCKSIZE):
@@ -190,7 +195,7 @@ class StateScanner:
 
 
 def _digest(tar: tarfile.TarFile, member: tarfile.TarInfo, on_state: t.Callable[[bytes], None] | None) -> tuple[str, bytes]:
-    """Hash of a member, and its bytes unless it is the state."""
+    """Return a member's hash and its content. The content of `state.bin` goes to `on_state` instead."""
     if member.name != "state.bin" and member.size > SMALL:
         raise ArchiveError(f"{member.name} is larger than {SMALL} bytes, more than any snapshot of this kind has")
     source = tar.extractfile(member)
@@ -208,7 +213,7 @@ def _digest(tar: tarfile.TarFile, member: tarfile.TarInfo, on_state: t.Callable[
 
 
 def _compare(path: str, sums: bytes, hashes: t.Mapping[str, str]) -> None:
-    """The lines of a genuine archive come in any order, and those of the sealed copy in another."""
+    """Raise ArchiveError unless the hashes match SHA256SUMS, whose lines may be in any order."""
     listed = {}
     for line in sums.decode("utf-8", "replace").splitlines():
         digest, _space, name = line.partition("  ")

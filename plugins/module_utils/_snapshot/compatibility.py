@@ -2,8 +2,7 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""Whether servers may be given the state of a snapshot: what each function raises is Refused, before anything is sent. Private to
-holdfast.raft."""
+"""Checks that a snapshot can be restored into a cluster. Each check raises Refused before anything is sent."""
 
 from __future__ import annotations
 
@@ -20,7 +19,7 @@ OTHER_KEY = (
 
 
 def check_product(contents: SnapshotContents, url: str, target: Product | None) -> None:
-    """Refuse a snapshot that the target cannot read. Only OpenBao reads another product's: that of Vault."""
+    """Refuse a snapshot that the target product cannot read. Between products, only Vault to OpenBao works."""
     source = contents.product
     if source is None:
         raise Refused(
@@ -48,7 +47,7 @@ def check_product(contents: SnapshotContents, url: str, target: Product | None) 
 
 
 def check_seal(contents: SnapshotContents, url: str, seal_type: str) -> None:
-    """A server cannot be unsealed with the state of another kind of seal. C(seal_type): that of the server, empty when it does not say."""
+    """Refuse a snapshot with a different seal type, which no server could unseal. `seal_type` is the server's, or "" if unknown."""
     if seal_type and seal_type != contents.seal_type:
         needed = "no stanza seal" if contents.seal_type == SHAMIR else "the stanza seal of that cluster"
         raise Refused(
@@ -58,8 +57,10 @@ def check_seal(contents: SnapshotContents, url: str, seal_type: str) -> None:
 
 
 def check_place(contents: SnapshotContents, url: str, same_cluster: bool) -> None:
-    """Only the cluster that a snapshot of OpenBao or Vault is of may have its leases and passwords: another one revokes and changes them
-    where they are valid. A state that does not tell its cluster passes."""
+    """Refuse another OpenBao or Vault cluster's snapshot: restoring it revokes that cluster's leases and rotates its passwords.
+
+    A snapshot that does not identify its cluster is accepted.
+    """
     if contents.origin and not same_cluster:
         raise Refused(
             f"{contents.path} is not known to be of the cluster that {url} belongs to. Another cluster would take its place: "

@@ -2,8 +2,7 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""A connection_url of PostgreSQL as environment variables, for programs that must not get it as an argument. Pure: no IO.
-Private to holdfast.raft."""
+"""Conversion of a PostgreSQL connection string to environment variables, to keep it out of command lines. No I/O."""
 
 from __future__ import annotations
 
@@ -18,7 +17,7 @@ UNREADABLE = (
     "%2F for a slash and %3A for a colon, or is made of words such as host=... password=..."
 )
 _WORD = re.compile(r"\s*(\w+)\s*=\s*('(?:[^'\\]|\\.)*'|(?:[^\s'\\]|\\.)*)(?=\s|$)", re.DOTALL)
-# The variable of a parameter is PG and its name without underscores, but for these.
+# A parameter's variable is normally PG plus its name without underscores. These are the exceptions.
 _NAMES = {"dbname": "PGDATABASE", "application_name": "PGAPPNAME", "connect_timeout": "PGCONNECT_TIMEOUT"}
 # fmt: off
 _KNOWN = {
@@ -28,13 +27,13 @@ _KNOWN = {
     "min_protocol_version", "max_protocol_version", "gssencmode", "gsslib", "gssdelegation", "krbsrvname",
 }
 # fmt: on
-# How long a dead connection is kept, and other things without a variable: a dump can do without them.
+# Parameters without a variable, such as keepalive settings. A dump does not need them.
 _LEFT_OUT = re.compile(r"keepalives.*|tcp_user_timeout|fallback_application_name")
 
 
 def environment_of(url: str) -> dict[str, str]:
-    """The C(PG*) variables that say the same as C(url), with the node's own defaults for TLS. Raises RaftError, without a word of it."""
-    if re.search(r"[\r\n\0]", url):  # an environment file has one line for it
+    """Return the `PG*` variables that are equivalent to `url`. Raises RaftError, whose message contains none of its values."""
+    if re.search(r"[\r\n\0]", url):  # it must fit on one line of an environment file
         raise RaftError("it must be one line of text")
     given = _of_uri(url) if re.match(r"postgres(ql)?://", url) else _of_words(url)
     found = {}
@@ -49,12 +48,12 @@ def environment_of(url: str) -> dict[str, str]:
 
 
 def variable(name: str) -> str:
-    """The variable that libpq reads for a parameter."""
+    """Return the name of libpq's environment variable for a parameter."""
     return _NAMES.get(name) or "PG" + name.upper().replace("_", "")
 
 
 def with_tls(variables: t.Mapping[str, str]) -> dict[str, str]:
-    """C(variables) with TLS where they do not say otherwise and the connection is not local: what the node does, too."""
+    """Return `variables` with TLS required, unless they set a mode or use a Unix socket. The server has the same default."""
     hosts = [host for name in ("PGHOST", "PGHOSTADDR") for host in variables.get(name, "").split(",") if host]
     found = dict(variables)
     if "PGSSLMODE" not in found and any(not host.startswith(("/", "@")) for host in hosts):

@@ -2,11 +2,10 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""What the state inside a snapshot says without its keys: whose layout it has, how many unseal shares open it, and whether
-given shares do. Private to holdfast.raft.
+"""Inspection of a snapshot's state: which product wrote it, how many unseal keys it needs, and whether given keys decrypt it.
 
-C(state.bin) is a row of records: a varint length, then protobuf C({string key = 1; bytes value = 2; bool seal_wrap = 3}).
-Names are in clear, values are ciphertext but for C(core/seal-config).
+`state.bin` is a sequence of records. Each is a varint length followed by the protobuf `{string key = 1; bytes value = 2; bool seal_wrap =
+3}`. Keys are plaintext. Values are encrypted, except for `core/seal-config`.
 """
 
 from __future__ import annotations
@@ -23,7 +22,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources im
 
 SEAL_CONFIG = b"core/seal-config"
 ROOT_KEY = b"core/hsm/barrier-unseal-keys"
-# Written once, when a cluster is initialised: the ciphertext is the same in all its snapshots, and in those of no other cluster.
+# Written once at initialisation, so its ciphertext is the same in all snapshots of a cluster and unique to that cluster.
 ORIGIN = b"core/cluster/local/info"
 RECOVERY_KEY = b"core/recovery-key"  # The secret that the recovery keys are shares of, encrypted by the seal.
 KEPT = (SEAL_CONFIG, ROOT_KEY, ORIGIN, RECOVERY_KEY)
@@ -37,7 +36,7 @@ NOT_HOLDFAST = (b"core/versions/", b"core/wrapping/jwtkey", b"core/master")
 
 
 class SnapshotContents:
-    """Collects from the pieces of a C(state.bin) what a restore must know of it."""
+    """A streaming parser of `state.bin` that collects the records needed to check a restore."""
 
     def __init__(self, path: str) -> None:
         self.path = path
@@ -47,7 +46,7 @@ class SnapshotContents:
         self._legible = True
 
     def feed(self, piece: bytes) -> None:
-        """The next piece, of any size. Raises ArchiveError for what is not a row of records."""
+        """Parse the next chunk, which may have any size. Raises ArchiveError if it is not a valid sequence of records."""
         data = self._rest + piece
         position = 0
         while True:
@@ -64,7 +63,7 @@ class SnapshotContents:
         self._rest = data[position:]
 
     def glance(self, piece: bytes) -> None:
-        """As C(feed), of what only C(origin) is asked for: a state that cannot be read has none."""
+        """Parse the next chunk like `feed`, but discard the collected values instead of raising if the state is unreadable."""
         if self._legible:
             try:
                 self.feed(piece)
@@ -73,7 +72,7 @@ class SnapshotContents:
                 self._values.clear()
 
     def finish(self) -> None:
-        """Raises ArchiveError when the last record is cut off, or when no server could be unsealed with this state."""
+        """Raise ArchiveError if the last record is truncated, or if the seal configuration is missing or invalid."""
         if self._rest:
             raise self._damaged()
         if SEAL_CONFIG not in self._values:
@@ -82,7 +81,7 @@ class SnapshotContents:
 
     @property
     def product(self) -> Product | None:
-        """Return the product whose storage layout this state has, or None if its names do not tell."""
+        """Return the product whose storage layout this state has, or None if its keys do not show that."""
         if self._names.intersection(WHOLE_TABLES):
             return VAULT
         if not any(name.startswith(b"core/mounts/") for name in self._names):
@@ -91,34 +90,34 @@ class SnapshotContents:
 
     @property
     def origin(self) -> str:
-        """What is equal for all states of one cluster, and for those of no other; empty where the state does not tell."""
+        """Return a hash that identifies the cluster that the state came from, or "" if it is unknown."""
         return hashlib.sha256(self._values[ORIGIN]).hexdigest() if ORIGIN in self._values else ""
 
     @property
     def provable(self) -> bool:
-        """Whether shares can be tried: the sealed root key and the number of shares have been read."""
+        """Return whether keys can be tested, which needs the encrypted root key and the seal configuration."""
         return SEAL_CONFIG in self._values and ROOT_KEY in self._values
 
     @property
     def seal_type(self) -> str:
-        """C(shamir), or the name of a key management service."""
+        """Return `shamir`, or the type of the auto-unseal mechanism."""
         return str(self._config().get("type") or "shamir")
 
     @property
     def threshold(self) -> int:
-        """How many shares unseal a server that holds this state; 0 with auto-unseal."""
+        """Return the number of unseal keys that this state requires, or 0 with auto-unseal."""
         return self._counts()[0]
 
     @property
     def shares(self) -> int:
-        """How many shares there are; 0 with auto-unseal."""
+        """Return the total number of unseal keys, or 0 with auto-unseal."""
         return self._counts()[1]
 
     def prove(self, shares: t.Sequence[str]) -> list[str]:
-        """As many of C(shares) as are needed, in base64, after they have opened the root key of this state.
+        """Verify that `shares` decrypt this state's root key, and return as many of them as the threshold requires, in base64.
 
-        Raises Refused when they are too few, malformed, or of another cluster. Where nothing can be tried (auto-unseal, and the
-        oldest Vault, which kept no such key), the shares come back as they are.
+        Raises Refused if they are too few, malformed or from another cluster. They are returned unchanged if they cannot be tested: with
+        auto-unseal, and with very old Vault versions that did not store this key.
         """
         if self.seal_type != "shamir" or ROOT_KEY not in self._values:
             return list(shares)
@@ -180,7 +179,7 @@ class SnapshotContents:
 
     def _record(self, data: bytes, start: int, stop: int) -> None:
         if data[start : start + 1] == b"\x0a" and data[start + 1] < 0x80 and not data.startswith(b"core/", start + 2):
-            return  # nearly all of them: a short name of no interest here
+            return  # a short key outside core/, as nearly all are
         key = value = b""
         position = start
         while position < stop:
@@ -199,7 +198,7 @@ class SnapshotContents:
             self.entry(key, value)
 
     def entry(self, key: bytes, value: bytes) -> None:
-        """One key below C(core/) and its value, where the state is no C(state.bin)."""
+        """Record one key under `core/` with its value. Database dumps call this directly, because they have no `state.bin`."""
         self._names.add(key)
         if value and key in KEPT:
             self._values[key] = value
@@ -240,9 +239,9 @@ WAY_OUT = (
 
 
 def combine(parts: t.Sequence[bytes]) -> bytes:
-    """The secret behind Shamir shares (the last byte of each is its x): interpolation at 0 over GF(2^8) with 0x11B.
+    """Reconstruct a secret from Shamir shares, by interpolation at 0 over GF(2^8) with 0x11B.
 
-    Shares that do not belong together give a wrong secret, not an error.
+    The last byte of each share is its x coordinate. Shares that do not belong together give a wrong secret, not an error.
     """
     secret = bytearray(len(parts[0]) - 1)
     for part in parts:
@@ -256,7 +255,7 @@ def combine(parts: t.Sequence[bytes]) -> bytes:
 
 
 def multiply(a: int, b: int) -> int:
-    """The product of two elements of the field."""
+    """Multiply two elements of GF(2^8)."""
     product = 0
     while b:
         if b & 1:
@@ -267,7 +266,7 @@ def multiply(a: int, b: int) -> int:
 
 
 def _inverse(a: int) -> int:
-    """C(a) to the power of 254; 0 for 0, which two shares with the same x lead to."""
+    """Return the inverse of `a` in GF(2^8), computed as a^254. Returns 0 for 0, which occurs if two shares have the same x."""
     result = 1
     for _round in range(7):
         a = multiply(a, a)
@@ -290,7 +289,7 @@ def _decrypted(key: bytes, blob: bytes) -> bytes | None:
 
 
 def _field(blob: bytes, wanted: int) -> bytes:
-    """Return the bytes of a protobuf field, or none if it is missing."""
+    """Return the bytes of a protobuf field, or b"" if it is missing."""
     position = 0
     while position < len(blob):
         tag = _varint(blob, position)
@@ -308,7 +307,7 @@ def _field(blob: bytes, wanted: int) -> bytes:
 
 
 def _varint(data: bytes, position: int) -> tuple[int, int] | None:
-    """A number and the position after it, or None when it is cut off."""
+    """Decode a varint. Return its value and the next position, or None if it is truncated."""
     value = shift = 0
     for index in range(position, min(position + 10, len(data))):
         value |= (data[index] & 0x7F) << shift

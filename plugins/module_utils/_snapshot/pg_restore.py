@@ -2,7 +2,7 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""Restoring a cluster whose values are in a database: sealed servers, the tables, unsealed servers. Private to holdfast.raft."""
+"""Restore of a cluster whose data is in a database: seal the servers, replace the tables, and unseal the servers."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ PATIENCE = 5.0  # seconds
 
 @dataclasses.dataclass
 class Restore:
-    """One restore: C(examine), C(seal), C(keep_present), C(replace), then C(finish)."""
+    """One restore: call `examine`, `seal`, `keep_present`, `replace` and then `finish`."""
 
     database: Database
     path: str
@@ -41,7 +41,7 @@ class Restore:
     served: t.Sequence[str] = ()
 
     def examine(self) -> Dump:
-        """Reads the file to its end, tries the shares on it, and looks at the servers. Raises Refused for a dump of no use here."""
+        """Verify the dump, test the unseal keys on it, and read the servers' states. Raises Refused if it cannot be restored here."""
         contents = SnapshotContents(self.path)
         dump = self.database.read(self.path, contents)
         contents.finish()
@@ -56,12 +56,12 @@ class Restore:
         self.nodes = read_nodes(self.urls, self.settings)
         if self.unsealed:
             self._require_leader()
-            with contextlib.suppress(Unreachable):  # no leader: a restore that was cut off may have sealed the others
-                Cluster([node.url for node in self.unsealed], self.settings).leader().get(f"{RAFT}/configuration")  # may the token?
+            with contextlib.suppress(Unreachable):  # an interrupted restore may have left no leader
+                Cluster([node.url for node in self.unsealed], self.settings).leader().get(f"{RAFT}/configuration")  # tests the token
         return dump
 
     def _require_leader(self) -> None:
-        """Raises Refused when a server names a leader that is none of those which answer: it would go on with the old data."""
+        """Raise Refused if the leader is not among the reachable servers. It could not be sealed, and would keep using the old data."""
         named = {node.leader_address for node in self.unsealed if node.leader_address}
         if named and not any(node.is_leader for node in self.unsealed):
             raise Refused(
@@ -71,19 +71,19 @@ class Restore:
 
     @property
     def unsealed(self) -> list[Node]:
-        """Servers to be sealed, the leader last, so that it does not hand over to one that is sealed next."""
+        """Return the servers to seal. The leader comes last, so that it does not hand over to a server that is sealed next."""
         open_ones = [node for node in self.nodes if node.reachable and node.initialized and not node.sealed]
         return sorted(open_ones, key=lambda node: node.is_leader)
 
     @property
     def silent(self) -> list[str]:
-        """Servers that do not answer. Whatever they do, the database takes nothing from them any more."""
+        """Return the URLs of the unreachable servers. After the restore, the database rejects their writes."""
         return [node.url for node in self.nodes if not node.reachable]
 
     def keep_present(self, directory: str, keep: bool = True) -> None:
-        """Saves what the database holds now as a new file of C(directory); without C(keep) it is only looked at.
+        """Back up the current tables to a new file in `directory`. Without `keep`, only inspect them.
 
-        Raises Refused when that is the data of a cluster with other shares.
+        Raises Refused if they hold the data of a cluster with different unseal keys.
         """
         if self.database.tables() is None:
             return
@@ -98,7 +98,7 @@ class Restore:
                 self.backup_file = path
 
     def _prove_kinship(self, present: SnapshotContents) -> None:
-        """Raises Refused when the shares of the dump do not open what the database holds."""
+        """Raise Refused if the dump's unseal keys do not decrypt the data in the database."""
         try:
             present.prove(self.shares)
         except Refused:
@@ -108,12 +108,12 @@ class Restore:
             ) from None
 
     def seal(self) -> None:
-        """Seals every server that answers. Raises TimedOut when one does not obey."""
+        """Seal every reachable server. Raises TimedOut if one stays unsealed."""
         for node in self.unsealed:
             try:
                 Client(node.url, self.settings).put("sys/seal", {})
             except ApiError as exc:
-                # Without the tables it cannot even tell whose token it was given.
+                # If the tables are missing, the server cannot even look up the token.
                 text = f"{node.url} could not be sealed ({exc}); the database was left as it is. Restart that server: that seals it, too"
                 raise RaftError(text, **exc.details) from exc
         urls = [node.url for node in self.unsealed]
@@ -124,13 +124,13 @@ class Restore:
         )
 
     def replace(self, dump: Dump) -> None:
-        """Puts the dump in the place of what there is."""
+        """Replace the tables with the dump."""
         self.database.restore(self.path, dump, self.claimed)
 
     def finish(self) -> None:
-        """Unseals the servers that answer and belong to a cluster, and waits until one of them serves."""
+        """Unseal the reachable servers that belong to a cluster, and wait until a leader serves requests."""
         urls = [node.url for node in self.nodes if node.reachable]
-        with contextlib.suppress(TimedOut):  # one that was started on an empty database looks for its data all the time
+        with contextlib.suppress(TimedOut):  # a server that started on an empty database keeps polling for data
             Waiter(min(PATIENCE, self.waiter.left())).until(
                 lambda: read_nodes(urls, within(self.settings, self.waiter)),
                 lambda nodes: all(node.threshold for node in nodes),

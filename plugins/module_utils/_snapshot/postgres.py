@@ -2,8 +2,10 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""The tables of a cluster in PostgreSQL, by way of C(pg_dump), C(pg_restore) and C(psql), which get the connection in their
-environment. Private to holdfast.raft."""
+"""Access to a cluster's PostgreSQL tables through `pg_dump`, `pg_restore` and `psql`.
+
+The programs get the connection settings in their environment.
+"""
 
 from __future__ import annotations
 
@@ -23,20 +25,20 @@ from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.metadata i
 
 PROGRAMS = ("pg_dump", "pg_restore", "psql")
 CONNECT = "10"  # seconds
-# After a restore: no server that served before may write any more, and the next leader of the cluster may claim the tables.
+# The fence's holder after a restore. It stops the previously active server from writing, and lets the next leader claim the tables.
 HOLDER = "restored"
 _COPY = re.compile(rb'COPY ((?:\w+|"(?:[^"]|"")+")\.(?:\w+|"(?:[^"]|"")+")) \(([^)]*)\) FROM stdin;\n')
 _COLUMNS = b"parent_path, path, key, value"
 
 
 def quoted(name: str) -> str:
-    """An identifier for SQL and for patterns of pg_dump."""
+    """Quote an identifier for SQL and for pg_dump patterns."""
     return '"' + name.replace('"', '""') + '"'
 
 
 @dataclasses.dataclass(frozen=True)
 class Dump:
-    """What a complete dump says of itself. C(table) is its full name, quoted; C(sha256) the hash of the entries."""
+    """The metadata of a complete dump. `table` is the quoted, qualified table name, and `sha256` is the hash of the entries."""
 
     table: str
     entries: int
@@ -44,9 +46,9 @@ class Dump:
 
 
 class Database:
-    """The tables C(table) and C(table)_fence. C(url): where they are; empty: the C(PG*) variables of this process say it.
+    """The table `table` and its fence table in the database at `url`. An empty `url` means this process's `PG*` variables.
 
-    Raises Refused where a program is missing, and RaftError for an URL that cannot be read. No call puts a secret into an argument.
+    Raises Refused if a PostgreSQL program is missing, and RaftError for an invalid URL. Secrets are never passed as arguments.
     """
 
     def __init__(self, url: str, table: str) -> None:
@@ -79,7 +81,7 @@ class Database:
     # -- reading
 
     def tables(self) -> tuple[str, str] | None:
-        """The full names of both tables, quoted; None when neither is there. Raises Refused for a table that is another program's."""
+        """Return the quoted, qualified names of both tables, or None if they do not exist. Raises Refused for another program's table."""
         names = ", ".join(
             f"(SELECT format('%I.%I', n.nspname, c.relname) FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace "
             f"WHERE c.oid = to_regclass({_literal(place)}))"
@@ -91,7 +93,7 @@ class Database:
         return (table, fence) if table else None
 
     def contents(self) -> SnapshotContents:
-        """What the table says of the seal, without a dump; the table must be there."""
+        """Read the seal records directly from the table, which must exist."""
         found = SnapshotContents(f"the table {self.table}")
         names = ", ".join(_literal(f"/{name.decode()}") for name in (SEAL_CONFIG, ROOT_KEY))
         for row in self._query(f"SELECT path || key, encode(value, 'hex') FROM {self._place} WHERE path || key IN ({names})").splitlines():
@@ -100,12 +102,15 @@ class Database:
         return found
 
     def save(self, path: str, contents: SnapshotContents | None = None) -> Dump:
-        """Writes both tables, as they are at one moment, to a file, and reads it again to its end; see C(read)."""
+        """Dump both tables consistently to a file, then verify the file with `read`."""
         self._run("pg_dump", "--format=custom", f"--table={self._place}", f"--table={self._fence}", f"--file={path}")
         return self.read(path, contents)
 
     def read(self, path: str, contents: SnapshotContents | None = None) -> Dump:
-        """Reads a dump to its end; C(contents) collects what is said of the seal. Raises ArchiveError for anything else."""
+        """Verify a whole dump and return its metadata, collecting its seal records in `contents`.
+
+        Raises ArchiveError if it is invalid.
+        """
         digest, entries, found = hashlib.sha256(), 0, []
         table, inside = "", False
         with self._started("pg_restore", "--data-only", "--file=-", path, stdout=subprocess.PIPE) as program:
@@ -136,8 +141,10 @@ class Database:
     # -- writing
 
     def restore(self, path: str, dump: Dump, claimed: bool) -> None:
-        """Replaces both tables by those of the dump, in one transaction. C(claimed): the tables hold the data of a cluster that goes
-        on with them; else the next server that is unsealed may claim them."""
+        """Replace the data with the dump, in one transaction.
+
+        With `claimed`, the tables stay assigned to their cluster. Otherwise the next server that is unsealed may claim them.
+        """
         failure = ""
         there = self.tables()
         table, fence = there or (dump.table, _beside(dump.table))
@@ -154,7 +161,7 @@ class Database:
         ]
         what = ["--data-only", f"--table={_plain(table)}"] if there else ["--no-owner", "--no-privileges"]
         with self._started("psql", *_QUIETLY, "--file=-", stdin=subprocess.PIPE, stdout=subprocess.DEVNULL) as session:
-            # What was sent counts only when the program that sends it has come to its end: without COMMIT nothing happens.
+            # COMMIT is sent only if pg_restore succeeded, so a partial restore has no effect.
             with contextlib.suppress(BrokenPipeError):
                 session.send(begin)
                 with self._started("pg_restore", *what, "--file=-", path, stdout=subprocess.PIPE) as program:
@@ -167,7 +174,7 @@ class Database:
             raise RaftError(f"the database refused the restore, and holds what it held before: {refused or failure}")
 
     def drop(self) -> None:
-        """Removes both tables."""
+        """Drop both tables."""
         self._query(f"DROP TABLE IF EXISTS {self._place}, {self._fence}")
 
     # -- programs
@@ -192,14 +199,14 @@ class Database:
             try:
                 yield Program(process, errors)
             finally:
-                process.kill()  # nothing stays behind, whatever has happened
+                process.kill()  # never leave the process running
 
 
 _QUIETLY = ("--no-psqlrc", "--no-password", "--quiet", "--set=ON_ERROR_STOP=1")
 
 
 class Program:
-    """A child process whose complaints are kept."""
+    """A child process whose standard error is captured."""
 
     def __init__(self, process: subprocess.Popen[bytes], errors: t.IO[bytes]) -> None:
         self.stdin: t.Any = process.stdin
@@ -207,12 +214,12 @@ class Program:
         self._process, self._errors = process, errors
 
     def send(self, statements: t.Sequence[str]) -> None:
-        """SQL for psql."""
+        """Send SQL statements to psql."""
         self.stdin.write("".join(f"{statement};\n" for statement in statements).encode())
         self.stdin.flush()
 
     def take(self, other: Program) -> None:
-        """All that C(other) prints, without a setting that databases before version 17 do not know."""
+        """Pipe the output of `other` into this process, dropping a setting that PostgreSQL before version 17 rejects."""
         for line in other.stdout:
             if line != b"SET transaction_timeout = 0;\n":
                 self.stdin.write(line)
@@ -221,7 +228,7 @@ class Program:
         self.stdin.flush()
 
     def failure(self) -> str:
-        """Waits for the end; the first complaint when it failed, else empty."""
+        """Wait for the process to exit. Return its first error message if it failed, or ""."""
         if self.stdin is not None:
             with contextlib.suppress(BrokenPipeError):
                 self.stdin.close()
@@ -235,7 +242,7 @@ class Program:
 
 @contextlib.contextmanager
 def beside(path: str) -> t.Iterator[str]:
-    """A new, empty file (0600) in the directory of C(path), gone afterwards unless C(publish) has named it."""
+    """Yield a new, empty file (mode 0600) in the directory of `path`. It is deleted afterwards unless `publish` has renamed it."""
     directory = os.path.dirname(os.path.abspath(path))
     try:
         fd, partial = tempfile.mkstemp(prefix=".dump-", dir=directory)
@@ -250,7 +257,7 @@ def beside(path: str) -> t.Iterator[str]:
 
 
 def publish(partial: str, path: str) -> None:
-    """Gives a complete file its name."""
+    """Sync a complete file and rename it to `path`."""
     try:
         with open(partial, "rb") as stream:
             os.fsync(stream.fileno())
@@ -260,7 +267,7 @@ def publish(partial: str, path: str) -> None:
 
 
 def _entry(line: bytes) -> tuple[bytes, bytes]:
-    """The key of storage and the value in a row of COPY; what is looked for has no character that would be escaped."""
+    """Return the storage key and the value in a COPY row. The keys of interest contain no characters that COPY escapes."""
     _parent, path, key, value = line.rstrip(b"\n").split(b"\t")
     return (path + key)[1:], bytes.fromhex(value[3:].decode()) if value.startswith(b"\\\\x") else b""
 
@@ -270,12 +277,12 @@ def _literal(text: str) -> str:
 
 
 def _plain(full: str) -> str:
-    """schema."name" -> name, as C(pg_restore --table) wants it."""
+    """Return the unquoted table name without its schema, as `pg_restore --table` expects it."""
     name = re.fullmatch(r'(?:\w+|"(?:[^"]|"")+")\.(.*)', full, re.DOTALL)
     text = name.group(1) if name else full
     return text[1:-1].replace('""', '"') if text[:1] == '"' else text
 
 
 def _beside(full: str) -> str:
-    """The fence's full name, from that of its table."""
+    """Return the qualified name of the fence table for a data table."""
     return f'{full[:-1]}_fence"' if full.endswith('"') else f"{full}_fence"

@@ -2,7 +2,7 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""Saving and restoring snapshots over the API. Private to holdfast.raft."""
+"""Saving and restoring snapshots through the API."""
 
 from __future__ import annotations
 
@@ -44,12 +44,12 @@ from ansible_collections.holdfast.raft.plugins.module_utils._seal.unseal import 
 from ansible_collections.holdfast.raft.plugins.module_utils._snapshot import archive, compatibility
 from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.metadata import WAY_OUT, SnapshotContents
 
-# The sentence of Vault and OpenBao for a snapshot whose sealed sums this cluster cannot open.
+# Vault's and OpenBao's error for a snapshot whose sealed checksums this cluster cannot decrypt.
 OTHER_CLUSTER = "could not verify hash file"
 REFUSAL_PATIENCE = 5.0  # seconds for a leader to load the keys of the state that it has just restored
 
 
-# What to do where the API has no snapshots, by storage.
+# Advice for each storage type that has no snapshot API.
 INSTEAD = {
     "postgresql": "the playbooks snapshot and restore (module raft_dump) do it with pg_dump and pg_restore",
     "file": "copy the data directory of the stopped server instead",
@@ -57,7 +57,7 @@ INSTEAD = {
 
 
 def check_storage(cluster: Cluster) -> None:
-    """Raises Refused when the data is not in Raft, where alone there are snapshots. Servers that do not answer are skipped."""
+    """Raise Refused if the data is not in Raft, the only storage with snapshots. Unreachable servers are skipped."""
     for url in cluster.urls:
         with contextlib.suppress(ApiError, Unreachable):
             kind = str(Client(url, cluster.settings).get("sys/seal-status").body.get("storage_type") or "raft")
@@ -72,7 +72,7 @@ def check_storage(cluster: Cluster) -> None:
 
 
 def check_target(path: str) -> None:
-    """Raises ArchiveError where C(path) is a link, which somebody else may have put there, or no file: one would take its place."""
+    """Raise ArchiveError if `path` is a symbolic link, which someone else may have planted, or exists and is not a regular file."""
     usable = bool(path) and "\0" not in path
     if not usable or (os.path.lexists(path) and (os.path.islink(path) or not os.path.isfile(path))):
         what = "a directory" if usable and os.path.isdir(path) else "a link" if usable and os.path.islink(path) else "no file"
@@ -80,7 +80,7 @@ def check_target(path: str) -> None:
 
 
 def check_origin(path: str, old: SnapshotContents, new: SnapshotContents) -> None:
-    """Raises Refused when the file C(path), which holds C(old), would be replaced by the state of another cluster."""
+    """Raise Refused if the file `path`, which holds `old`, would be overwritten with another cluster's state."""
     if old.origin and new.origin and old.origin != new.origin:
         raise Refused(
             f"{path} holds the state of another cluster, which may be its only copy, so it was left as it is and nothing was saved. Name "
@@ -89,10 +89,10 @@ def check_origin(path: str, old: SnapshotContents, new: SnapshotContents) -> Non
 
 
 def save(cluster: Cluster, path: str, force: bool = False) -> tuple[bool, archive.Archive]:
-    """Streams a snapshot from the leader to C(path) (0600), checked before it gets its name.
+    """Download a snapshot from the leader, verify it, and rename it to `path` (mode 0600).
 
-    Returns whether the file is new or holds another state than before; a file of the same state is left as it is. Raises Refused where
-    C(path) is a snapshot of another cluster, unless C(force) is set.
+    Returns whether the file changed, and the snapshot's metadata. A file with the same state is left unchanged. Raises Refused if `path`
+    is another cluster's snapshot, unless `force` is set.
     """
     before, after = SnapshotContents(path), SnapshotContents(path)
     old = described(path, before)
@@ -121,7 +121,7 @@ def save(cluster: Cluster, path: str, force: bool = False) -> tuple[bool, archiv
 
 
 def unused(directory: str, ending: str) -> str:
-    """A new name for the state before a restore."""
+    """Return an unused path in `directory` for the backup before a restore."""
     stem = os.path.join(directory, time.strftime("before-restore-%Y%m%dT%H%M%SZ", time.gmtime()))
     path, number = f"{stem}.{ending}", 1
     while os.path.lexists(path):
@@ -130,13 +130,13 @@ def unused(directory: str, ending: str) -> str:
 
 
 def writable(directory: str) -> None:
-    """Raises CustodyError for a directory where no file can be made."""
+    """Raise KeyStoreError if `directory` is not writable."""
     if not os.access(directory, os.W_OK):
         raise KeyStoreError(f"no file can be created in {directory}")
 
 
 def described(path: str, contents: SnapshotContents | None = None) -> archive.Archive | None:
-    """What is in a file that is a snapshot already, else None; C(contents) glances at the state inside."""
+    """Return the metadata of the snapshot at `path`, or None if it is missing or invalid. `contents` collects its seal records."""
     try:
         return archive.check(path, contents.glance if contents else None) if os.path.exists(path) else None
     except ArchiveError:
@@ -145,7 +145,7 @@ def described(path: str, contents: SnapshotContents | None = None) -> archive.Ar
 
 @dataclasses.dataclass
 class Restore:
-    """One restore: C(observe), C(examine), C(keep_present), C(send), then C(finish)."""
+    """One restore: call `observe`, `examine`, `keep_present`, `send` and then `finish`."""
 
     cluster: Cluster
     path: str
@@ -159,17 +159,17 @@ class Restore:
     key_dirs: t.Sequence[str] = ()  # where the playbooks have saved keys for old snapshots
     same_cluster: bool = False
     other_recovery_keys: bool = False
-    unproven: str = ""  # why it is not known whether the snapshot's recovery keys are at hand
-    file: str = ""  # what is sent, where it is not C(path) itself
+    unproven: str = ""  # the reason why the snapshot's recovery keys could not be verified
+    file: str = ""  # the file to upload, if it is not `path`
     before: t.Sequence[Node] = ()
     foreign: bool = False
     backup_file: str = ""
     holdfast: bool = False
     sealing: bool = False  # whether the restore seals the servers
-    target: int | None = None  # the index that shows a server to hold the restored state
+    target: int | None = None  # the index at which a server has applied the restore
 
     def observe(self) -> Client:
-        """The leader. Reads the state of every server that is known; raises Unreachable without a leader."""
+        """Record the state of every known server, and return the leader. Raises Unreachable if there is none."""
         settings = self.cluster.settings
         leader = self.cluster.leader()
         with contextlib.suppress(ApiError):
@@ -178,7 +178,7 @@ class Restore:
         return leader
 
     def examine(self, leader: Client) -> None:
-        """Raises Refused, before anything is sent, for a restore after which the servers could not be unsealed or used."""
+        """Raise Refused, before anything is sent, if the servers could not be unsealed or used after the restore."""
         node, self.holdfast = try_node(leader), is_holdfast(leader)
         compatibility.check_product(self.contents, leader.url, HOLDFAST if self.holdfast else KINDS.get(node.product))
         compatibility.check_seal(self.contents, leader.url, node.seal_type)
@@ -189,7 +189,7 @@ class Restore:
             self.shares = self.contents.prove(self.shares)
         elif node.seal_type == "shamir" and (node.threshold, node.shares) != (self.contents.threshold, self.contents.shares):
             self._refuse_unopened(leader.url)
-        # Without force, a server takes no snapshot that was sealed with other shares.
+        # Without force, the server itself rejects a snapshot with different unseal keys.
         if not self.holdfast and not self.take_over and (self.force or self.contents.seal_type != "shamir"):
             compatibility.check_place(self.contents, leader.url, self.same_cluster)
         if self.contents.seal_type != "shamir":
@@ -216,7 +216,7 @@ class Restore:
 
     @property
     def _opening_key(self) -> str:
-        """Return the first file whose seal key opens the snapshot, or nothing."""
+        """Return the first file whose seal key decrypts the snapshot, or ""."""
         return next((path for path, key in self._seal_keys.items() if self.contents.opens_with_seal_key(key)), "")
 
     def _check_seal_key(self) -> None:
@@ -229,7 +229,7 @@ class Restore:
             )
 
     def _check_recovery_keys(self, present: SnapshotContents | None, url: str) -> None:
-        """Refuse a snapshot whose recovery keys are not at hand. An automatic seal would open it, and nobody would notice the loss."""
+        """Refuse a snapshot whose recovery keys are unavailable. Auto-unseal would still work, so their loss would go unnoticed."""
         if present is None:
             self.unproven = "the token may not read a snapshot, so the recovery keys of this one were not compared with the cluster's"
             return
@@ -264,7 +264,7 @@ class Restore:
         return f"{how} They may be in {', '.join(untried)}." if untried else how
 
     def keep_present(self, leader: Client, directory: str) -> None:
-        """Saves the state that a restore is about to replace, as a new file of C(directory). Raises Refused when that fails."""
+        """Back up the current state to a new file in `directory`. Raises Refused if that fails."""
         path = unused(directory, "snap")
         try:
             save(self.cluster, path)
@@ -277,10 +277,10 @@ class Restore:
         self.backup_file = path
 
     def send(self, leader: Client) -> None:
-        """Uploads the file to the leader, which verifies it before anything changes.
+        """Upload the snapshot to the leader, which verifies it before it changes anything.
 
-        The normal call comes first, with C(force) too: it says whether the snapshot is of another cluster, and only then
-        is the check of its seal bypassed.
+        The normal endpoint is tried first, even with `force`. The seal check is bypassed only if that reveals a snapshot with different
+        keys.
         """
         try:
             self._upload(leader, "snapshot")
@@ -295,7 +295,7 @@ class Restore:
             self._upload(leader, "snapshot-force")
 
     def _refuse_unopened(self, url: str, cause: ApiError | None = None) -> None:
-        """Raises Refused for the snapshot of a cluster with other shares, unless it is wanted with all that follows from it."""
+        """Raise Refused for a snapshot with different unseal keys, unless both `force` and `leave_sealed` are set."""
         details = {"status": cause.status, "url": cause.url} if cause else {}
         if not self.force:
             raise Refused(
@@ -312,20 +312,22 @@ class Restore:
             ) from cause
 
     def left_out(self) -> list[str]:
-        """Servers that were not in service before, and so are not waited for."""
+        """Return the servers that were sealed or unreachable before the restore, and so are not waited for."""
         return [node.url for node in self.before if not node.reachable or node.sealed]
 
     def finish(self, leader: Client) -> list[Node]:
-        """Waits until every server that was in service before is so again, on the restored state, unsealing with the
-        snapshot's shares those that it has sealed. Raises TimedOut with what is wrong where that does not come about."""
-        # A sealed server of holdfast follows its leader. One of OpenBao or Vault stays on the old state, under the old shares.
+        """Wait until every server that was in service is back in service with the restored state. Raises TimedOut otherwise.
+
+        Servers that the restore seals are unsealed with the snapshot's keys.
+        """
+        # A sealed holdfast server still follows its leader. A sealed OpenBao or Vault server keeps the old state and the old keys.
         opens = self.foreign and self.holdfast and not self.stays_sealed
         urls = [node.url for node in self.before if node.reachable and (opens or not node.sealed)]
         if self.foreign:
             self.sealing = self._has_sealed(leader)
             if self.sealing and self.stays_sealed:
                 return []
-            # The leader first: it holds the restored state by now, so what it refuses, it will always refuse.
+            # Unseal the leader first. It already has the restored state, so if it rejects the keys, that is final.
             self._open(leader.url, patient=False)
             for_each([url for url in urls if url != leader.url], self._open)
         return self.waiter.until(
@@ -343,7 +345,7 @@ class Restore:
 
     @property
     def stays_sealed(self) -> bool:
-        """Whether nothing was given to unseal what the restore seals."""
+        """Return whether the restore has different unseal keys and none were given, so that sealed servers stay sealed."""
         return self.foreign and not self.shares and self.contents.seal_type == "shamir"
 
     def _upload(self, leader: Client, call: str) -> None:
@@ -363,9 +365,10 @@ class Restore:
             raise RaftError(f"it is unknown whether the restore began ({exc}); check the cluster before retrying") from exc
 
     def _has_sealed(self, leader: Client) -> bool:
-        """Whether the restore has sealed the leader, as it then does all others: they cannot read the state of another cluster.
+        """Wait for the restore on the leader, and return whether it sealed the leader, and so will seal all other servers.
 
-        One of their own from before its shares were replaced they can, and go on."""
+        Another cluster's snapshot seals them. A snapshot of this cluster from before a rekey does not.
+        """
 
         def look() -> bool | None:
             client = self._client(leader.url)
@@ -378,10 +381,11 @@ class Restore:
         return bool(self.waiter.until(look, lambda sealed: sealed is not None, what, tolerate=(Unreachable, ApiError)))
 
     def _open(self, url: str, patient: bool = True) -> None:
-        """Waits until the server is unsealed with the keys of the snapshot, for which it may have to be sealed by the restore first;
-        gives it the shares again while its keys are not loaded yet.
+        """Unseal a server with the snapshot's keys, first waiting for the restore to seal it if necessary.
 
-        A server that is not given time for that (C(patient)) may refuse the shares for a moment only."""
+        Rejected keys are submitted again, because the server may still be loading the restored state. Without `patient`, that is
+        tolerated only briefly.
+        """
         refusals = Waiter(self.waiter.left() if patient else min(REFUSAL_PATIENCE, self.waiter.left()))
         was = next((node.cluster_id for node in self.before if node.url == url), "")
 
@@ -390,7 +394,7 @@ class Restore:
             node = try_node(client)
             if not node.reachable:
                 return False
-            if not node.sealed:  # somebody else may have unsealed it: it shows the snapshot's cluster then
+            if not node.sealed:  # if someone else unsealed it, it reports the snapshot's cluster ID
                 return not self.sealing or node.cluster_id != was
             had, needed = (f"{found.threshold} of {found.shares}" for found in (node, self.contents))
             if had != needed and not self.holdfast and self.contents.seal_type == "shamir":
@@ -414,7 +418,7 @@ class Restore:
         self.waiter.until(attempt, bool, what, tolerate=(Unreachable, ApiError, SharesRefused, KeyStoreError))
 
     def _settled(self, nodes: t.Sequence[Node]) -> bool:
-        """Unsealed everywhere, with the restored state, and a leader routes requests again."""
+        """Return whether all servers are unsealed and have the restored state, and a leader serves requests again."""
         leader = next((node for node in nodes if node.is_leader), None)
         if leader is None or any(_wrong(node) for node in nodes) or not routes(self._client(leader.url)):
             return False
@@ -423,18 +427,20 @@ class Restore:
         return self.target is not None and not self._behind(nodes)
 
     def _past_restore(self, leader: Node) -> int | None:
-        """The index of a leader that holds the restored state. All servers have to reach this one, and none that came later: clients go
-        on writing, so that the present one is reached by nobody but the leader."""
-        now = try_node(self._client(leader.url))  # the reading before may be older than the answer that showed the restored state
+        """Return the leader's committed index once it has the restored state, or None.
+
+        All servers must reach this fixed index. A moving target could never be reached while clients keep writing.
+        """
+        now = try_node(self._client(leader.url))  # `leader` may have been read before the restore finished
         was = max((node.committed_index or 0 for node in self.before), default=0)
-        moved = self.foreign or (now.applied_index or 0) > was  # a restore always moves the index on
+        moved = self.foreign or (now.applied_index or 0) > was  # a restore always advances the index
         return (now.committed_index or 0) if now.is_leader and moved else None
 
     def _behind(self, nodes: t.Sequence[Node]) -> list[Node]:
         return [node for node in nodes if (node.applied_index or 0) < (self.target or 0)]
 
     def _missing(self, nodes: t.Sequence[Node]) -> str:
-        """What the restore is still waiting for."""
+        """Describe what the restore is still waiting for."""
         wrong = [_wrong(node) for node in nodes if _wrong(node)]
         behind = [f"{node.url} is at index {node.applied_index or 0} of {self.target}" for node in self._behind(nodes)]
         return "; ".join(wrong or behind) or "no leader serves requests yet"
@@ -452,7 +458,7 @@ def _wrong(node: Node) -> str:
 
 
 def routes(client: Client) -> bool:
-    """Whether a routed request is answered. The token may be gone with the restored state: a 403 is an answer, too."""
+    """Return whether the server routes requests. A 403 counts, because the restore may have removed the token."""
     try:
         client.get("sys/mounts")
     except (Forbidden, NotFound):

@@ -1,16 +1,17 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Builds the one archive that brings the node to hosts without internet. Runs on the controller, where pip is.
+"""A script that builds the archive for installing the node on hosts without internet access. It runs on the controller.
 
     python3 build_archive.py --target cp311-x86_64-glibc2.36 [--target ...] --cache DIR [--source DIR] [--extra aws ...]
                              [--check] [--progress]
     python3 build_archive.py --describe FILE
 
-An extra adds what an optional part of the node needs, of which there is one lock below extras/ each. A target is (Python, machine, libc)
-as the module holdfast_node finds it on a host. Every wheel comes from requirements.lock by its hash. The server's wheel is built from
-the collection's node/ directory, and pysyncobj's from its source distribution. `make dist` puts both wheels beside this file; they are
-used while they match, so that a controller needs no build tools from the index.
-The archive's name holds a hash of all that went into it, so an unchanged one is found in the cache.
-Prints one JSON object: {"path", "version", "extras", "changed"}.
+An extra adds the dependencies of an optional feature, from its lock file in extras/. A target is the Python version, machine and libc
+that the module holdfast_node finds on a host. Every wheel is pinned by its hash in requirements.lock. The server's wheel is built from
+the collection's node/ directory, and pysyncobj's from its source distribution. `make dist` puts both wheels next to this file. They are
+used as long as they match, so that a controller needs no build tools from the index.
+
+The archive's name contains a hash of all its inputs, so an unchanged archive is found in the cache. The script prints one JSON object:
+{"path", "version", "extras", "changed"}.
 """
 
 from __future__ import annotations
@@ -37,9 +38,9 @@ from collections.abc import Sequence
 HERE = pathlib.Path(__file__).resolve().parent
 SOURCE = HERE.parents[2] / "node"
 LOG = logging.getLogger("holdfast.archive")
-EPOCH = "1767225600"  # fixed, so that the same sources make the same wheel
+EPOCH = "1767225600"  # fixed, for reproducible wheels
 GLIBC = ((2, 5), (2, 12), (2, 17), (2, 24), (2, 26), (2, 27), (2, 28), (2, 31), (2, 34), (2, 35), (2, 38), (2, 39))
-# Of pip's variables: where the index is, and how it is reached.
+# The pip variables that locate the index and configure access to it.
 INDEX = ("INDEX_URL", "EXTRA_INDEX_URL", "NO_INDEX", "FIND_LINKS", "CONFIG_FILE", "CACHE_DIR", "NO_CACHE_DIR", "KEYRING_PROVIDER")
 INDEX += ("CERT", "CLIENT_CERT", "TRUSTED_HOST", "PROXY", "DEFAULT_TIMEOUT", "TIMEOUT", "RETRIES")
 READY = "Without pip and an index: give holdfast_node_archive the archive that `make dist` makes"
@@ -48,18 +49,18 @@ ABOUT = "archive.json"
 
 
 class Failed(Exception):
-    """Ends the run with one sentence."""
+    """An error that ends the script with a one-line message."""
 
 
 def build(targets: list[str], cache: pathlib.Path, source: pathlib.Path, check: bool, extras: Sequence[str] = ()) -> dict[str, object]:
-    """The archive for C(targets) with C(extras), built unless the cache has it; with C(check) it is only looked for."""
+    """Build the archive for `targets` and `extras` unless it is cached, and describe it. With `check`, only look in the cache."""
     lock = locked(extras)
     if not (source / "pyproject.toml").exists():
         raise Failed(f"the server's source is missing in {source}: install the collection again, or set holdfast_node_archive")
     own = digest(source_files(source))
     parts = [lock.encode(), own.encode(), *[(HERE / name).read_bytes() for name in (*ADDED, "build_archive.py")]]
     key = hashlib.sha256(b"".join([*parts, " ".join(sorted(targets)).encode()])).hexdigest()[:8]
-    # The environment's name has nothing of the targets: hosts of one kind need not change when another kind comes.
+    # The version does not depend on the targets, so adding a platform does not change the existing hosts.
     version = f"{own_version(source)}-{hashlib.sha256(b''.join(parts)).hexdigest()[:8]}"
     path = cache / f"holdfast-node-{version}-{key}.tar"
     about = {"version": version, "extras": sorted(extras)}
@@ -83,7 +84,7 @@ def build(targets: list[str], cache: pathlib.Path, source: pathlib.Path, check: 
 
 
 def describe(path: pathlib.Path) -> dict[str, object]:
-    """What an archive says of itself."""
+    """Return an archive's metadata."""
     try:
         with tarfile.open(path) as tar, contextlib.closing(tar.extractfile(ABOUT) or io.BytesIO()) as stream:
             about = json.load(stream)
@@ -93,7 +94,7 @@ def describe(path: pathlib.Path) -> dict[str, object]:
 
 
 def locked(extras: Sequence[str]) -> str:
-    """The entries of requirements.lock and of the locks of C(extras); a package that two of them need stands there once."""
+    """Return the entries of requirements.lock and of the lock files of `extras`. A package that two extras need appears once."""
     known = {path.stem: path for path in (HERE / "extras").glob("*.lock")}
     unknown = sorted(set(extras) - set(known))
     if unknown:
@@ -106,12 +107,12 @@ def locked(extras: Sequence[str]) -> str:
 
 
 def entries(lock: str) -> list[str]:
-    """Of a lock: a package at its version, and the hashes below it."""
+    """Split a lock file into entries, each a pinned package with its hashes."""
     return re.split(r"(?m)^(?=[A-Za-z0-9])", re.sub(r"(?m)^#.*\n", "", lock))[1:]
 
 
 def collect(lock: str, targets: list[str], source: pathlib.Path, wheels: pathlib.Path) -> None:
-    """Every wheel of every target, checked against the lock; then the two that the index does not have."""
+    """Download the locked wheels for every target, then add the two wheels that the index does not have."""
     with tempfile.TemporaryDirectory() as work:
         binary, sdist = pathlib.Path(work, "binary.txt"), pathlib.Path(work, "sdist.txt")
         binary.write_text("".join(entry for entry in entries(lock) if not entry.startswith("pysyncobj")))
@@ -124,12 +125,12 @@ def collect(lock: str, targets: list[str], source: pathlib.Path, wheels: pathlib
         if not list(wheels.glob("holdfast-*.whl")):
             pip("wheel", "--no-deps", str(source), "-w", str(wheels))
         if not list(wheels.glob("pysyncobj-*.whl")):
-            # An environment of its own has what the build needs; the controller's may lack it.
+            # Build in an isolated environment, because the controller's may lack the build tools.
             pip("wheel", "--use-pep517", "--no-deps", "--require-hashes", "-r", str(sdist), "-w", str(wheels))
 
 
 def platform(target: str) -> list[str]:
-    """pip's options for a target such as C(cp311-x86_64-glibc2.36)."""
+    """Return pip's options for a target such as `cp311-x86_64-glibc2.36`."""
     found = re.fullmatch(r"cp3(\d+)-(x86_64|aarch64)-(?:glibc2\.(\d+)|musl)", target)
     if found is None:
         raise Failed(f"there are no wheels for {target}; give holdfast_node_archive a tar that you made for it")
@@ -151,13 +152,13 @@ def pip(*arguments: str) -> None:
 
 
 def surroundings() -> dict[str, str]:
-    """The environment of pip. Of the user's settings only the index counts: others, such as constraints, are for other packages."""
+    """Return the environment for pip. Only the user's index settings are kept; others, such as constraints, do not apply here."""
     kept = {name: value for name, value in os.environ.items() if not name.startswith("PIP_") or name[4:] in INDEX}
     return {**kept, "PIP_CONSTRAINT": os.devnull, "SOURCE_DATE_EPOCH": EPOCH}
 
 
 def interpreter(place: str) -> str:
-    """One that has pip: this one, or where it has none (as pipx and uv make environments) that of a new environment in C(place)."""
+    """Return an interpreter that has pip. If this one has none, as under pipx and uv, create an environment in `place`."""
     if importlib.util.find_spec("pip") is not None:
         return sys.executable
     done = subprocess.run([sys.executable, "-m", "venv", place], capture_output=True, text=True, check=False)
@@ -167,7 +168,7 @@ def interpreter(place: str) -> str:
 
 
 def cause(said: str) -> str:
-    """What pip stumbled over: its first error, and the last words of the connection or the build that failed."""
+    """Summarise pip's error output: its first error, and the last line of a failed connection or build."""
     lines = [line.strip(" │╰─>") for line in said.splitlines() if line.strip(" │╰─>")]
     errors = [line.removeprefix("ERROR: ") for line in lines if line.startswith("ERROR: ")]
     connection = [line.partition("connection broken by ")[2] for line in lines if "connection broken by " in line]
@@ -215,7 +216,7 @@ def own_version(source: pathlib.Path) -> str:
 
 
 def pack(path: pathlib.Path, wheels: pathlib.Path, pip_wheel: pathlib.Path, about: dict[str, object]) -> None:
-    """A plain tar in a fixed order, with a lock of exactly the wheels inside."""
+    """Write an uncompressed tar in a fixed order, with a lock file for exactly the wheels in it."""
     inside = sorted(file for file in wheels.iterdir() if file != pip_wheel)
     pinned: dict[str, list[str]] = {}
     for file in inside:

@@ -1,11 +1,11 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Installs the node on a host that has Python 3.11 or later and nothing else: no internet, no pip, no ensurepip.
+"""A script that installs the node. It needs only Python 3.11 or later: no internet access, pip or ensurepip.
 
     python3 -I install.py PREFIX VERSION [--archive FILE] [--check]
 
-Without --archive it installs from the directory it lies in (an unpacked archive). The environment is
-PREFIX/VERSION-SOABI; PREFIX/current points to it. Running it again changes nothing. Of the environments before it stay the last one,
-and those that a process runs from. Prints one JSON object.
+Without --archive, it installs from its own directory (an unpacked archive). It creates the environment PREFIX/VERSION-SOABI and points
+PREFIX/current to it. Running it again changes nothing. Older environments are removed, except the previous one and any that a process is
+running from. It prints one JSON object.
 """
 
 from __future__ import annotations
@@ -28,11 +28,11 @@ LEAST = (3, 11)
 
 
 class Failed(Exception):
-    """Ends the run with one sentence."""
+    """An error that ends the script with a one-line message."""
 
 
 def install(prefix: pathlib.Path, version: str, archive: pathlib.Path | None, check: bool) -> bool:
-    """Whether anything changed (would change, with C(check))."""
+    """Install the version, and return whether anything changed. With `check`, only predict that."""
     if sys.version_info < LEAST:
         raise Failed(f"Python {sys.version.split()[0]} at {sys.executable} is too old: 3.11 or later is needed")
     target = prefix / f"{version}-{sysconfig.get_config_var('SOABI')}"
@@ -44,7 +44,7 @@ def install(prefix: pathlib.Path, version: str, archive: pathlib.Path | None, ch
         fcntl.flock(lock, fcntl.LOCK_EX)  # several instances of one host may install at the same time
         changed = False
         if not (target / MARK).exists():
-            shutil.rmtree(target, ignore_errors=True)  # what an interrupted run left
+            shutil.rmtree(target, ignore_errors=True)  # left over from an interrupted run
             fill(target, prefix, archive)
             changed = True
         if current.resolve() != target:
@@ -59,27 +59,27 @@ def install(prefix: pathlib.Path, version: str, archive: pathlib.Path | None, ch
 
 
 def prune(prefix: pathlib.Path, kept: list[pathlib.Path]) -> None:
-    """Removes all complete environments but these, and those that a process runs from: instances switch one after the other."""
+    """Remove all complete environments except `kept` and those that a process runs from. Instances are upgraded one at a time."""
     commands = b"\0".join(filter(None, map(command_line, pathlib.Path("/proc").glob("[0-9]*/cmdline"))))
     leaving = prefix / ".removed"
-    shutil.rmtree(leaving, ignore_errors=True)  # what an interrupted run left
+    shutil.rmtree(leaving, ignore_errors=True)  # left over from an interrupted run
     for mark in list(prefix.glob(f"*/{MARK}")):
         environment = mark.parent
         if environment.is_symlink() or environment in kept or os.fsencode(environment) + b"/" in commands:
             continue
-        os.replace(environment, leaving)  # at once, so that none stays that is complete by its mark only
+        os.replace(environment, leaving)  # rename first, so that a half-deleted environment never looks complete
         shutil.rmtree(leaving, ignore_errors=True)
 
 
 def command_line(file: pathlib.Path) -> bytes:
     try:
         return file.read_bytes()
-    except OSError:  # it has ended
+    except OSError:  # the process has exited
         return b""
 
 
 def fill(target: pathlib.Path, prefix: pathlib.Path, archive: pathlib.Path | None) -> None:
-    """Makes the environment and puts the mark into it last."""
+    """Create the environment, and write its marker file last."""
     if archive is None:
         populate(target, pathlib.Path(__file__).resolve().parent)
     else:
@@ -96,7 +96,7 @@ def fill(target: pathlib.Path, prefix: pathlib.Path, archive: pathlib.Path | Non
 
 
 def populate(target: pathlib.Path, source: pathlib.Path) -> None:
-    """An environment without pip, filled by pip's own wheel (which runs as it is, being a zip) from the wheels alone."""
+    """Create an environment without pip, and install the wheels by running pip directly from its own wheel."""
     venv.EnvBuilder(with_pip=False, symlinks=True).create(target)
     pip = next(source.glob("pip-*.whl"), None)
     if pip is None:

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Keeps one process running where systemd does not: laptops, containers, CI. Standard library only.
+"""A supervisor that keeps one process running on hosts without systemd, such as containers. It uses only the standard library.
 
     python3 -I supervise.py start --run DIR --log FILE --hash HASH [--environment FILE] [--listen HOST:PORT] [--user NAME] -- COMMAND...
     python3 -I supervise.py stop --run DIR
@@ -7,14 +7,16 @@
     python3 -I supervise.py again --run DIR
     python3 -I supervise.py check --run DIR [--environment FILE] [--user NAME] -- COMMAND...
 
-C(start) leaves a supervisor in the background that starts COMMAND, and starts it again, ever later, when it fails.
-It returns when COMMAND itself says that it is ready (READY=1 to NOTIFY_SOCKET, as systemd has it; an answer at its address could be
-another process's), or, when it ends before that, fails with the last lines of its log. The lock on DIR/supervisor.lock tells whether
-a supervisor runs; DIR/state.json holds its PID and that of COMMAND. C(again) starts what was ready last, which DIR/last.json knows.
-C(check) runs COMMAND to its end, as C(start) would run it, and fails with what it says. Each prints one JSON object.
+`start` launches a background supervisor that runs COMMAND and restarts it with increasing delays if it fails. It returns when COMMAND
+sends READY=1 to NOTIFY_SOCKET, as under systemd; a response at its address could come from another process. If COMMAND exits before that,
+`start` fails with the last lines of the log. A running supervisor holds the lock on DIR/supervisor.lock, and DIR/state.json has its PID
+and that of COMMAND.
 
-With --user COMMAND has another account than the supervisor. DIR, and that of the log, must not be that account's then: what is in them
-is believed.
+`again` starts the last command that became ready, which is recorded in DIR/last.json. `check` runs COMMAND to completion in the same
+environment as `start`, and reports its output if it fails. Each subcommand prints one JSON object.
+
+With --user, COMMAND runs under a different account from the supervisor. That account must not own DIR or the log's directory, because the
+supervisor trusts their content.
 """
 
 from __future__ import annotations
@@ -37,20 +39,20 @@ import sys
 import time
 import typing as t
 
-PATIENCE = 300.0  # a large journal takes its time; TimeoutStartSec of the unit is the same
+PATIENCE = 300.0  # replaying a large Raft log takes time; same as the unit's TimeoutStartSec
 STOP_PATIENCE = 40.0
 LONGEST_PAUSE = 30.0
 STEADY = 60.0
-QUIET = tuple(f'{{"@level":"{level}"' for level in ("trace", "debug", "info"))  # lines of a log that say nothing of a failure
+QUIET = tuple(f'{{"@level":"{level}"' for level in ("trace", "debug", "info"))  # log lines that cannot explain a failure
 PR_SET_PDEATHSIG = 1
 
 
 class Failed(Exception):
-    """Ends the run with one sentence."""
+    """An error that ends the script with a one-line message."""
 
 
 class Notify:
-    """The socket that COMMAND tells its state on, as under systemd; only what COMMAND's own process says counts."""
+    """The socket on which COMMAND reports its state, as under systemd. Messages from other processes are ignored."""
 
     def __init__(self) -> None:
         name = f"holdfast-{secrets.token_hex(16)}"
@@ -60,7 +62,7 @@ class Notify:
         self._socket.bind(f"\0{name}")
 
     def ready(self, pid: int) -> bool:
-        """Whether C(pid) has said that it is ready since the last call. Reads all there is: a full socket would block COMMAND."""
+        """Return whether `pid` has reported readiness since the last call. Drains the socket, because a full one would block COMMAND."""
         found = False
         credentials = struct.Struct("3i")
         while True:
@@ -82,7 +84,7 @@ class Place:
         self.last = run / "last.json"
 
     def supervisor(self) -> int:
-        """PID of the supervisor, 0 when none runs."""
+        """Return the supervisor's PID, or 0 if none is running."""
         try:
             with open(self.lock, "r+") as stream:
                 try:
@@ -112,7 +114,7 @@ def replace(path: pathlib.Path, values: t.Any) -> None:
 
 
 def judge(options: argparse.Namespace) -> None:
-    """Raises Failed where the account of COMMAND could change what its supervisor, with more rights, believes or writes."""
+    """Raise Failed if COMMAND's account owns a directory that the more privileged supervisor trusts or writes to."""
     account = pwd.getpwnam(options.user).pw_uid if options.user and os.getuid() == 0 else 0
     for directory in {options.run, options.log.absolute().parent} if account else ():
         if directory.stat().st_uid == account:
@@ -126,7 +128,7 @@ def start(options: argparse.Namespace) -> dict[str, t.Any]:
         return {"changed": False, "pid": place.read().get("pid", 0)}
     if options.listen and listening(options.listen):
         raise Failed(f"something else listens on {options.listen} already")
-    place.write({})  # on a full disk nobody would hear of what comes next
+    place.write({})  # fail now on a full disk, where the supervisor could not report its state
     size = options.log.stat().st_size if options.log.exists() else 0
     if os.fork() == 0:
         detach(options, place)
@@ -163,7 +165,7 @@ def reload(options: argparse.Namespace) -> dict[str, t.Any]:
     place = Place(options.run)
     if not place.supervisor():
         return {"changed": False}
-    with contextlib.suppress(ProcessLookupError, KeyError):  # between two starts: the next one reads everything anew
+    with contextlib.suppress(ProcessLookupError, KeyError):  # between restarts; the next start reads the files anyway
         os.kill(place.read()["pid"], signal.SIGHUP)
     return {"changed": True}
 
@@ -185,7 +187,7 @@ def check(options: argparse.Namespace) -> dict[str, t.Any]:
 
 
 def detach(options: argparse.Namespace, place: Place) -> t.NoReturn:
-    """The background: a session of its own, no terminal, no inherited pipes."""
+    """Run the supervisor as a daemon, in its own session, without a terminal or inherited pipes."""
     os.setsid()
     if os.fork() != 0:
         os._exit(0)
@@ -209,9 +211,10 @@ def detach(options: argparse.Namespace, place: Place) -> t.NoReturn:
 
 
 def supervise(options: argparse.Namespace, place: Place) -> None:
-    """COMMAND that never was ready has a fault that starting it again does not mend; one that was is kept running.
+    """Run COMMAND and restart it when it fails, unless it never became ready, in which case restarting cannot help.
 
-    A full disk ends nothing here: what cannot be noted now is noted at the next start."""
+    A full disk does not stop the supervisor. State that cannot be written now is written at the next start.
+    """
     asked: list[int] = []
     signal.signal(signal.SIGTERM, lambda number, frame: asked.append(number))
     signal.signal(signal.SIGHUP, signal.SIG_IGN)
@@ -252,7 +255,7 @@ def note(path: pathlib.Path, values: t.Any) -> None:
 
 
 def rest(asked: list[int], pause: float) -> float:
-    """Waits twice as long as the last time, and returns for how long."""
+    """Sleep twice as long as last time, up to LONGEST_PAUSE, and return the duration."""
     pause = min(pause * 2, LONGEST_PAUSE)
     until = time.monotonic() + pause
     while not asked and time.monotonic() < until:
@@ -282,7 +285,7 @@ def spawn(options: argparse.Namespace, notify: str) -> subprocess.Popen[bytes]:
 
 
 def surroundings(options: argparse.Namespace) -> dict[str, t.Any]:
-    """Environment and account of COMMAND, for subprocess."""
+    """Return the subprocess arguments that set COMMAND's environment and account."""
     account = pwd.getpwnam(options.user) if options.user and os.getuid() == 0 else None
     return {
         "env": {**os.environ, **variables(options.environment)},
@@ -294,7 +297,7 @@ def surroundings(options: argparse.Namespace) -> dict[str, t.Any]:
 
 
 def variables(path: pathlib.Path | None) -> dict[str, str]:
-    """What a file in the form of systemd's EnvironmentFile says, as far as the role writes it: NAME="value", one a line."""
+    """Parse the subset of systemd's EnvironmentFile format that the role writes: one NAME="value" per line."""
     if path is None or not path.exists():
         return {}
     found = re.findall(r'(?m)^([A-Za-z_][A-Za-z0-9_]*)="((?:[^"\\\n]|\\.)*)"$', path.read_text())
@@ -302,7 +305,7 @@ def variables(path: pathlib.Path | None) -> dict[str, str]:
 
 
 def wait(child: subprocess.Popen[bytes], asked: list[int], notify: Notify) -> int:
-    """The status of C(child); a stop that was asked for is passed on, at last by force."""
+    """Wait for `child` and return its exit status. A stop request is passed on, and ends in SIGKILL if it is ignored."""
     told = 0.0
     while True:
         status = child.poll()
