@@ -138,8 +138,8 @@ def _read(cluster: Cluster) -> ClusterView:
         if not any(node.sealed and node.initialized for node in read_nodes(cluster.urls, cluster.settings)):
             raise
         raise RaftError(
-            f"{exc}. The playbook needs an inventory that names the hosts; without one: ansible localhost -m holdfast.raft.raft_unseal -a "
-            f"'url={','.join(cluster.urls)} shares_file=FILE'"
+            f"{exc}. The playbook needs an inventory that names the hosts. To unseal without one, run: ansible localhost -m "
+            f"holdfast.raft.raft_unseal -a 'url={','.join(cluster.urls)} shares_file=FILE'"
         ) from exc
 
 
@@ -248,7 +248,9 @@ class InventoryModule(BaseInventoryPlugin, Constructable, Cacheable):  # type: i
                 raise AnsibleParserError(f"there are two hosts {name}, one at {there} and one at {here}: {way}")
         group = self.inventory.add_group(self.get_option("group"))  # Ansible may sanitise the name.
         if any(name not in hosts and name in others for name in self.inventory.groups[group].host_names):
-            self.display.warning(f"the group {group} has the members of two clusters, which the playbooks take for one: {way}")
+            self.display.warning(
+                f"the group {group} has the members of two clusters, which the playbooks would treat as one cluster: {way}"
+            )
 
     def _add(self, variables: Host) -> None:
         name, strict = self.get_option("host_prefix") + variables.pop("node_id"), self.get_option("strict")

@@ -94,8 +94,8 @@ def _planned(hostvars: t.Mapping[str, t.Any], group: t.Sequence[str], key: str, 
     begin = context.CLIARGS.get("start_at_task")
     if not plans and begin and any(f"- name: {begin}\n" in path.read_text() for path in PLAYBOOKS.rglob("*.yml")):
         raise AnsibleLookupError(
-            f"the task {begin} needs the plan that is made at the beginning, so nothing was changed: run the playbook without "
-            "--start-at-task. What is done already stays as it is"
+            f"the task {begin} needs the plan that is made at the start of the playbook, so nothing was changed: run the playbook "
+            "without --start-at-task. Completed steps are not repeated"
         )
     plan = max(plans, key=lambda found: found.get("made", 0), default={})
     if lock and "home" in plan:

@@ -41,12 +41,12 @@ class Device:
         kind, options = given["type"], given.get("options") or {}
         unknown = sorted(str(key) for key in given if key not in SPEC)
         if unknown:
-            raise RaftError(f"the audit device {kind} has no key {', '.join(unknown)}: what a device is told belongs below options")
+            raise RaftError(f"the audit device {kind} has no key {', '.join(unknown)}: device settings belong under options")
         if not isinstance(options, dict) or any(isinstance(value, (dict, list)) or value is None for value in options.values()):
-            raise RaftError(f"the options of the audit device {kind} must be a dictionary of texts")
+            raise RaftError(f"the options of the audit device {kind} must be a dictionary of strings")
         if isinstance(options.get("mode"), int):
             raise RaftError(
-                f"the mode of the audit device {kind} must be a text, such as '0640': without quotes YAML makes another number of it"
+                f"the mode of the audit device {kind} must be a string, such as '0640': without quotes, YAML reads it as a different number"
             )
         texts = {str(name): str(value).lower() if isinstance(value, bool) else str(value) for name, value in options.items()}
         path = str(given.get("path") or kind).strip("/")
@@ -79,7 +79,8 @@ def devices_in(given: t.Any) -> list[Device]:
     for device in found:
         if re.search(r"[\s%\"'\\]", device.directory):
             raise RaftError(
-                f"the file of the audit device {device.path} has a character that systemd reads in its own way: choose another name"
+                f"the file of the audit device {device.path} has a character that is special to systemd (whitespace, %, a quote or a "
+                "backslash): choose another name"
             )
     return found
 

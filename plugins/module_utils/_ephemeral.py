@@ -62,8 +62,8 @@ def fault(path: str, way_out: str = "") -> str:
     other = f"{way_out}, or " if way_out else ""
     return (
         f"{path} would be written inside an execution environment, which is thrown away after the job: {other}name a path that is "
-        "mounted into it (in the playbooks: holdfast_home, or the variable for this path); allow_ephemeral (in the playbooks: "
-        "holdfast_allow_ephemeral) says that this one lasts all the same"
+        "mounted into it (in the playbooks: holdfast_home, or the variable for this path). If this path is persistent anyway, set "
+        "allow_ephemeral (in the playbooks: holdfast_allow_ephemeral)"
     )
 
 

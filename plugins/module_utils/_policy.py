@@ -34,7 +34,7 @@ def tokens(policy: str) -> tuple[str, ...]:
         match = _TOKEN.match(policy, place)
         if match is None:
             line = policy.count("\n", 0, place) + 1
-            raise RaftError(f"the policy cannot be read in line {line}: a quote that does not end, or a sign that HCL does not have")
+            raise RaftError(f"the policy cannot be read in line {line}: an unterminated string, or a character that is invalid in HCL")
         place = match.end()
         if match["comment"] or match["sign"] == ",":
             continue

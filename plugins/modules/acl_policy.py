@@ -106,7 +106,7 @@ def wishes(params: dict[str, t.Any]) -> dict[str, str | None]:
         if not name:
             raise RaftError("name is empty: give the name of a policy")
         if name in found:
-            raise RaftError(f"the policy {name} is given twice: names have no capital letters")
+            raise RaftError(f"the policy {name} is given twice: policy names are not case-sensitive")
         if name in ("root", "default") and absent:
             raise RaftError(f"the policy {name} cannot be removed")
         if isinstance(text, dict):  # ansible-core before 2.19 converts a JSON string to a dictionary

@@ -196,8 +196,8 @@ options:
     type: dict
     default: {}
   postgresql_url:
-    description: With V(postgresql), the libpq connection string. It is passed to the process in the same way as O(service_environment),
-      and is never shown.
+    description: With V(postgresql), the libpq connection string. The server receives it like O(service_environment).
+      It is never shown.
     type: str
   postgresql_table:
     description: With V(postgresql), the name of the table, optionally as C(schema.table). Clusters that share a database need different
@@ -209,8 +209,8 @@ options:
     type: dict
     default: {}
   listener_settings:
-    description: Additional keys for the C(listener) stanza. Changing C(custom_response_headers),
-      C(disable_unauthed_generate_root_endpoints) or C(disable_unauthed_rekey_endpoints) needs no restart.
+    description: Additional keys for the C(listener) stanza. No restart is needed after a change to C(custom_response_headers),
+      C(disable_unauthed_generate_root_endpoints) or C(disable_unauthed_rekey_endpoints).
     type: dict
     default: {}
   retry_join:

@@ -257,7 +257,9 @@ def _go_on(
     if params["unseal"]:
         job.unseal(params["wait"])
     if params["ha_storage"] and not job.activate_ha_storage():
-        module.warn(f"{params['url']} was left as it is: other servers form the cluster of its storage, so let it join them (raft_join)")
+        module.warn(
+            f"{params['url']} was not changed: other servers already form a cluster on its storage. Join it to that cluster with raft_join"
+        )
     after = job.observe()
     _claim(job.custody, params, proven=before["sealed"] and not after["sealed"])  # the stored keys unsealed the server
     return {**_module.changes(before, after), **result, "initialized_url": job.initialized_url}

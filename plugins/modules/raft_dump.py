@@ -200,7 +200,8 @@ def restored(module: AnsibleModule, database: Database) -> dict[str, object]:
             api_token.check_outlives(leader, params["path"], int(os.path.getmtime(params["path"])))
     for url in job.silent:
         module.warn(
-            f"{url} does not answer, so it was not sealed; from the restore on the database takes nothing from it, unless it leads anew"
+            f"{url} does not answer, so it was not sealed; after the restore, the database rejects its writes unless it is elected "
+            "leader again"
         )
     directory = params["backup_dir"] or os.path.dirname(os.path.abspath(params["path"]))
     _ephemeral.check(directory, params["allow_ephemeral"])
@@ -238,9 +239,9 @@ def prove_ownership(module: AnsibleModule, database: Database) -> None:
         present.prove(_module.shares_of(module))
     except (KeyStoreError, Refused):
         raise Refused(
-            f"the unseal shares given do not open the data in the table {database.table}: it may be that of another cluster; nothing was "
-            "removed. Check connection_url and table, and give the shares of the cluster that is to go (shares_file). Where they are lost, "
-            f"remove {database.table} and {database.table}_fence with DROP TABLE"
+            f"the unseal shares given do not open the data in the table {database.table}, which may belong to another cluster; nothing "
+            "was removed. Check connection_url and table, and give the shares of the cluster that you want to remove (shares_file). If "
+            f"they are lost, remove {database.table} and {database.table}_fence with DROP TABLE"
         ) from None
 
 

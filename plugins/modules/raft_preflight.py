@@ -496,7 +496,7 @@ def _check_init(params: dict[str, t.Any], hosts: list[preflight_checks.Host]) ->
             pgp.check_place(params["share_dir"], params["pgp_key_files"], params["allow_ephemeral"])
         held = shares_in(CommandKeyStore(params["shares_command"]).read()) if params["shares_command"] else []
     except RaftError as exc:
-        raise Refused(f"no server is initialised, and a new cluster cannot be: {exc}; {preflight_checks.UNCHANGED}") from None
+        raise Refused(f"no server is initialised, and a new cluster cannot be initialised: {exc}; {preflight_checks.UNCHANGED}") from None
     if held and not params["ha_storage"]:
         raise Refused(
             f"no server is initialised, and {params['shares_command'][0]} holds unseal shares already, which are never overwritten. They "
@@ -559,7 +559,7 @@ def _keys(module: AnsibleModule) -> Keys:
         shares = _module.shares_of(module)
     except KeyStoreError as exc:
         return Keys([], str(exc))
-    return Keys(shares, "" if shares else "no place of them was given")
+    return Keys(shares, "" if shares else "no source for them was given")
 
 
 def _place(module: AnsibleModule) -> str:

@@ -126,7 +126,7 @@ def run(module: AnsibleModule) -> dict[str, object]:
     leader = _module.cluster_of(module).leader()
     status = leader.get("sys/seal-status").body
     if kind_of(status) is None:
-        raise Refused(f"{leader.url} is no secret store; nothing was changed")
+        raise Refused(f"{leader.url} is not a holdfast, OpenBao or Vault server; nothing was changed")
     base = rekey_path(status)
     new_root = params["rotate_root_key"] and has_auto_unseal(status)
     if new_root and kind_of(status) == VAULT:
@@ -157,10 +157,10 @@ def run(module: AnsibleModule) -> dict[str, object]:
     except RaftError as exc:
         if new_root:
             raise RaftError(
-                f"the new shares in {kept.place} are valid, but the root key or the data key is the old one: {exc}. Until a rekey has "
-                "replaced both, an old seal key and an old snapshot still open new data. Run this again"
+                f"the new shares in {kept.place} are valid, but the root key or the data key was not rotated: {exc}. Until a rekey has "
+                "rotated both, an old seal key and an old snapshot can still decrypt new data. Run this again"
             ) from exc
-        module.warn(f"the new shares are valid, but the data key is the old one: {exc}. Run: operator rotate")
+        module.warn(f"the new shares are valid, but the data key was not rotated: {exc}. Run: operator rotate")
     return {"changed": True, "former_shares_file": before, "share_files": files}
 
 

@@ -91,7 +91,7 @@ def seal(module: AnsibleModule) -> dict[str, object]:
     silent = [node for node in nodes if not node.reachable]
     unknown, stopped = [node for node in silent if node.untrusted], [node for node in silent if not node.untrusted]
     if len(silent) == len(nodes):
-        raise Unreachable(f"no server was sealed, for none could be reached: {silent[0].error}")
+        raise Unreachable(f"no server was sealed, because none could be reached: {silent[0].error}")
     if stopped:
         _module.warn(module, f"{', '.join(node.url for node in stopped)}: no answer, so nothing was sealed there ({stopped[0].error})")
     unsealed = [node for node in nodes if _serves(node)]
@@ -114,13 +114,14 @@ def seal(module: AnsibleModule) -> dict[str, object]:
         raise RaftError(f"not every server could be sealed: {'; '.join(map(str, faults))}. {_by_hand(unsealed)}", **so_far)
     if unknown:
         raise Unreachable(
-            f"{', '.join(node.url for node in unknown)}: not sealed, since who answers there is not trusted ({unknown[0].error})", **so_far
+            f"{', '.join(node.url for node in unknown)}: not sealed, because the TLS certificate check failed ({unknown[0].error})",
+            **so_far,
         )
     if left:
         _module.warn(
             module,
-            f"{', '.join(left)}: cannot be sealed over the API, since no server leads without the others. They serve nobody, but keep "
-            f"their keys in memory. {_by_hand([node for node in unsealed if node.url in left])}",
+            f"{', '.join(left)}: cannot be sealed over the API, since no server leads after the others were sealed. They serve no "
+            f"requests, but keep their keys in memory. {_by_hand([node for node in unsealed if node.url in left])}",
         )
     before = {node.url: node.sealed for node in nodes if node.reachable}
     after = {**before, **{node.url: True for node in sealed}}

@@ -349,8 +349,8 @@ def perform(module: AnsibleModule, job: transfer.Restore, leader: Client) -> Non
         module.warn("every server is sealed now: unseal each with the shares of the snapshot's cluster (raft_unseal)")
     elif job.foreign and job.contents.seal_type == "shamir":
         module.warn(
-            "the unseal shares of the snapshot are the valid ones from now on: keep them, for a server that is sealed, or restarted, "
-            "opens with no others"
+            "the unseal shares of the snapshot are the valid ones from now on. Keep them: no others can unseal a server that is sealed "
+            "or restarted"
         )
 
 

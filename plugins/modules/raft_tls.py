@@ -119,8 +119,8 @@ def _finished(cluster: Cluster, module: AnsibleModule) -> t.Mapping[str, t.Any]:
         if not behind:
             raise
         raise RaftError(
-            f"the new CA of the cluster port waits for {', '.join(behind)}: it goes on by itself when every server is back; both CAs are "
-            "trusted until then"
+            f"the CA rotation of the cluster port waits for {', '.join(behind)}. It continues automatically when every server is back, "
+            "and both CAs are trusted until then"
         ) from exc
 
 

@@ -276,8 +276,8 @@ def _needs_restart(nodes: list[Node]) -> str:
     if reasons := [f"{node.url}: {node.seal_warning}" for node in nodes if node.seal_warning]:
         return "; ".join(reasons)
     return (
-        f"{', '.join(node.url for node in nodes)} is sealed and has an automatic seal. If it has just started, its seal does not work, and "
-        "its log says why. If it was sealed over the API, it opens only when it is restarted"
+        f"{', '.join(node.url for node in nodes)} is sealed and has an automatic seal. If it has just started, auto-unseal is failing, "
+        "and its log says why. If it was sealed over the API, it unseals only when it is restarted"
     )
 
 

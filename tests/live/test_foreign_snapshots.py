@@ -92,9 +92,9 @@ def test_what_opens_only_by_a_restart(bao: Bao, monkeypatch: pytest.MonkeyPatch)
     opened = {"url": [server.url], "shares_file": keys(bao, "first")}  # recovery keys, which unseal nothing
     for check in (True, False):
         assert run_module(raft_seal.main, seal, check)["sealed"] == [server.url]
-        assert "opens only when it is restarted" in said.pop()
+        assert "unseals only when it is restarted" in said.pop()
     for check in (True, False):
-        with pytest.raises(ModuleFailed, match="opens only when it is restarted"):
+        with pytest.raises(ModuleFailed, match="unseals only when it is restarted"):
             run_module(raft_unseal.main, opened, check)
     server.stop()
     server.start()

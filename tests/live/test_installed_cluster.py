@@ -165,7 +165,7 @@ def test_a_majority_is_lost_for_good(cluster: Installed) -> None:
     (lost,) = (host for host, node_id in cluster.hosts.items() if node_id in cluster.members() and host != left)
     cluster.systemctl("stop", lost)
     done = cluster.play("status", "-e", "holdfast_wait_timeout=5")
-    assert (done.status, "Without a majority nobody can lead" in done.text) == (2, True), done.text
+    assert (done.status, "Without a majority no leader can be elected" in done.text) == (2, True), done.text
     cluster.systemctl("stop", left)
     unit = cluster.place / "units" / left
     (sample,) = blocks("json", "quorum-loss.md")
@@ -189,7 +189,7 @@ def test_servers_that_open_by_themselves(tmp_path: pathlib.Path) -> None:
         assert (done.status, [cluster.calls(host) for host in cluster.hosts]) == (0, [["start", "restart"]] * 3), done.text
         assert cluster.play("status").status == 0
         done = cluster.play("seal")
-        assert (done.status, "opens only when it is restarted" in done.text) == (0, True), done.text
+        assert (done.status, "unseals only when it is restarted" in done.text) == (0, True), done.text
         for host in cluster.hosts:
             cluster.systemctl("restart", host)
         assert cluster.play("unseal").status == 0

@@ -89,7 +89,7 @@ def test_somebody_else_is_at_it(bao: Bao) -> None:
     kind = VAULT if bao.vault else OPENBAO
     rekey.Rekey(leader, kind.rekey[0], automatic=False).begin({"secret_shares": 1, "secret_threshold": 1})
     old = bao.shares
-    with pytest.raises(ModuleFailed, match="somebody is replacing the shares of this cluster already; nothing was changed"):
+    with pytest.raises(ModuleFailed, match="someone else has a rekey of this cluster in progress; nothing was changed"):
         replaced(bao)
     assert bao.shares == old
     assert replaced(bao, force=True)["changed"]

@@ -58,7 +58,7 @@ def test_restore_with_shares_that_do_not_open_the_snapshot(cluster: LocalCluster
     option = ("-e", f"holdfast_snapshot_file={snapshot}", *check)
     text = said(cluster, "restore", *option, "-e", f"holdfast_restore_shares_file={cluster.shares_file}")
     assert "the unseal shares given do not open" in text
-    assert "holdfast_restore_shares_file, the file that the build of that cluster kept" in text
+    assert "holdfast_restore_shares_file). Use the file that the build of that cluster wrote" in text
     if not check:
         assert "holdfast_restore_shares_file" in said(cluster, "restore", *option)
         assert "holdfast_leave_sealed" in said(cluster, "restore", *option, "-e", "holdfast_force=true")

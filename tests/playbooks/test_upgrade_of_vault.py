@@ -27,13 +27,13 @@ def test_the_last_leader_fails_and_stays_down_until_it_is_corrected(tmp_path: pa
         assert cluster.leader() == "n1"
         cluster.variables = {"holdfast_release": after, "holdfast_node_settings": BROKEN, "holdfast_wait_timeout": 30}
         said = " ".join(cluster.play("upgrade", fails=True).output.split())
-        assert "and stays down, since the one before cannot follow" in said
+        assert "and stays down. It was not rolled back, because the old version cannot follow" in said
         assert "cannot have DefaultLeaseTTL larger than MaxLeaseTTL" in said
         session = cluster.session()
         versions = [session.get(f"{cluster.url(name)}/v1/sys/seal-status", timeout=20).json()["version"] for name in ("n2", "n3")]
         assert versions == [VERSION, VERSION]
         cluster.variables = {"holdfast_release": before}
-        assert f"is Vault {OLDER}, and the cluster is led by {VERSION}" in " ".join(cluster.play("build", fails=True).output.split())
+        assert f"is Vault {OLDER}, but the leader runs {VERSION}" in " ".join(cluster.play("build", fails=True).output.split())
         cluster.variables = {"holdfast_release": after}
         cluster.play("build")
         assert cluster.members("n2") == {"n1": True, "n2": True, "n3": True}  # n1 does not know at once who leads

@@ -54,7 +54,7 @@ def test_no_way_round_the_confirmation(inventory: tuple[str, str], tmp_path: pat
     given = ("-e", f"holdfast_{'clean' if name == 'clean' else 'confirm'}={confirmation}", "--start-at-task", "Remove the node")
     status, text = play(name, *inventory, *given, home=tmp_path)
     assert status != 0
-    assert "the task Remove the node needs the plan that is made at the beginning, so nothing was changed" in text
+    assert "the task Remove the node needs the plan that is made at the start of the playbook, so nothing was changed" in text
     assert data.exists()
 
 

@@ -105,7 +105,9 @@ def check_address(url: str, what: str = "") -> None:
     except ValueError:  # an invalid port or an unclosed bracket
         usable = False
     if "@" in url:
-        raise Unreachable(f"{what or 'url'}: an API address has no user name and password: leave all up to the @ out, and give a token")
+        raise Unreachable(
+            f"{what or 'url'}: an API address must not contain a user name or password. Remove everything up to the @, and use a token"
+        )
     if not usable or " " in url:
         raise Unreachable(f"{what}{': ' if what else ''}{url!r} is not an API address; it looks like https://host:8200")
 
@@ -191,7 +193,10 @@ class Client:
         hops = 0
         while hops <= MAX_REDIRECTS:
             if self.settings.refuses(url):
-                raise Unreachable(f"{said} {url}: a token never leaves https; check api_addr of the servers")
+                raise Unreachable(
+                    f"{said} {url}: a token is never sent over plain http to an address that you did not give; check api_addr of the "
+                    "servers"
+                )
             with _transport_errors(url):
                 response = self._session.request(
                     method,

@@ -93,14 +93,14 @@ class ClusterView:
     def behind(self) -> str:
         """Return a message that names the voters that respond but do not receive the log, or "" if there are none."""
         names = ", ".join(server.node_id for server in self.voters if server.behind)
-        return f"{names} answers and does not get the log: look whether the leader reaches its cluster address" if names else ""
+        return f"{names} responds but does not receive the Raft log: check that the leader can reach its cluster address" if names else ""
 
     @property
     def silence(self) -> str:
         """Return a message that explains why the health of some servers is unknown."""
         if self.unread:
             return f"{self.unread}: the token needs the capability read on {HEALTH_PATH}, which the policy holdfast-status gives it"
-        return "autopilot does not tell it: it may be switched off, or is about to begin after an election"
+        return "autopilot does not report it: autopilot may be disabled, or still starting after an election"
 
     def get(self, node_id: str) -> Server | None:
         return next((server for server in self.servers if server.node_id == node_id), None)

@@ -276,8 +276,8 @@ def _way_on(reasons: t.Sequence[str]) -> str:
     leaderless = sum(1 for reason in reasons if isinstance(reason, _Leaderless))
     if 0 < 2 * leaderless <= len(reasons):
         return (
-            ". Without a majority nobody can lead: start the servers that do not answer. If they are lost for good, no member can be "
-            "removed any more; see docs/quorum-loss.md"
+            ". Without a majority no leader can be elected (quorum loss): start the servers that do not answer. If they are permanently "
+            "lost, no member can be removed any more; see docs/quorum-loss.md"
         )
     return ""
 

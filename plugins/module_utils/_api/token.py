@@ -42,9 +42,9 @@ def check_outlives(client: Client, path: str, made: int) -> None:
     else:
         return
     raise Refused(
-        f"the token of this run {reason}: the data in {path} do not know it, and nobody could go back with it. Nothing was sent. Give an "
-        "older one, such as the root token (in the playbook restore: holdfast_token_file). If somebody has one that is valid there, set "
-        "force (holdfast_force=true)"
+        f"the token of this run {reason}, so it would be invalid after restoring {path} and could not undo the restore. Nothing was "
+        "sent. Use an older token, such as the root token (in the playbook restore: holdfast_token_file). If someone has a token that "
+        "is valid in the snapshot, set force (holdfast_force=true)"
     )
 
 

@@ -32,7 +32,10 @@ def check_libraries() -> None:
     """Raise Refused if a required Python library is missing. Otherwise that would only show after the servers were installed."""
     missing = [name for name in LIBRARIES if importlib.util.find_spec(name) is None]
     if missing:
-        raise Refused(f"run: pip install {' '.join(missing)}, for {sys.executable}, which runs ansible-playbook; {UNCHANGED}")
+        raise Refused(
+            f"Python libraries are missing; run: pip install {' '.join(missing)}, for {sys.executable}, which runs ansible-playbook; "
+            f"{UNCHANGED}"
+        )
 
 
 @dataclasses.dataclass(frozen=True)
@@ -142,15 +145,15 @@ def kind_to_install(servers: t.Sequence[str], nodes: t.Iterable[Node]) -> str:
     for kind, _blank, version in (server.partition(" ") for server in servers):
         if version and leading and leading.product == kind and version_numbers(leading.version) > version_numbers(version):
             raise Refused(
-                f"holdfast_release is {kind} {version}, and the cluster is led by {leading.version}, which no older version can follow; "
-                f"{UNCHANGED}. Set it to a release of {leading.version} or later. The way back is a snapshot from before the upgrade, in a "
-                f"new cluster of {version}"
+                f"holdfast_release is {kind} {version}, but the leader runs {leading.version}, which no older version can follow; "
+                f"{UNCHANGED}. Set it to a release of {leading.version} or later. To roll back, restore a snapshot from before the "
+                f"upgrade into a new cluster of {version}"
             )
     kinds = sorted({server.partition(" ")[0] for server in servers}) or [HOLDFAST.name]
     if len(kinds) > 1:
         raise Refused(
-            f"the hosts of the run would get servers of {' and '.join(kinds)}, which make no cluster; {UNCHANGED}. Set holdfast_release "
-            "for all of them, such as in the group"
+            f"the hosts of the run would get servers of {' and '.join(kinds)}, which cannot form one cluster; {UNCHANGED}. Set the same "
+            "holdfast_release for all of them, for example as a group variable"
         )
     return kinds[0]
 
@@ -174,9 +177,9 @@ def check_servers(hosts: t.Sequence[Host], strangers: t.Mapping[str, str], kind:
     found = [f"{strangers[host.url]} answers at {host.url} ({host.host})" for host in hosts if host.url in strangers]
     if found:
         raise Refused(
-            f"{', '.join(found)}, and this playbook installs servers of {kind}; {UNCHANGED}. With servers of OpenBao and Vault these "
-            f"work: {FOR_OTHERS}; for a restart set holdfast_service to their systemd unit. For new servers of {kind} beside them, give "
-            "those other ports (holdfast_node_api_addr)"
+            f"{', '.join(found)}, and this playbook installs servers of {kind}; {UNCHANGED}. These playbooks work with existing OpenBao "
+            f"and Vault servers: {FOR_OTHERS}; for a restart set holdfast_service to their systemd unit. To install new servers of "
+            f"{kind} next to them, use other ports (holdfast_node_api_addr)"
         )
 
 
@@ -185,9 +188,9 @@ def check_ways(hosts: t.Sequence[Host], unreached: t.Mapping[str, str]) -> None:
     found = [f"{host.url} of {host.host} ({unreached[host.url]})" for host in hosts if host.url in unreached]
     if found:
         raise Refused(
-            f"this controller cannot reach {', '.join(found)}; {UNCHANGED}. The playbooks ask the API of every server from here, not "
-            "through SSH: open its port, run them on a machine that reaches it, such as the jump host, or name another address "
-            "(holdfast_node_api_addr)"
+            f"this controller cannot reach {', '.join(found)}; {UNCHANGED}. The playbooks call each server's API directly from the "
+            "controller, not through SSH: open its port, run them on a machine that reaches it, such as the jump host, or set another "
+            "address (holdfast_node_api_addr)"
         )
 
 
@@ -215,7 +218,8 @@ def check_token(work: Work, leave_sealed: bool, problem: str) -> None:
         later = ". With holdfast_restart=false the servers go on as they are" if work.restarting and not work.joining else ""
         raise Refused(
             f"{work.described(leave_sealed) or _named(work)}: this needs a token that may read the membership, and {problem}; "
-            f"{UNCHANGED}. {advice(work, leave_sealed)}{later}. When there is no token any more, see The root token in docs/tokens-and-policies.md"
+            f"{UNCHANGED}. {advice(work, leave_sealed)}{later}. If you have no valid token, see The root token in "
+            "docs/tokens-and-policies.md"
         )
 
 
@@ -225,8 +229,8 @@ def check_audit(leader: Client) -> None:
         _check_finished(leader, "holdfast_audit", "would not audit")
     except Forbidden:
         raise Refused(
-            f"holdfast_audit needs a token that may read {RAFT}/upgrade, to see that the upgrade is finished; {UNCHANGED}. "
-            "The policy holdfast-members allows it once the playbook policies has written it anew"
+            f"holdfast_audit needs a token that may read {RAFT}/upgrade, to check that the upgrade is finished; {UNCHANGED}. Run the "
+            "playbook policies, which adds this permission to the policy holdfast-members"
         ) from None
 
 

@@ -69,13 +69,15 @@ def _directories(options: Options, unit: bool) -> t.Iterator[str]:
         if os.path.lexists(path) and not os.path.isdir(path):
             yield f"{name}: {path} is {'a link to nothing' if os.path.islink(path) else 'no directory'}"
         if unit and re.search(r"[\s%\"'\\]", path):
-            yield f"{name}: {path!r} has a character that systemd reads in its own way: choose another name"
+            yield (
+                f"{name}: {path!r} has a character that is special to systemd (whitespace, %, a quote or a backslash): choose another name"
+            )
 
 
 def _mounted(name: str, path: str, flag: int, word: str) -> t.Iterator[str]:
     there = next(filter(os.path.isdir, [path, *reversed(_above(path))]), "/")
     if os.statvfs(there).f_flag & flag:
-        yield f"{name}: {path} is on a file system that is mounted {word}: mount it otherwise, or choose another place"
+        yield f"{name}: {path} is on a file system that is mounted {word}: change the mount options, or choose another path"
 
 
 def _unseen(name: str, path: str, account: Account, unit: bool) -> t.Iterator[str]:
@@ -83,13 +85,13 @@ def _unseen(name: str, path: str, account: Account, unit: bool) -> t.Iterator[st
         seen = path if place == path else f"{path}, which leads to {place},"
         for top in HIDDEN if unit else ():
             if _below(place, top) or _below(place, os.path.realpath(top)):
-                yield f"{name}: {seen} is hidden from the server by its unit, like all below {top}: choose another place"
+                yield f"{name}: {seen} is hidden from the server by its unit, like everything under {top}: choose another path"
         closed = [above for above in _above(place) if _barred(above, account, 0o011)]
         closed += [place] if os.path.isfile(place) and _barred(place, account, 0o044) else []
         if closed:
             yield (
-                f"{name}: {seen} cannot be read by the server, whose account {account.name} has no right to {closed[0]}: give it that, or "
-                "choose another place"
+                f"{name}: {seen} cannot be read by the server, whose account {account.name} has no permission for {closed[0]}: grant it "
+                "access, or choose another path"
             )
 
 

@@ -47,14 +47,14 @@ def in_the_way(options: t.Mapping[str, t.Any], places: InstancePaths, pid: int, 
     addresses, configuration = Addresses.of(options), text_of(places.configuration)
     # An earlier attempt may have left a unit that systemd keeps restarting.
     idle = unit and not pid and not has_state(places.data)
-    own = f". So that its unit, which is there already, does not take the port later: systemctl disable --now {places.unit}" if idle else ""
+    own = f". To keep the node's existing unit from taking the port later, run: systemctl disable --now {places.unit}" if idle else ""
     for purpose, listen, name in (("API", addresses.listen, "api_addr"), ("cluster", addresses.cluster_listen, "cluster_addr")):
         holder = holder_of(listen, pid, configuration)
         if holder:
-            more = ". What works with servers of OpenBao and Vault is in docs/existing-cluster.md" if holder.split()[0] in SERVERS else ""
+            more = ". To manage existing OpenBao and Vault servers, see docs/existing-cluster.md" if holder.split()[0] in SERVERS else ""
             return (
-                f"port {endpoint(listen)[1]}, the {purpose} port of the node, is held by {holder}: stop that, or give the node another one "
-                f"with holdfast_node_{name}, or another host{more}{own}"
+                f"port {endpoint(listen)[1]}, the {purpose} port of the node, is held by {holder}: stop that process, choose another "
+                f"port with holdfast_node_{name}, or use another host{more}{own}"
             )
     return ""
 

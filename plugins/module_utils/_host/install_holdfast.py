@@ -60,7 +60,7 @@ class Python:
             about = {}
         if not about:
             last = (error or output).strip().splitlines()[-1:]
-            raise RaftError(f"{name} is no Python interpreter that works ({''.join(last) or f'status {status}'}). Nothing was changed")
+            raise RaftError(f"{name} is not a working Python interpreter ({''.join(last) or f'status {status}'}). Nothing was changed")
         if tuple(about["version"][:2]) < LEAST:
             raise RaftError(
                 f"the host has Python {'.'.join(map(str, about['version']))} as {name}; the node needs {'.'.join(map(str, LEAST))} or "
@@ -105,7 +105,7 @@ class Holdfast:
             with tarfile.open(archive) as tar:
                 source = tar.extractfile("install.py")
                 if source is None:
-                    raise RaftError(f"{archive} is no archive of the node")
+                    raise RaftError(f"{archive} is not a holdfast node archive")
                 with open(os.path.join(place, "install.py"), "wb") as target:
                     target.write(source.read())
             command = [self._python.path, "-I", os.path.join(place, "install.py"), prefix, self._version]

@@ -382,9 +382,9 @@ class Node:
         except (RaftError, OSError) as exc:
             if stopped and not self.options["way_back"]:
                 raise RaftError(
-                    "it does not run with its new version, and stays down, since the one before cannot follow the newer one that leads the "
-                    f"cluster. The reason: {exc}. Correct that, and run again; the only way back is a snapshot from before the upgrade, in "
-                    "a new cluster"
+                    "the server failed to start with its new version and stays down. It was not rolled back, because the old version "
+                    f"cannot follow a leader that runs the newer one. The reason: {exc}. Correct that, and run again. The only way to "
+                    "roll back is to restore a snapshot from before the upgrade into a new cluster"
                 ) from exc
             now = "runs with the old ones"
             if bring_back(places.kept) and stopped:

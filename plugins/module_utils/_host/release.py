@@ -67,7 +67,7 @@ def read(path: str, target: str = "") -> Release:
     except DAMAGED as exc:
         if isinstance(exc, OSError) and exc.errno:
             raise RaftError(f"{path} cannot be read: {exc.strerror}") from None
-        raise RaftError(f"{path} is damaged, or no release file ({exc}): fetch it again") from None
+        raise RaftError(f"{path} is damaged, or is not a release file ({exc}): fetch it again") from None
     if found is None:
         raise RaftError(f"{path} holds no server for Linux: give a .tar.gz, .zip or .deb of OpenBao or Vault, or an archive of holdfast")
     return found
@@ -77,7 +77,7 @@ def _read(path: str, kind: Product, head: bytes, content: t.IO[bytes], copy: t.I
     """Hash, copy and identify the binary whose first bytes are `head` and whose remainder is in `content`."""
     named = re.search(r"_v?(\d+\.\d+\.\d+)([0-9A-Za-z.+~-]*)_", os.path.basename(path))
     if named is None:
-        raise RaftError(f"the name of {path} does not say the version: give it the one under which it was published, such as {EXAMPLE}")
+        raise RaftError(f"the name of {path} does not say the version: rename the file to its original name, such as {EXAMPLE}")
     digest, missing, before, piece = hashlib.sha256(), {SOURCES[kind], named.group(1).encode()}, b"", head
     while piece:
         digest.update(piece)

@@ -36,8 +36,9 @@ NONE, OWN, FOREIGN = "none", "own", "foreign"
 # OpenSSL's verification codes that concern the issuer. With other errors, such as expiry, the certificate may be from this CA.
 OF_THE_ISSUER = (2, 7, 18, 19, 20, 21)
 ADVICE = (
-    "nothing was changed. Ask the administrator who built the cluster for its PKI directory, and put it there (or name its place with "
-    "holdfast_pki_dir, holdfast_ca_cert). Only if the CA is lost, build with holdfast_pki_new_ca=true: all clients need the new one then"
+    "nothing was changed. Ask the administrator who built the cluster for its PKI directory, and copy it to this controller (or set its "
+    "location with holdfast_pki_dir, holdfast_ca_cert). Only if the CA is lost, build with holdfast_pki_new_ca=true: all clients then "
+    "need the new CA"
 )
 
 
@@ -116,10 +117,10 @@ def check_newest(ca_cert: str, hosts: t.Sequence[HostCertificates], remade: t.Co
             older.append(evidence)
     if older:
         raise Refused(
-            f"{', '.join(evidence.host for evidence in older)}: the certificate there is newer than {older[0].own}, which would take its "
-            "place, with a key that may have been replaced after a leak; nothing was changed. Copy the PKI directory from the controller "
-            "that made the newer ones. If nobody has them, the playbook rotate_certificates with holdfast_force=true gives all servers "
-            "new keys. Certificates of another CA (holdfast_pki=false) may be older with holdfast_force=true"
+            f"{', '.join(evidence.host for evidence in older)}: the certificate there is newer than {older[0].own}, which would replace "
+            "it and could bring back a key that was retired after a leak; nothing was changed. Copy the PKI directory from the "
+            "controller that issued the newer certificates. If it is lost, the playbook rotate_certificates with holdfast_force=true "
+            "gives all servers new keys. To install older certificates from your own CA (holdfast_pki=false), set holdfast_force=true"
         )
 
 
@@ -128,8 +129,8 @@ def check_there(hosts: t.Sequence[HostCertificates]) -> None:
     missing = [path for evidence in hosts if evidence.own for path in (evidence.own, evidence.key) if path and not os.path.isfile(path)]
     if missing:
         raise Refused(
-            f"{', '.join(missing)}: not on this controller, and the servers are to run with it; nothing was changed. Copy the whole PKI "
-            "directory from the controller that built the cluster (or name its place with holdfast_pki_dir, holdfast_tls_cert, "
+            f"{', '.join(missing)}: not on this controller, but required by the servers; nothing was changed. Copy the whole PKI "
+            "directory from the controller that built the cluster (or set its location with holdfast_pki_dir, holdfast_tls_cert, "
             "holdfast_tls_key)"
         )
 
@@ -150,13 +151,13 @@ def check_switched(ca_cert: str, servers: t.Sequence[t.Mapping[str, t.Any]]) -> 
     silent = [f"{host} ({url})" for (host, url), found in shown if found == NONE]
     if old:
         raise Refused(
-            f"{', '.join(old)}: still with a certificate of the CA before, and would be cut off without it. Run holdfast_rotate=ca_switch "
-            "again, for all servers"
+            f"{', '.join(old)}: still using a certificate of the old CA, and would become unreachable without that CA. Run "
+            "holdfast_rotate=ca_switch again, for all servers"
         )
     if silent:
         raise Refused(
-            f"{', '.join(silent)}: no answer, so it is not known whether the CA before is still needed there. Start it, or take the host "
-            "out of the inventory, and run again"
+            f"{', '.join(silent)}: no answer, so it is not known whether the old CA is still needed there. Start the server, or remove "
+            "the host from the inventory, and run again"
         )
 
 

@@ -138,7 +138,7 @@ def require_usable_ca(place: CertificatePaths, wanted: CertificateSpec, now: dat
     if key is None or _public(key.public_key()) != _public(ca.public_key()):
         fault = "is missing" if key is None else "does not belong to it"
         if wanted.usage == "ca" and os.path.exists(f"{os.path.splitext(path)[0]}-next.pem"):
-            raise RaftError(f"the change to another CA was cut off in {path}; run holdfast_rotate=ca_switch again, which ends it")
+            raise RaftError(f"the CA rotation in {path} was interrupted; run holdfast_rotate=ca_switch again to finish it")
         raise RaftError(f"the key {key_path} of the CA {path} {fault}; bring the right key back from a backup, or {way_out}")
 
 
@@ -158,7 +158,7 @@ def faults(certificate: bytes, key: bytes, ca: bytes, now: datetime.datetime) ->
     """
     chain, anchors = certificates_in(certificate), certificates_in(ca)
     if not chain and certificates_in(key):
-        return ["the file of the certificate has none, but that of the key: they are swapped"]
+        return ["the certificate file contains no certificate, but the key file does: they are swapped"]
     if not chain or form(certificate) == SHIFTED:
         return [f"the certificate {form(certificate)}"]
     found = [f"the certificate {outside(chain[0], now)}"] if outside(chain[0], now) else []
@@ -415,7 +415,7 @@ def _hide(key: str) -> None:
     try:
         os.chmod(key, 0o600)
     except OSError as exc:
-        raise KeyStoreError(f"others may read or change the key {key}, and its mode cannot be mended: {exc.strerror}") from exc
+        raise KeyStoreError(f"others may read or change the key {key}, and its mode cannot be changed: {exc.strerror}") from exc
 
 
 def _content(path: str) -> bytes | None:

@@ -48,9 +48,11 @@ def certificates(params: t.Mapping[str, t.Any]) -> list[tuple[str, pki_certifica
     found = [("ca", wanted("ca", params["ca_common_name"]))]
     for server in params["servers"]:
         if not server.get("host") or not server.get("names"):
-            raise RaftError("each of servers needs host, which names the file, and names, what the certificate is for")
+            raise RaftError("each entry of servers needs host (the file name) and names (the subject alternative names)")
         if RESERVED.fullmatch(str(server["host"])):
-            raise RaftError(f"a host cannot be called {server['host']}, for its files would be those of the CA or of a client")
+            raise RaftError(
+                f"a host cannot be called {server['host']}, because that file name is reserved for the CA or a client, or is invalid"
+            )
         found.append((str(server["host"]), wanted("server", str(server["host"]), server["names"])))
     found += [(f"client-{name}", wanted("client", name)) for name in params["clients"]]
     files = [name for name, _wanted in found]

@@ -20,7 +20,7 @@ _TOKEN = re.compile(r' *(?:(=)|("(?:[^"\\]|\\.)*")|([^ ="][^ =]*))', re.DOTALL)
 _ESCAPE = re.compile(r"\\(?:x([0-9a-fA-F]{2})|u([0-9a-fA-F]{4})|U([0-9a-fA-F]{8})|([0-7]{3})|(.))", re.DOTALL)
 _LETTERS = {"n": "\n", "t": "\t", "r": "\r", "a": "\a", "b": "\b", "f": "\f", "v": "\v"}
 _SECRET = re.compile(r"secret|token|passw|passphrase|credential|api_?key|access_?key|private_?key", re.IGNORECASE)
-_QUOTES = "a value with a space, an equals sign, a quote or a backslash stands in double quotes, its quotes and backslashes escaped"
+_QUOTES = "put a value with a space, an equals sign, a quote or a backslash in double quotes, and escape its quotes and backslashes"
 _SHORTEST = 4  # minimum length of a word to mask in a malformed expression; shorter ones are too common
 
 

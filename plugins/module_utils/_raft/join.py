@@ -27,9 +27,9 @@ NO_LEADER = "unable to fetch leadership entry"
 NO_ACTIVE = "active cluster node not found"
 NO_CHALLENGE = "failed to get raft challenge"  # OpenBao's and Vault's only error for a leader that they cannot talk to
 ALL_LOST = (
-    "Start and unseal the servers that formed the cluster. If the Raft directories of all of them are lost, stop every server, run UPDATE "
-    "openbao_kv_store_fence SET cluster_id = '' in the database (with another holdfast_postgresql_table, its name and _fence), and use the "
-    "playbook build"
+    "Start and unseal the servers that formed the cluster. If the Raft directories of all of them are lost, stop every server, run "
+    "UPDATE openbao_kv_store_fence SET cluster_id = '' in the database (with a custom holdfast_postgresql_table, use its name plus "
+    "_fence), and run the playbook build"
 )
 PEM = ("leader_ca_cert", "leader_client_cert", "leader_client_key")
 FIELDS = ("leader_api_addr", "auto_join", "auto_join_scheme", "auto_join_port", "leader_tls_servername", "retry", "non_voter")
@@ -303,8 +303,8 @@ class Join:
         member, node = self._member(), self.node
         if node.removed:
             raise Refused(
-                f"{node.url} was removed from its cluster and still holds its old data. If a playbook has removed it, end that with the "
-                f"playbook shrink and -e holdfast_remove={self.node_id}; else {MOVE}"
+                f"{node.url} was removed from its cluster and still holds its old data. If a playbook removed it, finish the removal "
+                f"with the playbook shrink and -e holdfast_remove={self.node_id}; otherwise {MOVE}"
             )
         if node.initialized and not node.sealed and self.view and member is None and not self._shares_storage():
             raise Refused(self._stranger())

@@ -134,7 +134,7 @@ def hand_over(cluster: Cluster, node_ids: t.Collection[str], waiter: Waiter, che
                 view = _heard(cluster, view, waiter)
             check_transfer(view if check_mode else _proven(cluster, view), leader, others)
             if first != leader and not waiter.left():
-                raise TimedOut(f"leadership goes from one of {', '.join(sorted(node_ids))} to another; run again")
+                raise TimedOut(f"leadership keeps moving between {', '.join(sorted(node_ids))}; run again")
             step = Step("transfer", leader)
             if check_mode:
                 capabilities.check(cluster.leader(confirm=False), needs([step]))
@@ -255,7 +255,9 @@ def _take_effect(cluster: Cluster, step: Step, waiter: Waiter) -> ClusterView:
         return waiter.until(read, lambda now: _effective(now, step), f"the effect of {step}", NOT_YET, lambda now: str(now.summary()))
     except TimedOut as exc:
         if step.action == "transfer" and step.node_id in leaders:
-            raise TimedOut(f"{exc}. {step.node_id} agreed to step down and leads on: restart that server", **exc.details) from exc
+            raise TimedOut(
+                f"{exc}. {step.node_id} agreed to step down but is still the leader: restart that server", **exc.details
+            ) from exc
         raise
 
 

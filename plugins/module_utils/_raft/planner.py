@@ -104,8 +104,8 @@ def check_restart(
         if alone and serving.get(node_id) is None:
             return  # it is unreachable, and no other server depends on it
         raise Refused(
-            f"{node_id} is not restarted: the membership cannot be read, so it is not known whether the others can do without it"
-            f"{f' ({unknown})' if unknown else ''}"
+            f"{node_id} is not restarted: the membership cannot be read, so it is not known whether the others keep a quorum without "
+            f"it{f' ({unknown})' if unknown else ''}"
         )
     server = view.get(node_id)
     if server is None:

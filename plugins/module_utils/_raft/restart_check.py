@@ -134,8 +134,8 @@ def _check_last(sight: ClusterObservation, node_id: str) -> None:
     ]
     if unable:
         raise Refused(
-            f"{node_id} is not restarted: it leads with {sight.versions.get(node_id)}, and no server can go back to that when a newer "
-            f"version has led, so all others have to be healthy first ({', '.join(unable)})"
+            f"{node_id} is not restarted: it leads with {sight.versions.get(node_id)}, and no server can be rolled back to that version "
+            f"once a newer one has led, so all others have to be healthy first ({', '.join(unable)})"
         )
 
 

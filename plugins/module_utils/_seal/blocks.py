@@ -117,9 +117,9 @@ def fault(wanted: Blocks, configured: t.Sequence[Blocks], protection: Protection
         return ""
     if seal_type not in wanted:
         return (
-            f"the cluster's root key is protected by the seal {seal_type}, and holdfast_seal no longer has it, so a restarted server would "
-            f"stay sealed. Put {seal_type} back. To leave that seal, add disabled: true to its settings and run build; remove it only "
-            "after that"
+            f"the cluster's root key is protected by the seal {seal_type}, and holdfast_seal no longer has it, so a restarted server "
+            f"would stay sealed. Put {seal_type} back. To migrate away from that seal, add disabled: true to its settings and run build; "
+            "remove it only after that"
         )
     if force and not protection.key_id:
         return ""

@@ -216,8 +216,8 @@ class Bootstrap:
             return
         if shares_in(self.kept):
             raise Refused(
-                "no server is initialised, but the place of custody holds shares already, which are never overwritten; move "
-                "them away if their cluster is gone, or start its servers on their old data"
+                "no server is initialised, but the key store (shares_file or shares_command) holds shares already, which are never "
+                "overwritten; move them away if their cluster is gone, or start its servers on their old data"
             )
         silent = [peer.url for peer in self.nodes if not peer.reachable]
         if silent:
@@ -231,9 +231,9 @@ class Bootstrap:
 
     def _lost(self) -> str:
         return (
-            f"{self.client.url} was initialised, and a run of this controller was cut off before its shares were written. Unless "
-            "another controller initialised it and has them, they are lost and the server holds no data yet: then stop it, move its "
-            "data directory away, start it, and run again"
+            f"{self.client.url} was initialised, but a run of this controller was interrupted before its shares were written. Unless "
+            "another controller initialised it and has them, they are lost. The server holds no data yet, so in that case stop it, move "
+            "its data directory away, start it, and run again"
         )
 
 

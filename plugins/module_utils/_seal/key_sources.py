@@ -170,7 +170,7 @@ def call(argv: t.Sequence[str], verb: str, data: bytes = b"") -> bytes:
     except subprocess.TimeoutExpired:
         raise KeyStoreError(f"{argv[0]} {verb} timed out after {COMMAND_TIMEOUT} s") from None
     if done.returncode != 0:
-        hint = "; while nothing is kept yet, it has to print nothing and end with status 0" if verb == "read" else ""
+        hint = "; if nothing is stored yet, it must print nothing and exit with status 0" if verb == "read" else ""
         raise KeyStoreError(f"{argv[0]} {verb} failed with status {done.returncode}{hint}")
     return done.stdout
 

@@ -143,11 +143,13 @@ def rekey(
     saved = [path for path in saved_key_files([place, *earlier]) if os.path.basename(path).startswith(BEFORE)]
     if not _plain(kept.read()):
         what = "recovery" if job.automatic else "unseal"
-        raise KeyStoreError(f"{kept.place} has no {what} shares that could be given: their keepers have them; nothing was changed")
+        raise KeyStoreError(
+            f"{kept.place} has no {what} shares that can be used: they are missing, or encrypted for their key holders; nothing was changed"
+        )
     other = job.under_way()
     if other and not force and not any(path.endswith(f"-{other[:8]}.keys.json") for path in saved):
         raise Refused(
-            "somebody is replacing the shares of this cluster already; nothing was changed. Let them finish, or end their attempt with "
+            "someone else has a rekey of this cluster in progress; nothing was changed. Let them finish, or cancel their attempt with "
             "force (in the playbook: holdfast_force=true)"
         )
     if other:
@@ -171,8 +173,8 @@ def rekey(
     except RaftError as exc:
         if not verified:
             raise KeyStoreError(
-                f"the cluster has new shares, but they cannot be kept: {exc}. The server has a copy, which only their keepers can decrypt: "
-                "read it at once with operator rotate-keys -backup-retrieve, or operator rekey on Vault"
+                f"the cluster has new shares, but they could not be stored: {exc}. The server has a backup, which only the key holders "
+                "can decrypt: retrieve it immediately with operator rotate-keys -backup-retrieve, or operator rekey on Vault"
             ) from exc
         _undo(job, kept, content, new, before, exc)
     return answer, before
@@ -191,8 +193,8 @@ def _valid(job: Rekey, kept: KeyLocation, saved: t.Sequence[str]) -> bytes:
         if job.takes(_plain(before)):
             return before
     raise Refused(
-        f"the cluster does not take the shares in {kept.place}: they are too few, or another cluster's; nothing was changed. If a run with "
-        "PGP keys was cut off, the server has the new shares for their keepers: operator rotate-keys -backup-retrieve"
+        f"the cluster does not take the shares in {kept.place}: they are too few, or another cluster's; nothing was changed. If a rekey "
+        "with PGP keys was interrupted, retrieve the new shares from the server: operator rotate-keys -backup-retrieve"
     )
 
 
@@ -221,11 +223,11 @@ def _undo(job: Rekey, kept: KeyLocation, old: bytes, new: bytes, before: str, ca
             return
     except RaftError as exc:
         raise KeyStoreError(
-            f"{cause}. Nobody can tell now which shares are valid ({exc}): the new ones are in {kept.place}, the old ones in {before}. "
+            f"{cause}. It is not known which shares are valid now ({exc}): the new ones are in {kept.place}, the old ones in {before}. "
             "Keep both, and run this again when the cluster has a leader"
         ) from exc
     try:
         kept.store(old)
     except RaftError as exc:
-        raise KeyStoreError(f"{cause}. The old shares are valid, and only in {before}, since {exc}") from exc
+        raise KeyStoreError(f"{cause}. The old shares are still valid, but their only copy is in {before}, because {exc}") from exc
     raise cause

@@ -26,7 +26,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources im
 WRONG = ("message authentication failed", "invalid key", "combined key", "decrypting challenge")
 
 SHAMIR = "shamir"
-OPENS_BY_RESTART = "has an automatic seal. Once it was sealed over the API, it opens only when it is restarted"
+OPENS_BY_RESTART = "has an automatic seal. After it was sealed over the API, it unseals only when it is restarted"
 
 
 def opens_by_restart(node: Node) -> bool:
@@ -78,7 +78,7 @@ def add(client: Client, node: Node, shares: t.Sequence[str], afresh: bool = Fals
     """Submit keys to `node`, on top of its progress or, with `afresh`, after a reset. Raises the same errors as `unseal`."""
     if not all(map(share_bytes, shares)):
         raise KeyStoreError(
-            f"{node.url} got no unseal shares: those given are encrypted or damaged, for each is a word in hexadecimal or base64"
+            f"{node.url} got no unseal shares: those given are encrypted or damaged. Each must be a single word in hexadecimal or base64"
         )
     if afresh:
         client.put("sys/unseal", {"reset": True})

@@ -87,8 +87,8 @@ def check(path: str, on_state: t.Callable[[bytes], None] | None = None) -> Archi
 def _way_out(path: str, member: str) -> str:
     """Return advice for an archive with the unexpected member `member`."""
     if member == "." or os.path.basename(member) in MEMBERS:
-        return f"If you have packed it yourself, do it where its four files are: tar -czf NEW {' '.join(MEMBERS)}"
-    return f"If that is one, unpack it: tar -xf {quote(path)}"
+        return f"If you packed it yourself, run this in the directory with its four files: tar -czf NEW {' '.join(MEMBERS)}"
+    return f"If that member is the snapshot, unpack it: tar -xf {quote(path)}"
 
 
 def _below(layer: t.BinaryIO, stack: contextlib.ExitStack, most: int = MOST_LAYERS) -> tuple[t.BinaryIO, int, bytes]:

@@ -12,8 +12,8 @@ from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.metadata i
 
 SHAMIR = "shamir"
 OTHER_KEY = (
-    "{} was sealed with another key of {} than {} has, so no server could be unsealed with it, whatever is forced; nothing was changed. "
-    "Restore it into servers whose stanza seal names the key of that cluster. With a key that build made: copy it to "
+    "{} was sealed with another key of {} than {} has, so no server could be unsealed with it, even with force; nothing was changed. "
+    "Restore it into servers whose seal stanza names that cluster's key. If the playbook build generated that key, copy it to "
     "previous.seal.key in holdfast_secrets_dir, run the playbook build, and restore again"
 )
 
@@ -63,9 +63,10 @@ def check_place(contents: SnapshotContents, url: str, same_cluster: bool) -> Non
     """
     if contents.origin and not same_cluster:
         raise Refused(
-            f"{contents.path} is not known to be of the cluster that {url} belongs to. Another cluster would take its place: "
-            "within seconds it revokes that one's leases and changes its passwords, in the real databases and clouds. Nothing was sent. "
-            "Where that cluster is gone, or these servers reach no such system, set take_over (in the playbook: holdfast_take_over=true)"
+            f"{contents.path} is not known to come from the cluster that {url} belongs to. After the restore, this cluster would act as "
+            "the original: within seconds it revokes the original's leases and changes its passwords, in the real databases and clouds. "
+            "Nothing was sent. If the original cluster is gone, or these servers cannot reach those systems, set take_over (in the "
+            "playbook: holdfast_take_over=true)"
         )
 
 

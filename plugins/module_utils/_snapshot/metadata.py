@@ -233,8 +233,8 @@ class SnapshotContents:
 
 
 WAY_OUT = (
-    "Give the unseal shares of the cluster that the snapshot was taken of, with shares_file (in the playbook restore: "
-    "holdfast_restore_shares_file, the file that the build of that cluster kept, or the one that a later rekey saved)."
+    "Give the unseal shares of the cluster that the snapshot came from, with shares_file (in the playbook restore: "
+    "holdfast_restore_shares_file). Use the file that the build of that cluster wrote, or the one that a later rekey saved."
 )
 
 

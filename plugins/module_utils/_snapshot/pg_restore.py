@@ -103,8 +103,8 @@ class Restore:
             present.prove(self.shares)
         except Refused:
             raise Refused(
-                f"{self.path} is of another cluster than the one whose data the database holds; nothing was changed. Such a dump goes into "
-                "a database without a cluster: remove this one (playbook clean) or name another database or table, restore, then build"
+                f"{self.path} is from another cluster than the one whose data the database holds; nothing was changed. Such a dump needs "
+                "an empty database: remove this cluster (playbook clean) or name another database or table, restore, then build"
             ) from None
 
     def seal(self) -> None:

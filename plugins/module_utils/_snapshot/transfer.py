@@ -244,9 +244,9 @@ class Restore:
                 raise Refused(compatibility.OTHER_KEY.format(self.path, self.contents.seal_type, url))
             raise Refused(
                 f"{self.path} has other recovery keys than {url}: it is from before a rekey, or from another cluster. After the restore, "
-                f"the present recovery keys could make no root token; nothing was sent. {self._where_keys_are()} If only the seal key "
-                "has changed since, name the present keys. If key holders have them, set force and leave_sealed (holdfast_force, "
-                "holdfast_leave_sealed)"
+                f"the current recovery keys could not generate a root token; nothing was sent. {self._where_keys_are()} If only the "
+                "seal key has changed since, give the current keys. If key holders have them, set force and leave_sealed "
+                "(holdfast_force, holdfast_leave_sealed)"
             )
 
     def _where_keys_are(self) -> str:
@@ -358,7 +358,8 @@ class Restore:
             if not exc.says("i/o timeout"):
                 raise
             text = (
-                f"{exc}; it reads no request for longer than its listener's http_read_timeout (30s): raise that, restart it, and try again"
+                f"{exc}; the upload took longer than the server's http_read_timeout (30s): raise that listener setting, restart the "
+                "server, and try again"
             )
             raise Refused(text, **exc.details) from exc
         except OutcomeUnknown as exc:

@@ -5,27 +5,27 @@ argument_specs:
   main:
     short_description: Install, configure and run a node of holdfast, OpenBao or Vault
     description:
-      - Brings one node on a host to the state that the options describe, in one call.
-      - A node that runs with an older configuration or version keeps both until it is restarted (C(restart), C(state=restarted)).
-        The new version checks the configuration first, and a node that does not start with it runs with the old files again.
-      - What C(archive) holds decides which server it is, and the server gives its name to the unit, the account and the directories
-        of a new installation, such as C(openbao.service) and C(/etc/openbao).
-      - It leaves alone what others have on the host. When a port that the node needs is held by another process, or there
-        is a systemd unit of its name or a directory of another program, it refuses before anything changes.
-      - Under systemd the server sees nothing below C(/home), C(/root), C(/run/user), C(/tmp) and C(/var/tmp), and writes
-        only to its data directory. An interpreter, directory or file that it could not use is refused, too, unless the unit
-        has a drop-in of yours.
+      - Brings one node on a host to the state that the options describe, in a single task.
+      - A running node keeps its old configuration and version until it is restarted (C(restart), C(state=restarted)). The
+        new version validates the configuration first. If the node then fails to start, it is rolled back to the old files.
+      - The contents of C(archive) determine the product. A new installation names its unit, account and directories after
+        the product, such as C(openbao.service) and C(/etc/openbao).
+      - Other software on the host is left alone. The task fails before it changes anything if another process holds a port
+        that the node needs, or if its systemd unit or one of its directories belongs to another program.
+      - Under systemd, the server cannot see C(/home), C(/root), C(/run/user), C(/tmp) or C(/var/tmp), and can write only
+        to its data directory. An interpreter, directory or file that it could not use is rejected, unless you have added
+        a drop-in to the unit.
     author:
       - The holdfast developers
     version_added: 0.1.0
     options:
       holdfast_node_state:
         type: str
-        description: V(present) installs, configures and starts it. V(planned) changes nothing. C(planned) of the result names
-          what V(present) would do. V(restarted) does the same as V(present), and restarts a node that runs. Make sure that
-          the cluster can do without it. V(previous) has a node that was switched to another configuration or version run
-          with those before. V(absent) stops it and removes its configuration, data and logs; with the last instance of a
-          host also the installed versions and the account.
+        description: V(present) installs, configures and starts the node. V(planned) changes nothing. C(planned) of the result
+          lists what V(present) would do. V(restarted) is like V(present), but also restarts a running node. Make sure first
+          that the cluster keeps its quorum without the node. V(previous) rolls back to the previous configuration and version.
+          V(absent) stops the node and removes its configuration, data and logs. Removing the last instance on a host also
+          removes the installed versions and the account.
         choices:
           - present
           - planned
@@ -35,12 +35,12 @@ argument_specs:
         default: present
       holdfast_node_restart:
         type: bool
-        description: Whether V(present) restarts a node that runs with an older configuration or version.
+        description: Whether V(present) restarts a node that is running an outdated configuration or version.
         default: false
       holdfast_node_way_back:
         type: bool
-        description: Whether a server that does not start with another configuration or version runs with those before again.
-          Not to be when M(holdfast.raft.raft_gate) says so.
+        description: Roll back if the server fails to start with a new configuration or version. Disable this when M(holdfast.raft.raft_gate)
+          reports that rollback is unsafe.
         default: true
       holdfast_node_instance:
         type: str
@@ -48,18 +48,18 @@ argument_specs:
         default: default
       holdfast_node_id:
         type: str
-        description: The identity of the server in its cluster. It must never change. Required unless O(holdfast_node_state)
-          is V(previous) or V(absent).
+        description: The server's ID in its cluster. It must never change. Required unless O(holdfast_node_state) is V(previous)
+          or V(absent).
         default: '{{ inventory_hostname }}'
       holdfast_node_api_addr:
         type: str
-        description: The API address at which clients and other servers reach it. Required unless O(holdfast_node_state) is
-          V(previous) or V(absent).
+        description: The API address that clients and other servers use to reach the node. Required unless O(holdfast_node_state)
+          is V(previous) or V(absent).
         default: '{{ ansible_host | default(inventory_hostname) }}'
       holdfast_node_cluster_addr:
         type: str
-        description: The cluster address at which other servers reach it. By default the host of O(holdfast_node_api_addr),
-          one port higher.
+        description: The cluster address that other servers use to reach the node. Defaults to the host of O(holdfast_node_api_addr)
+          and the next higher port.
       holdfast_node_listen_address:
         type: str
         description: Listen address of the API. By default all addresses, on the port of O(holdfast_node_api_addr).
@@ -72,9 +72,9 @@ argument_specs:
         default: holdfast
       holdfast_node_remove_only:
         type: str
-        description: With V(absent), which servers may be removed. V(cluster) is one that O(holdfast_node_cluster_name) names,
-          V(left) besides one that is no member any more. Another server stays with its data, and C(kept) of the result says
-          why.
+        description: With V(absent), limits which servers may be removed. V(any) sets no limit. V(cluster) requires that the
+          server belongs to O(holdfast_node_cluster_name). V(left) also requires that it is no longer a member. Any other
+          server is kept with its data, and C(kept) of the result gives the reason.
         choices:
           - any
           - cluster
@@ -86,47 +86,49 @@ argument_specs:
         default: false
       holdfast_node_archive:
         type: path
-        description: What to install, a file on the controller. A release of OpenBao or Vault as its makers publish it (C(.tar.gz),
-          C(.zip) or C(.deb), under its own name), or the archive of a holdfast node. V(auto) builds the archive of holdfast
-          there (pip and a package index are needed) for the Python of the host. A file that is damaged, for another processor
-          than the host's, or of another server than the data there, is refused before anything changes.
+        description: The file on the controller to install. It is either an official release of OpenBao or Vault (C(.tar.gz),
+          C(.zip) or C(.deb), with its original file name) or a holdfast node archive. V(auto) builds a holdfast archive on
+          the controller for the host's Python. This needs pip and a package index. The task fails before it changes anything
+          if the file is damaged, is built for another CPU architecture, or contains a different product from the one that
+          wrote the host's data.
         default: auto
       holdfast_node_extras:
         type: list
-        description: The extras that V(auto) builds the archive with, such as V(aws) or V(postgresql), what a provider of
-          C(auto_join), a storage or a seal needs beside the node itself. A configuration that needs another one is refused
-          before anything changes.
+        description: The optional dependencies to include when V(auto) builds the archive, such as V(aws) or V(postgresql).
+          Some C(auto_join) providers, storage backends and seals need one. A configuration that needs a missing extra is
+          rejected before anything changes.
         elements: str
       holdfast_node_archive_cache:
         type: path
-        description: Where V(auto) caches the archives that it built, on the controller. What was read of a release file is
-          kept there, too.
+        description: The directory on the controller that caches the archives built by V(auto) and the metadata of release
+          files.
         default: ~/.cache/holdfast
       holdfast_node_python:
         type: str
-        description: The Python interpreter on the host that runs the node; 3.11 or later. One in a home directory is hidden
-          from it.
+        description: The Python interpreter on the host that runs the node, version 3.11 or later. Under systemd it must not
+          be in a home directory.
         default: python3
       holdfast_node_prefix:
         type: path
-        description: Where versions of the node are installed; C(current) points to the last one. With another server than
-          holdfast the default is C(/opt/openbao) or C(/opt/vault), and so for the directories and the account below.
+        description: The directory for the installed versions. The link C(current) points to the one that was installed last.
+          For OpenBao and Vault, the default is C(/opt/openbao) or C(/opt/vault). The defaults of the other directories and
+          of the account change in the same way.
         default: /opt/holdfast
       holdfast_node_config_dir:
         type: path
-        description: Directory of the configurations.
+        description: The configuration directory.
         default: /etc/holdfast
       holdfast_node_data_dir:
         type: path
-        description: Directory of the data.
+        description: The data directory.
         default: /var/lib/holdfast
       holdfast_node_run_dir:
         type: path
-        description: Directory of the supervisor's state, without systemd.
+        description: The directory for the supervisor's state. Used only without systemd.
         default: /run/holdfast
       holdfast_node_log_dir:
         type: path
-        description: Directory of the logs, without systemd.
+        description: The log directory. Used only without systemd.
         default: /var/log/holdfast
       holdfast_node_user:
         type: str
@@ -134,21 +136,21 @@ argument_specs:
         default: holdfast
       holdfast_node_group:
         type: str
-        description: Group of the account. By default one of the same name.
+        description: The account's group. Defaults to a group with the same name as the account.
       holdfast_node_create_user:
         type: bool
         description: Whether to create the account. Otherwise the node runs as the user of the task.
         default: true
       holdfast_node_tls_cert_src:
         type: path
-        description: Certificate of the API listener, a file on the controller; without one the listener has no TLS. It is
-          refused when it is not valid now, or does not fit key and CA.
+        description: A file on the controller with the API listener's certificate. Without a certificate, the listener does
+          not use TLS. The certificate must be currently valid and must match the key and the CA.
       holdfast_node_tls_key_src:
         type: path
-        description: Key of the certificate, a file on the controller.
+        description: A file on the controller with the certificate's private key.
       holdfast_node_tls_ca_src:
         type: path
-        description: CA of the API, a file on the controller.
+        description: A file on the controller with the CA certificate of the API.
       holdfast_node_tls_min_version:
         type: str
         description: Minimum TLS version.
@@ -175,75 +177,75 @@ argument_specs:
         default: json
       holdfast_node_settings:
         type: dict
-        description: Further keys of the configuration. A change of C(default_lease_ttl) or C(max_lease_ttl) needs no restart.
+        description: Additional top-level configuration keys. Changing C(default_lease_ttl) or C(max_lease_ttl) needs no restart.
         default: {}
       holdfast_node_storage:
         type: str
-        description: Where the data is. V(raft) keeps it on every server; with V(postgresql) it is in a database, and Raft
-          says which server serves (C(ha_storage)). A server that has data is never moved to another storage.
+        description: The storage backend. V(raft) stores the data on every server. V(postgresql) stores it in a database,
+          and uses Raft only to elect the active server (C(ha_storage)). A server that has data is never moved to another
+          backend.
         choices:
           - raft
           - postgresql
         default: '{{ holdfast_storage | default(''raft'', true) }}'
       holdfast_node_storage_settings:
         type: dict
-        description: Further keys of the stanza C(storage).
+        description: Additional keys for the C(storage) stanza.
         default: {}
       holdfast_node_postgresql_url:
         type: str
-        description: With V(postgresql), where the database is, as for libpq. It goes to the process like O(holdfast_node_service_environment),
-          and is shown nowhere.
+        description: With V(postgresql), the libpq connection string. The server receives it like O(holdfast_node_service_environment).
+          It is never shown.
         no_log: true
         default: '{{ holdfast_postgresql_url | default('''', true) }}'
       holdfast_node_postgresql_table:
         type: str
-        description: With V(postgresql), the table; also C(schema.table). Clusters that share a database need different ones.
+        description: With V(postgresql), the name of the table, optionally as C(schema.table). Clusters that share a database
+          need different tables.
         default: '{{ holdfast_postgresql_table | default(''openbao_kv_store'', true) }}'
       holdfast_node_ha_storage_settings:
         type: dict
-        description: With V(postgresql), further keys of the stanza C(ha_storage).
+        description: With V(postgresql), additional keys for the C(ha_storage) stanza.
         default: {}
       holdfast_node_listener_settings:
         type: dict
-        description: Further keys of the stanza C(listener). A change of C(custom_response_headers), C(disable_unauthed_generate_root_endpoints)
-          or C(disable_unauthed_rekey_endpoints) needs no restart.
+        description: Additional keys for the C(listener) stanza. No restart is needed after a change to C(custom_response_headers),
+          C(disable_unauthed_generate_root_endpoints) or C(disable_unauthed_rekey_endpoints).
         default: {}
       holdfast_node_retry_join:
         type: list
-        description: Stanzas C(retry_join) of the configuration; a server that is not initialised asks all of them, again
-          and again. A stanza without a CA trusts that of O(holdfast_node_tls_ca_src). Secrets must not stand in an expression;
-          see O(holdfast_node_service_environment).
+        description: The C(retry_join) stanzas of the configuration. An uninitialised server keeps trying all of them. A stanza
+          without a CA trusts O(holdfast_node_tls_ca_src). Do not put secrets in an C(auto_join) expression; use O(holdfast_node_service_environment).
         elements: dict
       holdfast_node_service_environment:
         type: dict
-        description: Environment variables of the node's process, such as V(AWS_SECRET_ACCESS_KEY), what must not stand in
-          the configuration. A dictionary. They are kept in a file that only root may read (only the user of the task, without
-          O(holdfast_node_create_user)) and shown nowhere. A change is a reason to restart, as one of the configuration is.
+        description: A dictionary of environment variables for the node's process. Use it for secrets that must not be in
+          the configuration, such as V(AWS_SECRET_ACCESS_KEY). The values are never shown, and are stored in a file that only
+          root can read (or only the task's user, without O(holdfast_node_create_user)). A change needs a restart.
         no_log: true
       holdfast_node_seal:
         type: dict
-        description: What protects the root key, by kind, such as V(transit) or V(awskms), with the keys of the block C(seal)
-          in the server's own configuration. Nobody but the server can read that then, and no value is shown anywhere. Without
-          it, shares unseal the servers.
+        description: The auto-unseal configuration. It maps a seal type, such as V(transit) or V(awskms), to the keys of the
+          server's C(seal) block. Only the server can read the resulting configuration, and no value is ever shown. Without
+          this option, the servers need unseal keys.
         no_log: true
       holdfast_node_seal_key_src:
         type: path
-        description: A file on the controller with the key of the seal V(static), in hex or base64, where O(holdfast_node_seal)
-          gives none.
+        description: A file on the controller with the key for the V(static) seal, in hex or base64. Used if O(holdfast_node_seal)
+          contains no key.
       holdfast_node_previous_seal_key_src:
         type: path
-        description: A file on the controller with the key that was used before that of O(holdfast_node_seal_key_src). The
-          server opens what either key has sealed. It is ignored while it does not exist.
+        description: A file on the controller with the key that preceded O(holdfast_node_seal_key_src). The server can decrypt
+          data that was sealed with either key. Ignored if the file does not exist.
       holdfast_node_audit:
         type: list
-        description: Where the server logs all requests, a list of dictionaries with C(type), C(path), C(description) and
-          C(options), as in the API. The directory of a file is made. What Vault logs has to be enabled by M(holdfast.raft.audit_devices)
-          besides.
+        description: The audit devices, as a list of dictionaries with C(type), C(path), C(description) and C(options), as
+          in the API. The directory of a log file is created. On Vault, also enable the devices with M(holdfast.raft.audit_devices).
         elements: dict
         no_log: true
       holdfast_node_service_manager:
         type: str
-        description: What runs the node. V(auto) is systemd where that is PID 1, else a supervised process.
+        description: How the node is run. V(auto) uses systemd if it is PID 1, and a supervised process otherwise.
         choices:
           - auto
           - systemd

@@ -2,7 +2,7 @@
 ---
 galaxy_info:
   author: The holdfast developers
-  description: Installs, configures and runs a node of a Raft-backed secret store, on hosts without internet too
+  description: Installs, configures and runs a holdfast, OpenBao or Vault server, even on hosts without internet access
   company: none
   license: GPL-3.0-or-later
   min_ansible_version: "2.17"

@@ -3,18 +3,19 @@
 ---
 argument_specs:
   main:
-    short_description: Keep the CA and the certificates of a cluster's API, in one directory
+    short_description: Manage the CA and the API certificates of a cluster in one directory
     description:
-      - Makes and renews a CA, a certificate for each server, and those of clients, as C(holdfast.raft.raft_certificate) does
-        it for one.
-      - Meant for the controller. The cluster port has a CA of its own, which the servers keep themselves.
+      - Creates and renews a CA, a certificate for each server, and client certificates. C(holdfast.raft.raft_certificate)
+        does the same for a single certificate.
+      - Intended to run on the controller. The cluster port has a separate CA, which the servers manage themselves.
     author:
       - The holdfast developers
     version_added: 0.1.0
     options:
       holdfast_pki_dir:
         type: path
-        description: The directory. The CA is C(ca.pem) there, and each key beside its certificate (C(ca.key)).
+        description: The directory for the files. The CA certificate is C(ca.pem). Each key is stored next to its certificate,
+          such as C(ca.key).
         default: ~/.holdfast/pki
       holdfast_pki_ca_common_name:
         type: str
@@ -39,22 +40,22 @@ argument_specs:
         default: []
       holdfast_pki_new_keys:
         type: bool
-        description: A certificate that is made anew gets a new key too. Otherwise keys are kept.
+        description: Generate a new key whenever a certificate is reissued. By default, the key is reused.
         default: false
       holdfast_pki_ca_rotation:
         type: str
-        description: Replaces the CA in three stages, each in a run of its own, so that clients can go on meanwhile. V(begin)
-          makes the next CA. From then on C(ca.pem) holds both; give it to all clients. V(switch) has the next CA sign, and
-          makes all certificates anew. V(finish) takes the CA before out of C(ca.pem), once every client has the new one.
-          It is refused while a server does not show a certificate of the new CA at its C(url).
+        description: Replaces the CA in three stages, without interrupting clients. Run each stage separately. V(begin) creates
+          the new CA. C(ca.pem) then contains both CAs; distribute it to all clients. V(switch) reissues all certificates
+          from the new CA. V(finish) removes the old CA from C(ca.pem). Run it once every client has the new CA. It fails
+          unless every server presents a certificate from the new CA at its C(url).
         choices:
           - begin
           - switch
           - finish
       holdfast_pki_allow_ephemeral:
         type: bool
-        description: Keys and certificates may be made inside an execution environment of AWX on a path that is not mounted
-          into it. They are gone after the job, the key of the CA with them.
+        description: Allow creating keys and certificates on a path that is not mounted into the AWX execution environment.
+          They are lost when the job ends, including the CA's key.
         default: false
       holdfast_pki_api_addr:
         type: str

@@ -2,7 +2,7 @@
 ---
 galaxy_info:
   author: The holdfast developers
-  description: Keeps a small CA and the certificates of the API listeners and their clients, on the controller
+  description: Manages a small CA on the controller, with the certificates of the API listeners and their clients
   company: none
   license: GPL-3.0-or-later
   min_ansible_version: "2.17"

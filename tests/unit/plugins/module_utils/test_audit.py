@@ -41,11 +41,11 @@ def test_a_device_that_is_there(known: dict[str, t.Any], like: bool) -> None:
         ({"type": "file"}, "must be a list"),
         (["file"], "is a dictionary with a type"),
         ([{"options": {}}], "is a dictionary with a type"),
-        ([{"type": "file", "file_path": "secret"}], "has no key file_path: what a device is told belongs below options"),
-        ([{"type": "http", "options": {"headers": {"Authorization": "secret"}}}], "must be a dictionary of texts"),
-        ([{"type": "file", "options": {"mode": 0o640}}], "must be a text, such as '0640'"),
+        ([{"type": "file", "file_path": "secret"}], "has no key file_path: device settings belong under options"),
+        ([{"type": "http", "options": {"headers": {"Authorization": "secret"}}}], "must be a dictionary of strings"),
+        ([{"type": "file", "options": {"mode": 0o640}}], "must be a string, such as '0640'"),
         ([FILE, FILE], "two audit devices have the path file"),
-        ([{"type": "file", "options": {"file_path": "/var/log/my secret/audit"}}], "a character that systemd reads in its own way"),
+        ([{"type": "file", "options": {"file_path": "/var/log/my secret/audit"}}], "a character that is special to systemd"),
     ],
 )
 def test_what_cannot_be_meant(given: t.Any, text: str) -> None:

@@ -50,7 +50,7 @@ def test_written_once(lab: Lab) -> None:
     assert run(check=True, policy=POLICY)["diff"] == {"before": "", "after": POLICY}
     assert cluster.policies == {}
     assert run(policy=POLICY)["changed"]
-    assert cluster.policies == {"readers": POLICY}, "names have no capital letters"
+    assert cluster.policies == {"readers": POLICY}, "policy names are not case-sensitive"
     assert not run(policy=SAME[0])["changed"]
     assert cluster.policies == {"readers": POLICY}
     assert run(policy=OTHER[0])["changed"]

@@ -326,8 +326,8 @@ def test_data_stay_below_a_process_that_runs(host: Host) -> None:
     ("script", "text"),
     [
         ('echo \'{"version": [3, 9, 2], "soabi": "x", "target": "y"}\'', "the host has Python 3.9.2"),
-        ("echo broken >&2; exit 1", "is no Python interpreter that works [(]broken[)]"),
-        ("", "is no Python interpreter that works"),
+        ("echo broken >&2; exit 1", "is not a working Python interpreter [(]broken[)]"),
+        ("", "is not a working Python interpreter"),
     ],
 )
 def test_a_python_that_will_not_do(host: Host, script: str, text: str) -> None:

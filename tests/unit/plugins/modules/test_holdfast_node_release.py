@@ -72,7 +72,7 @@ def test_a_server_without_a_way_back_stays_down(host: Host) -> None:
     host.run(_given=release(host))
     newer = {"_given": release(host, "2.6.3"), "cluster_name": "broken at start", "way_back": False}
     host.calls()
-    with pytest.raises(ModuleFailed, match=r"and stays down, since .+ start failed: it is broken. Correct that"):
+    with pytest.raises(ModuleFailed, match=r"and stays down. It was not rolled back, .+ start failed: it is broken. Correct that"):
         host.run("restarted", **newer)
     assert host.calls() == ["check", "stop", "start"]
     assert not host.run("previous", cluster_name="broken at start", way_back=False, _given=None)["changed"]

@@ -48,7 +48,7 @@ def test_only_what_is_needed_is_made_anew(tmp_path: pathlib.Path) -> None:
 
 
 def test_a_server_without_names_is_refused_before_anything_is_made(tmp_path: pathlib.Path) -> None:
-    with pytest.raises(ModuleFailed, match="each of servers needs host"):
+    with pytest.raises(ModuleFailed, match="each entry of servers needs host"):
         run(tmp_path / "pki", servers=[{"host": "n1"}])
     assert not (tmp_path / "pki").exists()
 
@@ -102,7 +102,7 @@ def test_a_ca_that_a_server_needs_still(lab: Lab, tmp_path: pathlib.Path) -> Non
         run(tmp_path, ca_rotation=stage, **wish)
     both = trusted(tmp_path)
     for check in (True, False):
-        with pytest.raises(ModuleFailed, match="n1: still with a certificate of the CA before"):
+        with pytest.raises(ModuleFailed, match="n1: still using a certificate of the old CA"):
             run(tmp_path, check, ca_rotation="finish", **wish)
     lab.nodes["n1"].stop()
     with pytest.raises(ModuleFailed, match=r"n1 .*: no answer"):

@@ -34,7 +34,7 @@ def test_another_server_leads(lab: Lab, cluster: FakeCluster) -> None:
 
 def test_leadership_ends_at_none_of_those_named(lab: Lab, cluster: FakeCluster) -> None:
     wish = lab.params(cluster, node_ids=["n1", "n2"], wait_timeout=1)
-    with pytest.raises(ModuleFailed, match="leadership goes from one of n1, n2 to another") as caught:
+    with pytest.raises(ModuleFailed, match="leadership keeps moving between n1, n2") as caught:
         run_module(raft_step_down.main, wish)
     assert caught.value.result["changed"]
     cluster.members["n2"].healthy = False
@@ -100,7 +100,7 @@ def test_a_seal_that_reached_nobody_is_no_success(lab: Lab, cluster: FakeCluster
     """With another CA, or another port, the playbook for a break-in was green, and all servers went on."""
     cluster.holdfast = True
     gone = "http://127.0.0.1:1"
-    with pytest.raises(ModuleFailed, match="no server was sealed, for none could be reached"):
+    with pytest.raises(ModuleFailed, match="no server was sealed, because none could be reached"):
         run_module(raft_seal.main, {**lab.params(cluster), "url": [gone]})
     assert run_module(raft_seal.main, {**lab.params(cluster), "url": [lab.nodes["n1"].url, gone]})["changed"]
     found = raft_seal.read_nodes
@@ -110,7 +110,7 @@ def test_a_seal_that_reached_nobody_is_no_success(lab: Lab, cluster: FakeCluster
         return [other if node.url == other.url else node for node in found(urls, settings)]
 
     monkeypatch.setattr(raft_seal, "read_nodes", one_is_not_trusted)
-    with pytest.raises(ModuleFailed, match="not sealed, since who answers there is not trusted"):
+    with pytest.raises(ModuleFailed, match="not sealed, because the TLS certificate check failed"):
         run_module(raft_seal.main, lab.params(cluster))
     assert [lab.nodes[name].sealed for name in ("n1", "n2", "n3")] == [True, False, True]
 
@@ -211,7 +211,7 @@ def test_the_cluster_port_gets_a_new_ca(lab: Lab, cluster: FakeCluster) -> None:
 
 def test_a_server_that_is_away_keeps_the_new_ca_waiting(lab: Lab, cluster: FakeCluster) -> None:
     cluster.holdfast, cluster.members["n3"].healthy = True, False
-    with pytest.raises(ModuleFailed, match="waits for n3: it goes on by itself when every server is back"):
+    with pytest.raises(ModuleFailed, match=r"waits for n3\. It continues automatically when every server is back"):
         run_module(raft_tls.main, lab.params(cluster, wait_timeout=1))
 
 
@@ -261,5 +261,5 @@ def test_a_token_that_may_not_seal(lab: Lab, cluster: FakeCluster, monkeypatch: 
 def test_a_server_that_agrees_and_leads_on(lab: Lab, cluster: FakeCluster, main: t.Any) -> None:
     cluster.transferable = False
     wish = lab.params(cluster, node_ids=["n1"], wait_timeout=1, **({"state": "absent"} if main is raft_peer.main else {}))
-    with pytest.raises(ModuleFailed, match="n1 agreed to step down and leads on: restart that server"):
+    with pytest.raises(ModuleFailed, match="n1 agreed to step down but is still the leader: restart that server"):
         run_module(main, wish)

@@ -227,7 +227,7 @@ def killed(params: dict[str, t.Any], at: str) -> None:
 def test_killed_between_answer_and_write(node: FakeNode, params: dict[str, t.Any]) -> None:
     killed(params, "before-write")
     assert node.initialized
-    with pytest.raises(ModuleFailed, match=r"cut off before its shares were written.*move its data directory away") as caught:
+    with pytest.raises(ModuleFailed, match=r"interrupted before its shares were written.*move its data directory away") as caught:
         run(params)
     assert node.url in caught.value.result["msg"]
     node.cluster, node.sealed = None, True  # as told: wiped and started
@@ -252,9 +252,9 @@ def test_killed_before_the_init(node: FakeNode, params: dict[str, t.Any]) -> Non
 
 def test_an_answer_that_never_arrives(node: FakeNode, params: dict[str, t.Any]) -> None:
     node.drop_init_answer = True
-    with pytest.raises(ModuleFailed, match="cut off before its shares were written"):
+    with pytest.raises(ModuleFailed, match="interrupted before its shares were written"):
         run(params)
-    with pytest.raises(ModuleFailed, match="cut off before its shares were written"):
+    with pytest.raises(ModuleFailed, match="interrupted before its shares were written"):
         run(params)
 
 
@@ -267,7 +267,7 @@ def test_an_error_after_the_server_was_initialised(
     monkeypatch.setattr(node, "init", lambda body: (status, ["error decoding given PGP key"] if init(body) else []))
     with pytest.raises(ModuleFailed, match=rf"shares were written.*move its data directory away.*answered {status}"):
         run(params)
-    with pytest.raises(ModuleFailed, match="cut off before its shares were written"):
+    with pytest.raises(ModuleFailed, match="interrupted before its shares were written"):
         run(params)
 
 
@@ -279,7 +279,7 @@ def test_a_gateway_that_gives_up_before_the_server_is_initialised(
     with pytest.raises(ModuleFailed, match="answered 504"):
         run(params)
     init(sent[0])
-    with pytest.raises(ModuleFailed, match="cut off before its shares were written"):
+    with pytest.raises(ModuleFailed, match="interrupted before its shares were written"):
         run(params)
 
 

@@ -219,7 +219,7 @@ def test_a_dump_of_another_cluster_needs_an_empty_database(place: Place, started
     place.fill(foreign, "c2")
     place.run("saved")
     place.fill(own)
-    with pytest.raises(ModuleFailed, match="is of another cluster than the one whose data the database holds; nothing was changed"):
+    with pytest.raises(ModuleFailed, match="is from another cluster than the one whose data the database holds; nothing was changed"):
         place.run("restored", shares=foreign.shares)
     assert len(list(place.folder.iterdir())) == 1
     assert place.run("absent")["changed"]

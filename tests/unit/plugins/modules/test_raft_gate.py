@@ -91,8 +91,8 @@ def test_a_voter_that_gets_no_log_is_not_healthy_whatever_autopilot_says(
     """It reaches the leader, which does not reach it: the restart of another one costs the quorum."""
     monkeypatch.setattr(replication, "ARRIVAL", 0.2)
     lab.nodes["n3"].stuck_at = cluster.index
-    refused(lab, cluster, "dispensable", "n3 answers and does not get the log")
-    refused(lab, cluster, "serving", "n3 answers and does not get the log", node_id="n3")
+    refused(lab, cluster, "dispensable", "n3 responds but does not receive the Raft log")
+    refused(lab, cluster, "serving", "n3 responds but does not receive the Raft log", node_id="n3")
     gate(lab, cluster, "dispensable", node_id="n3")
 
 

@@ -256,7 +256,10 @@ def test_a_majority_that_is_gone(lab: Lab, monkeypatch: pytest.MonkeyPatch) -> N
     for node_id in ("n1", "n2"):
         lab.nodes[node_id].stop()
     cluster.leader = ""
-    assert "Without a majority nobody can lead: start the servers" in run_module(raft_info.main, lab.params(cluster))["problems"][-1]
+    assert (
+        "Without a majority no leader can be elected (quorum loss): start the servers"
+        in run_module(raft_info.main, lab.params(cluster))["problems"][-1]
+    )
     cluster.leader = "n1"
     standby = lab.nodes["n3"]
     answer = standby.answer
@@ -264,4 +267,4 @@ def test_a_majority_that_is_gone(lab: Lab, monkeypatch: pytest.MonkeyPatch) -> N
     info = run_module(raft_info.main, lab.params(cluster))
     (text,) = (text for text in info["problems"] if "the membership cannot be read" in text)
     assert f"names {lab.nodes['n1'].url}, which does not answer" in text
-    assert "Without a majority nobody can lead: start the servers that do not answer" in text
+    assert "Without a majority no leader can be elected (quorum loss): start the servers that do not answer" in text

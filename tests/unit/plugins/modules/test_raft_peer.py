@@ -42,7 +42,9 @@ def test_a_voter_that_gets_no_log_does_not_count(lab: Lab, cluster: FakeCluster,
     monkeypatch.setattr(replication, "ARRIVAL", 0.2)
     run(lab.params(cluster, node_ids=["n4", "n5"], state="absent"))
     lab.nodes["n3"].stuck_at = cluster.index
-    with pytest.raises(ModuleFailed, match=r"only 1 of 2 voters would be known to be healthy.*n3 answers and does not get the log"):
+    with pytest.raises(
+        ModuleFailed, match=r"only 1 of 2 voters would be known to be healthy.*n3 responds but does not receive the Raft log"
+    ):
         run(lab.params(cluster, node_ids=["n2"], state="absent", wait_timeout=1))
     assert run(lab.params(cluster, node_ids=["n3"], state="absent"))["steps"] == ["remove n3"]
 

@@ -282,7 +282,7 @@ def test_no_advice_that_is_followed_already(build: Build) -> None:
     assert "holdfast_leave_sealed" not in sentence
     assert "n1, n2, n3: this needs a token" in sentence
     assert "holdfast_restart=false" in sentence
-    assert "When there is no token any more" in sentence
+    assert "If you have no valid token" in sentence
 
 
 def test_a_database_whose_raft_clusters_are_lost(lab: Lab, tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -198,7 +198,7 @@ def test_another_clusters_snapshot_needs_force_and_shares(lab: Lab, cluster: Fak
     before = cluster.state
     with pytest.raises(ModuleFailed, match=r"Give the snapshot's keys with shares_file .* With the module, also set force"):
         run(lab.params(cluster, path=str(path), state="restored"))
-    with pytest.raises(ModuleFailed, match="Give the unseal shares of the cluster that the snapshot was taken of"):
+    with pytest.raises(ModuleFailed, match="Give the unseal shares of the cluster that the snapshot came from"):
         run(lab.params(cluster, path=str(path), state="restored", force=True))
     assert cluster.state == before
     assert not lab.nodes["n1"].sealed

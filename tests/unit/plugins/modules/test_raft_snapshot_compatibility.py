@@ -56,7 +56,7 @@ def test_another_key_of_the_same_kind(lab: Lab, tmp_path: pathlib.Path) -> None:
     cluster, other, path = lab.cluster("n1"), lab.cluster("m1"), tmp_path / "a.snap"
     lab.nodes["n1"].seal_type = "transit"
     path.write_bytes(archive(other.seal.state(kind="transit"), other.key_id))
-    with pytest.raises(ModuleFailed, match=r"another key of transit.*whatever is forced; nothing was changed"):
+    with pytest.raises(ModuleFailed, match=r"another key of transit.*even with force; nothing was changed"):
         restore(lab, cluster, path, check=False, force=True, take_over=True)
     assert "snapshot-force" not in cluster.calls
 
@@ -73,7 +73,7 @@ def test_in_the_place_of_another_cluster(lab: Lab, tmp_path: pathlib.Path, kind:
     path.write_bytes(archive(other.state, other.key_id if kind == "shamir" else cluster.key_id))
     options = {"force": True, "shares": other.shares} if kind == "shamir" else {}
     lab.nodes["n1"].cut_download = not readable
-    with pytest.raises(ModuleFailed, match=r"revokes that one's leases.*Nothing was sent.*holdfast_take_over=true"):
+    with pytest.raises(ModuleFailed, match=r"revokes the original's leases.*Nothing was sent.*holdfast_take_over=true"):
         restore(lab, cluster, path, check, **options)
     assert untouched(cluster, path)
     assert restore(lab, cluster, path, check, **options, take_over=True, backup=readable)["changed"]

@@ -255,17 +255,17 @@ def test_an_automatic_seal_that_only_a_restart_opens(lab: Lab, cluster: FakeClus
     """It was waited for until the end, and then lacked "0 of 3 shares"."""
     monkeypatch.setattr(raft_unseal, "OPENS_ITSELF", 0.2)
     lab.nodes["n2"].seal_type = "transit"
-    with pytest.raises(ModuleFailed, match=f"^{lab.nodes['n2'].url} is sealed and .* opens only when it is restarted$") as caught:
+    with pytest.raises(ModuleFailed, match=f"^{lab.nodes['n2'].url} is sealed and .* unseals only when it is restarted$") as caught:
         run(params(lab, shares=cluster.shares, wait_timeout=3600))
     assert caught.value.result["unsealed"] == [lab.nodes["n3"].url]
-    with pytest.raises(ModuleFailed, match=r"opens only when it is restarted$"):  # it promised to unseal it
+    with pytest.raises(ModuleFailed, match=r"unseals only when it is restarted$"):  # it promised to unseal it
         run(params(lab, shares=cluster.shares), check=True)
     said: list[str] = []
     monkeypatch.setattr(raft_unseal._module, "warn", lambda _module, text: said.append(text))
     for check in (True, False):
         done = run(params(lab, shares=cluster.shares, wait=False), check=check)
         assert (done["changed"], done["unsealed"]) == (False, [])
-        assert "opens only when it is restarted" in said.pop()
+        assert "unseals only when it is restarted" in said.pop()
 
 
 def test_check_mode_waits_for_a_seal_that_opens_by_itself(lab: Lab, cluster: FakeCluster) -> None:

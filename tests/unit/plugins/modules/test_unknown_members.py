@@ -76,7 +76,7 @@ def test_servers_of_the_kind_that_is_installed_are_welcome(build: Build) -> None
 
 def test_a_cluster_has_one_kind_of_servers(build: Build) -> None:
     build.options["servers"] = ["OpenBao", "holdfast", "OpenBao"]
-    assert "servers of OpenBao and holdfast, which make no cluster" in build.refused()
+    assert "servers of OpenBao and holdfast, which cannot form one cluster" in build.refused()
 
 
 @pytest.mark.parametrize(("wanted", "fine"), [("OpenBao 2.0.0", True), ("OpenBao 2.1.0", True), ("OpenBao 1.9.9", False)])
@@ -87,4 +87,4 @@ def test_no_server_gets_an_older_version_than_the_one_that_leads(build: Build, w
     if fine:
         assert build.run()["initialized"]
     else:
-        assert "holdfast_release is OpenBao 1.9.9, and the cluster is led by 2.0.0-HEAD" in build.refused()
+        assert "holdfast_release is OpenBao 1.9.9, but the leader runs 2.0.0-HEAD" in build.refused()

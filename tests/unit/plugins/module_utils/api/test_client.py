@@ -113,7 +113,7 @@ def test_a_host_that_only_the_transport_refuses(lab: Lab) -> None:
 
 
 def test_a_password_in_an_address_is_never_shown(lab: Lab) -> None:
-    with pytest.raises(Unreachable, match="has no user name and password") as caught:
+    with pytest.raises(Unreachable, match="must not contain a user name or password") as caught:
         Client("https://root:secret@host:8200", settings(lab))
     assert "secret" not in str(caught.value)
 
@@ -168,7 +168,7 @@ def test_redirects_end_somewhere(lab: Lab) -> None:
     with pytest.raises(Unreachable, match="redirects more than 3 times"):
         Client(one.url, settings(lab)).get("sys/init")
     one.redirect_to = "http://127.0.0.1:1"
-    with pytest.raises(Unreachable, match="never leaves https"):
+    with pytest.raises(Unreachable, match="never sent over plain http"):
         Client(one.url, settings(lab)).get("sys/init")
 
 

@@ -109,7 +109,7 @@ def test_what_the_user_gave_is_used(lab: Lab, plain: Plain) -> None:
 @pytest.mark.parametrize("given", [(), ("https://127.0.0.1:1",), ("https://127.0.0.1:1", "http://127.0.0.1"), ("http://h", "https://h")])
 def test_what_the_user_did_not_give(plain: Plain, given: tuple[str, ...]) -> None:
     client = Client(plain.url, Settings(token="s.x", given=given, timeout=5))
-    with pytest.raises(Unreachable, match=r"the servers name http://.*a token never leaves https; check api_addr"):
+    with pytest.raises(Unreachable, match=r"the servers name http://.*a token is never sent over plain http .*; check api_addr"):
         client.put("sys/unseal", {"key": "secret"})
     assert plain.heard == []
 
@@ -117,6 +117,6 @@ def test_what_the_user_did_not_give(plain: Plain, given: tuple[str, ...]) -> Non
 def test_a_redirect_to_http(lab: Lab, plain: Plain) -> None:
     cluster = lab.cluster("n1")
     lab.nodes["n1"].redirect_to = plain.url
-    with pytest.raises(ModuleFailed, match=r"redirects to http://.*a token never leaves https"):
+    with pytest.raises(ModuleFailed, match=r"redirects to http://.*a token is never sent over plain http"):
         run_module(raft_peer.main, {**lab.params(cluster), "node_ids": ["n1"], "state": "absent", "wait_timeout": 0})
     assert plain.heard == []

@@ -32,14 +32,14 @@ def told(interpreter: t.Sequence[str] = SYSTEM, unit: bool = True, **given: t.An
     [
         ({}, ""),
         ({"interpreter": ["/root/.pyenv/versions/3.13.0/bin/python3"]}, "python: /root/.pyenv/versions/3.13.0/bin/python3 is hidden"),
-        ({"interpreter": ["/home/a/.local/share/uv/python/bin/python3.13"]}, "like all below /home: choose another place"),
+        ({"interpreter": ["/home/a/.local/share/uv/python/bin/python3.13"]}, "like everything under /home: choose another path"),
         ({"data_dir": "/home/vault/data"}, "data_dir: /home/vault/data/default is hidden"),
         ({"data_dir": "/homes/vault/data"}, ""),
         ({"data_dir": "/home/vault/data", "unit": False}, ""),
         ({"config_dir": "/tmp/holdfast"}, "config_dir: /tmp/holdfast/default is hidden"),
         ({"prefix": "/run/user/0/holdfast"}, "prefix: /run/user/0/holdfast/1-abi is hidden"),
         ({"prefix": "/proc/version"}, "prefix: /proc/version is no directory"),
-        ({"data_dir": "/srv/my data"}, "data_dir: '/srv/my data' has a character that systemd reads in its own way"),
+        ({"data_dir": "/srv/my data"}, "data_dir: '/srv/my data' has a character that is special to systemd"),
         ({"data_dir": "/srv/my data", "unit": False}, ""),
         ({"config_dir": "/srv/100%"}, "config_dir: '/srv/100%' has a character"),
         ({"settings": {"pid_file": "/run/holdfast.pid"}}, "may not write to /run/holdfast.pid, its pid_file: leave it out"),
@@ -61,7 +61,8 @@ def told(interpreter: t.Sequence[str] = SYSTEM, unit: bool = True, **given: t.An
         ({"retry_join": [{"auto_join": "x", "leader_ca_cert_file": "/home/ca.pem"}]}, "retry_join: /home/ca.pem is hidden"),
         (
             {"storage": "postgresql", "postgresql_url": "postgres://u:secret@h/n?sslmode=verify-full&sslrootcert=/root/ca.pem"},
-            "holdfast_node_postgresql_url: /root/ca.pem is hidden from the server by its unit, like all below /root: choose another place",
+            "holdfast_node_postgresql_url: /root/ca.pem is hidden from the server by its unit, like everything under /root: "
+            "choose another path",
         ),
         ({"storage": "postgresql", "postgresql_url": "postgres://u:secret@h/n?sslrootcert=/root/ca.pem"}, ""),
     ],
@@ -117,7 +118,7 @@ def test_what_the_account_may_not_read(mode: int, file: int, readable: bool) -> 
         closed.chmod(mode)
         wish = {"listener_settings": {"tls_client_ca_file": str(closed / "ca.pem")}, "_given": TLS, "unit": False}
         found = told(**wish)
-        assert found == "" if readable else f"whose account daemon has no right to {closed}" in found
+        assert found == "" if readable else f"whose account daemon has no permission for {closed}" in found
         assert told(**wish, create_user=False) == "", "it is that of the task"
 
 

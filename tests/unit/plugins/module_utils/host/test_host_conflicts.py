@@ -73,7 +73,7 @@ def test_a_unit_that_an_earlier_try_has_left(places: InstancePaths, tmp_path: pa
         for unit, told in ((str(tmp_path / "unit"), True), ("", False)):
             found = neighbours.in_the_way(options, places, 0, unit)
             assert found.endswith("systemctl disable --now holdfast") is told
-            assert "servers of OpenBao and Vault" in found
+            assert "existing OpenBao and Vault servers" in found
 
 
 @pytest.mark.parametrize(

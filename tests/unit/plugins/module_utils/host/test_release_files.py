@@ -38,7 +38,7 @@ def test_what_is_in_a_file(tmp_path: pathlib.Path, name: str, inside: str, conte
 @pytest.mark.parametrize(
     ("name", "files", "says"),
     [
-        ("release.tar.gz", {"bao": BAO}, "the name of {} does not say the version: give it the one under which it was published"),
+        ("release.tar.gz", {"bao": BAO}, "the name of {} does not say the version: rename the file to its original name"),
         ("bao_2.6.3_Linux_x86_64.tar.gz", {"bao": BAO}, "{} holds a program bao that is not OpenBao 2.6.3"),
         ("vault_2.6.2_linux_amd64.zip", {"vault": BAO}, "{} holds a program vault that is not Vault 2.6.2"),
         ("bao_2.6.2_Darwin_arm64.tar.gz", {"bao": b"\xcf\xfa\xed\xfe" + BAO}, "{} holds no server for Linux"),
@@ -60,7 +60,7 @@ def test_a_damaged_file(tmp_path: pathlib.Path, name: str, damage: str) -> None:
     middle = len(whole) // 2
     changed = {"cut off": whole[:middle], "another byte": whole[:middle] + bytes([whole[middle] ^ 1]) + whole[middle + 1 :]}
     path.write_bytes(changed.get(damage, b"<html>not found</html>"))
-    with pytest.raises(RaftError, match=r"is damaged, or no release file .*: fetch it again"):
+    with pytest.raises(RaftError, match=r"is damaged, or is not a release file .*: fetch it again"):
         read(str(path))
 
 

@@ -114,7 +114,7 @@ def test_packed_by_hand_with_other_names(tmp_path: pathlib.Path) -> None:
 def test_a_snapshot_inside_another_archive(tmp_path: pathlib.Path) -> None:
     path = tmp_path / "backup.tgz"
     path.write_bytes(packed({"monday.snap": REAL.read_bytes()}))
-    with pytest.raises(ArchiveError, match=r"unexpected member 'monday.snap'. If that is one, unpack it: tar -xf "):
+    with pytest.raises(ArchiveError, match=r"unexpected member 'monday.snap'. If that member is the snapshot, unpack it: tar -xf "):
         check(str(path))
 
 
