@@ -2,8 +2,10 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""What a server would not find, though it is on the host: its account has few rights, and its systemd unit hides much from it.
-Private to holdfast.raft."""
+"""Checks for paths that exist on the host but that the server could not use.
+
+The server's account has few permissions, and its systemd unit hides several directories from it.
+"""
 
 from __future__ import annotations
 
@@ -18,16 +20,16 @@ from ansible_collections.holdfast.raft.plugins.module_utils._host.config import 
 from ansible_collections.holdfast.raft.plugins.module_utils._host.removal import left_over
 from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.libpq import environment_of
 
-# By the unit's ProtectHome and PrivateTmp.
+# Hidden by the unit's ProtectHome and PrivateTmp.
 HIDDEN = ("/home", "/root", "/run/user", "/tmp", "/var/tmp")
-# In spite of its ProtectSystem.
+# Writable despite the unit's ProtectSystem.
 WRITABLE = ("/dev", "/proc", "/sys", "/tmp", "/var/tmp")
 STANZA = ("leader_ca_cert_file", "leader_client_cert_file", "leader_client_key_file")
 LISTENER = ("tls_cert_file", "tls_key_file", "tls_client_ca_file")
 
 
 class Account(t.NamedTuple):
-    """That of the server. C(uid): None when there is none yet."""
+    """The server's account. `uid` is None if the account does not exist yet."""
 
     name: str
     uid: int | None
@@ -43,8 +45,12 @@ class Account(t.NamedTuple):
 
 
 def out_of_reach(options: Options, places: InstancePaths, home: str, interpreter: t.Sequence[str], unit: bool) -> str:
-    """Why the server could not start with these paths; "" when nothing speaks against it. C(home): the installation; C(interpreter): what
-    it needs of Python; C(unit): whether it runs under the unit that C(_node_files.unit) writes."""
+    """Return the reason why the server could not start with these paths, or "" if none is found.
+
+    - `home`: the installation directory.
+    - `interpreter`: the paths that its Python interpreter needs.
+    - `unit`: whether it runs under the systemd unit from `config.unit`.
+    """
     account = Account.of(options)
     wanted = [*(("python", path) for path in interpreter), ("prefix", home), ("config_dir", places.config), ("data_dir", places.data)]
     faults = itertools.chain(
@@ -63,13 +69,15 @@ def _directories(options: Options, unit: bool) -> t.Iterator[str]:
         if os.path.lexists(path) and not os.path.isdir(path):
             yield f"{name}: {path} is {'a link to nothing' if os.path.islink(path) else 'no directory'}"
         if unit and re.search(r"[\s%\"'\\]", path):
-            yield f"{name}: {path!r} has a character that systemd reads in its own way: choose another name"
+            yield (
+                f"{name}: {path!r} has a character that is special to systemd (whitespace, %, a quote or a backslash): choose another name"
+            )
 
 
 def _mounted(name: str, path: str, flag: int, word: str) -> t.Iterator[str]:
     there = next(filter(os.path.isdir, [path, *reversed(_above(path))]), "/")
     if os.statvfs(there).f_flag & flag:
-        yield f"{name}: {path} is on a file system that is mounted {word}: mount it otherwise, or choose another place"
+        yield f"{name}: {path} is on a file system that is mounted {word}: change the mount options, or choose another path"
 
 
 def _unseen(name: str, path: str, account: Account, unit: bool) -> t.Iterator[str]:
@@ -77,18 +85,18 @@ def _unseen(name: str, path: str, account: Account, unit: bool) -> t.Iterator[st
         seen = path if place == path else f"{path}, which leads to {place},"
         for top in HIDDEN if unit else ():
             if _below(place, top) or _below(place, os.path.realpath(top)):
-                yield f"{name}: {seen} is hidden from the server by its unit, like all below {top}: choose another place"
+                yield f"{name}: {seen} is hidden from the server by its unit, like everything under {top}: choose another path"
         closed = [above for above in _above(place) if _barred(above, account, 0o011)]
         closed += [place] if os.path.isfile(place) and _barred(place, account, 0o044) else []
         if closed:
             yield (
-                f"{name}: {seen} cannot be read by the server, whose account {account.name} has no right to {closed[0]}: give it that, or "
-                "choose another place"
+                f"{name}: {seen} cannot be read by the server, whose account {account.name} has no permission for {closed[0]}: grant it "
+                "access, or choose another path"
             )
 
 
 def _written(options: Options, places: InstancePaths, account: Account, unit: bool) -> t.Iterator[str]:
-    """What further keys of the configuration have the server write elsewhere than in its data directory."""
+    """Yield an error for each configured path outside the data directory that the server must write to but cannot."""
     storage = "storage_settings" if options["storage"] == "raft" else "ha_storage_settings"
     for name, key, way_out in (
         ("settings", "pid_file", f"leave it out, since nothing here needs it, or have it in {places.data}"),
@@ -99,13 +107,14 @@ def _written(options: Options, places: InstancePaths, account: Account, unit: bo
         if not open_to_it and (unit or _barred(path if os.path.exists(path) else os.path.dirname(path), account, 0o022)):
             yield f"{name}: the server may not write to {path}, its {key}: {way_out}"
     for directory in audit_directories(options):
-        supervised = not unit and account.uid != os.getuid() and _below(directory, options["log_dir"])  # made for the supervisor alone
+        # only the supervisor can write there
+        supervised = not unit and account.uid != os.getuid() and _below(directory, options["log_dir"])
         if supervised or (os.path.isdir(directory) and _barred(directory, account, 0o022)):
             yield f"audit: the server may not write to {directory}: name a file in a directory of its own"
 
 
 def _files(options: Options) -> t.Iterator[tuple[str, str]]:
-    """What a server reads at its start beside its own, and the option that names it."""
+    """Yield the option name and path of each user-supplied file that the server reads at startup."""
     listener = options["listener_settings"]
     if not listener.get("tls_disable", not options["_given"]["tls"]):
         yield from (("listener_settings", listener[name]) for name in LISTENER if listener.get(name))
@@ -118,7 +127,7 @@ def _files(options: Options) -> t.Iterator[tuple[str, str]]:
 
 
 def _way(path: str) -> list[str]:
-    """A path, and where its links lead."""
+    """Return `path` and every path that its symbolic links lead through."""
     found = [os.path.normpath(os.path.join("/", path))]
     while os.path.islink(found[-1]) and len(found) < 40:
         found.append(os.path.normpath(os.path.join(os.path.dirname(found[-1]), os.readlink(found[-1]))))
@@ -134,7 +143,10 @@ def _above(path: str) -> list[str]:
 
 
 def _barred(path: str, account: Account, bits: int) -> bool:
-    """Whether an account surely lacks a right: C(bits) of the group are the most that an access list gives to anybody."""
+    """Return whether the account certainly lacks a permission, given as the mode `bits` for group and others.
+
+    The group bits are also the upper limit of what an ACL can grant.
+    """
     try:
         status = os.stat(path)
     except OSError:

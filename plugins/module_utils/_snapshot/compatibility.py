@@ -2,8 +2,7 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""Whether servers may be given the state of a snapshot: what each function raises is Refused, before anything is sent. Private to
-holdfast.raft."""
+"""Checks that a snapshot can be restored into a cluster. Each check raises Refused before anything is sent."""
 
 from __future__ import annotations
 
@@ -13,14 +12,14 @@ from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.metadata i
 
 SHAMIR = "shamir"
 OTHER_KEY = (
-    "{} was sealed with another key of {} than {} has, so no server could be unsealed with it, whatever is forced; nothing was changed. "
-    "Restore it into servers whose stanza seal names the key of that cluster. With a key that build made: copy it to "
+    "{} was sealed with another key of {} than {} has, so no server could be unsealed with it, even with force; nothing was changed. "
+    "Restore it into servers whose seal stanza names that cluster's key. If the playbook build generated that key, copy it to "
     "previous.seal.key in holdfast_secrets_dir, run the playbook build, and restore again"
 )
 
 
 def check_product(contents: SnapshotContents, url: str, target: Product | None) -> None:
-    """Refuse a snapshot that the target cannot read. Only OpenBao reads another product's: that of Vault."""
+    """Refuse a snapshot that the target product cannot read. Between products, only Vault to OpenBao works."""
     source = contents.product
     if source is None:
         raise Refused(
@@ -48,7 +47,7 @@ def check_product(contents: SnapshotContents, url: str, target: Product | None) 
 
 
 def check_seal(contents: SnapshotContents, url: str, seal_type: str) -> None:
-    """A server cannot be unsealed with the state of another kind of seal. C(seal_type): that of the server, empty when it does not say."""
+    """Refuse a snapshot with a different seal type, which no server could unseal. `seal_type` is the server's, or "" if unknown."""
     if seal_type and seal_type != contents.seal_type:
         needed = "no stanza seal" if contents.seal_type == SHAMIR else "the stanza seal of that cluster"
         raise Refused(
@@ -58,13 +57,16 @@ def check_seal(contents: SnapshotContents, url: str, seal_type: str) -> None:
 
 
 def check_place(contents: SnapshotContents, url: str, same_cluster: bool) -> None:
-    """Only the cluster that a snapshot of OpenBao or Vault is of may have its leases and passwords: another one revokes and changes them
-    where they are valid. A state that does not tell its cluster passes."""
+    """Refuse another OpenBao or Vault cluster's snapshot: restoring it revokes that cluster's leases and rotates its passwords.
+
+    A snapshot that does not identify its cluster is accepted.
+    """
     if contents.origin and not same_cluster:
         raise Refused(
-            f"{contents.path} is not known to be of the cluster that {url} belongs to. Another cluster would take its place: "
-            "within seconds it revokes that one's leases and changes its passwords, in the real databases and clouds. Nothing was sent. "
-            "Where that cluster is gone, or these servers reach no such system, set take_over (in the playbook: holdfast_take_over=true)"
+            f"{contents.path} is not known to come from the cluster that {url} belongs to. After the restore, this cluster would act as "
+            "the original: within seconds it revokes the original's leases and changes its passwords, in the real databases and clouds. "
+            "Nothing was sent. If the original cluster is gone, or these servers cannot reach those systems, set take_over (in the "
+            "playbook: holdfast_take_over=true)"
         )
 
 
