@@ -86,6 +86,6 @@ def test_a_request_by_way_of_it(proxy: str) -> None:
 
 def test_a_proxy_that_is_none(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("VAULT_HTTP_PROXY", "socks5://me:planted@127.0.0.1:1")
-    with pytest.raises(ClientError, match="is no proxy that can be used") as caught:
+    with pytest.raises(ClientError, match="is not a usable proxy") as caught:
         Client(Settings(address=HTTP)).get("sys/seal-status")
     assert "planted" not in str(caught.value)

@@ -120,9 +120,9 @@ def test_a_wrapped_answer(capsys: Any, time: str, shown: str) -> None:
     ("login -method=userpass", "takes username=NAME"),
     ("login -method=userpass username=ann planted", "takes username=NAME"),
     ("login -method=userpass username=ann planted=x", "takes username=NAME"),
-    ("login -method=userpass username=ann password=planted password=b", "each of them once"),
+    ("login -method=userpass username=ann password=planted password=b", "each only once"),
     ("login password=planted username=ann", "need -method=userpass"),
-    ("unwrap", "say which wrapping token"),
+    ("unwrap", "a wrapping TOKEN is needed"),
 ])  # fmt: skip
 def test_logins_that_are_not_sent(capsys: Any, monkeypatch: Any, tmp_path: Path, words: str, reason: str) -> None:
     monkeypatch.setattr("os.environ", {"HOME": str(tmp_path), "BAO_ADDR": "http://127.0.0.1:1"})

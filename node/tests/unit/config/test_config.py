@@ -257,7 +257,7 @@ def test_pem_files_and_heredocs(tmp_path: Path) -> None:
         (minimal(top='seal "ocikms" {}'), 'server.hcl:7: seal "ocikms" is not supported, use one of awskms, shamir'),
         (minimal(top='seal "shamir" {\n  key = "x"\n}'), "the Shamir seal has no setting key; remove it"),
         (minimal(top='audit "http" {}'), 'server.hcl:7: there is no audit device "http" here; this server has: file'),
-        (minimal(top='seal "shamir" {}\nseal "shamir" {}'), "there are 2 seal blocks; leave one"),
+        (minimal(top='seal "shamir" {}\nseal "shamir" {}'), "there are 2 seal blocks; keep one"),
         (minimal(top='default_lease_ttl = "9999h"'), "default_lease_ttl must not be greater than max_lease_ttl"),
         (
             minimal('path = "a"\n  retry_join {\n  auto_join = "b"\n  auto_join_scheme = "ftp"\n  }'),

@@ -36,9 +36,9 @@ def test_a_seal_and_the_way_back(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("text", "reason"),
     [
-        (STATIC % "" + 'seal "shamir" {}', "there are 2 seal blocks; leave one, and set disabled = true in that"),
+        (STATIC % "" + 'seal "shamir" {}', "there are 2 seal blocks; keep one, or set disabled = true in the seal"),
         (STATIC % "disabled = 1\n" + STATIC % "disabled = 1\n", "there are 2 seal blocks with disabled = true"),
-        (STATIC % "" + STATIC % "disabled = 1\n", 'two blocks seal "static" are not possible: change the key of one'),
+        (STATIC % "" + STATIC % "disabled = 1\n", 'two blocks seal "static" are not possible: rotate its key'),
         ('seal "shamir" {\n disabled = true\n}', "the seal shamir cannot be disabled; remove the block"),
     ],
 )

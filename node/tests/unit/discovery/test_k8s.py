@@ -324,7 +324,7 @@ async def test_refusals_of_the_api(api: KubeApi, configure: Configure) -> None:
     ):
         await found(kubeconfig=path, namespace="forbidden")
     with pytest.raises(
-        DiscoveryError, match=r"cannot read the question \(400\): check label_selector and field_selector"
+        DiscoveryError, match=r"rejects the request \(400\): check label_selector and field_selector"
     ):
         await found(kubeconfig=path, label_selector="((")
     with pytest.raises(DiscoveryError, match="answered 404 when asked for the pods of default"):

@@ -67,7 +67,7 @@ async def test_searches_that_never_end_do_not_pile_up(monkeypatch: pytest.Monkey
     slow = Slow()
     with pytest.raises(DiscoveryError, match="no answer"):
         await in_thread(slow, "the API")
-    with pytest.raises(DiscoveryError, match="the API is not asked, because earlier searches still wait"):
+    with pytest.raises(DiscoveryError, match="the API was not queried, because earlier searches are still running"):
         await in_thread(slow, "the API")
     slow.go.set()
     assert await asyncio.to_thread(slow.ended.wait, 20)
@@ -82,7 +82,7 @@ async def test_searches_go_on_after_the_system_had_no_room_for_threads(monkeypat
     with monkeypatch.context() as patch:
         patch.setattr(threading.Thread, "start", refuse)
         for _ in range(9):
-            with pytest.raises(DiscoveryError, match="no room for another thread"):
+            with pytest.raises(DiscoveryError, match="cannot start another thread"):
                 await in_thread(lambda _: 1, "somebody")
     assert await in_thread(lambda _: 1, "somebody") == 1
 
@@ -93,7 +93,7 @@ async def test_strangers_do_not_take_the_places_of_the_configuration() -> None:
     searches = [asyncio.create_task(in_thread(one, "somebody")) for one in slow]
     try:
         await asyncio.gather(*(asyncio.to_thread(one.started.wait, 5) for one in slow))
-        with pytest.raises(DiscoveryError, match="earlier searches still wait"):
+        with pytest.raises(DiscoveryError, match="earlier searches are still running"):
             await in_thread(lambda _: 1, "somebody")
         before = configured.set(True)
         assert await in_thread(lambda _: 1, "our own") == 1

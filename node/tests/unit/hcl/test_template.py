@@ -52,7 +52,7 @@ def test_expand(text: str, address: str) -> None:
         ("{{ GetAllInterfaces }}", "needs an attribute at its end"),
         ("{{ GetPrivateIp }}", "GetPrivateIp is not supported here"),
         ('{{ GetPrivateInterfaces | math "network" "+1" | attr "address" }}', "math is not supported here"),
-        ("{{ GetInterfaceIP }}", "GetInterfaceIP has other arguments"),
+        ("{{ GetInterfaceIP }}", "GetInterfaceIP has wrong arguments"),
         ('{{ GetInterfaceIP "(" }}', "invalid regular expression"),
         ('{{ GetAllInterfaces | include "flag" "blue" | attr "address" }}', 'no flag "blue"; use one of up,'),
         ('{{ GetAllInterfaces | include "colour" "blue" | attr "address" }}', 'picked by "colour"'),

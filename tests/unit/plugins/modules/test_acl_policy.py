@@ -96,7 +96,7 @@ def test_the_rights_for_all_come_first(lab: Lab, check: bool) -> None:
 def test_rights_are_asked_for_by_the_path_that_policies_name(lab: Lab, monkeypatch: pytest.MonkeyPatch) -> None:
     """Not by the one of the request, where a slash in the name is encoded."""
     asked: list[str] = []
-    monkeypatch.setattr(acl_policy._rights, "check", lambda client, needs: asked.extend(needs))
+    monkeypatch.setattr(acl_policy.capabilities, "check", lambda client, needs: asked.extend(needs))
     wish = lab.params(lab.cluster("n1"), name="team/app", policy='path "a" { capabilities = ["read"] }')
     assert run_module(acl_policy.main, wish, True)["changed"]
     assert asked == ["sys/policies/acl/team/app"]

@@ -53,7 +53,7 @@ def test_a_seal_waits_until_the_upgrade_is_finished(build: Build) -> None:
 
 def test_a_controller_without_the_libraries(build: Build, monkeypatch: pytest.MonkeyPatch) -> None:
     """A first build, which asks no server yet, installed all of them before it said so."""
-    monkeypatch.setattr(raft_preflight._preflight, "LIBRARIES", ("requests", "no_such_library"))
+    monkeypatch.setattr(raft_preflight.preflight_checks, "LIBRARIES", ("requests", "no_such_library"))
     assert build.refused() == f"run: pip install no_such_library, for {sys.executable}, which runs ansible-playbook; nothing was changed"
 
 
