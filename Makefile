@@ -149,7 +149,7 @@ FAST_NODE_TESTS := -m "not ($(SLOW))"
 SLOW_NODE_TESTS := -m "$(SLOW)" --durations=12
 FAST_TESTS := -m "not (gate or live or $(SLOW))"
 SLOW_TESTS := -m "not (gate or live) and ($(SLOW))" --durations=12
-PARTS := $(BIN)/python tools/parts.py
+PARTS := $(BIN)/python -m tools.ci.run_targets
 
 .PHONY: test
 test: venv ## Linters, types and the fast tests: under 10 minutes, without root; KEEP_GOING=1 continues after a failure
@@ -174,7 +174,7 @@ test-node-fast: venv
 .PHONY: test-node-slow
 test-node-slow: venv
 	cd node && $(PYTEST) $(SLOW_NODE_TESTS)
-	$(BIN)/python tools/pythons.py
+	$(BIN)/python -m tools.ci.pythons
 
 .PHONY: test-collection-fast
 test-collection-fast: venv
@@ -200,7 +200,7 @@ quick: venv ## Linters on what differs from origin/main, and the unit tests that
 .PHONY: test-node
 test-node: venv ## Tests of the node; its unit tests also on every other Python >= 3.11 of this machine
 	cd node && $(PYTEST) --durations=12
-	$(BIN)/python tools/pythons.py
+	$(BIN)/python -m tools.ci.pythons
 
 .PHONY: test-released
 test-released: venv ## Whether all that released versions offered and stored is still there, where RELEASED has it
@@ -228,6 +228,10 @@ test-live: venv ## The modules on servers of the OpenBao or Vault that BAO_BIN n
 sim: venv ## The consensus under 500 seeds of crashes, cuts, bad disks and torn writes
 	cd node && ../$(BIN)/python -m tests.sim 1 500
 
+.PHONY: generate
+generate: venv ## Regenerate the reference pages, the roles' argument specifications and awx/
+	@for tool in role_docs server_docs cli_docs awx_jobs; do $(BIN)/python -m tools.generate.$$tool || exit 1; done
+
 .PHONY: tables
 tables: venv ## Write the tables of docs/compatibility.md anew; with BAO_BIN=<OpenBao's program> ask that one too
 	cd node && ../$(BIN)/python -m tests.compatibility
@@ -252,19 +256,19 @@ test-plays: venv ## Whole plays on local nodes: a cluster from build to clean, w
 
 .PHONY: test-molecule
 test-molecule: venv ## The molecule scenarios: a cluster, and each role
-	$(BIN)/python tools/molecule.py test
+	$(BIN)/python -m tools.ci.run_molecule test
 
 .PHONY: test-roles
 test-roles: venv
-	$(BIN)/python tools/molecule.py test -s holdfast_node -s holdfast_pki
+	$(BIN)/python -m tools.ci.run_molecule test -s holdfast_node -s holdfast_pki
 
 .PHONY: test-sanity
 test-sanity: venv
-	$(BIN)/python tools/gates.py sanity-checkout
+	$(BIN)/python -m tools.release.checks sanity-checkout
 
 .PHONY: docs
 docs: venv ## Build the documentation site in build/site/html
-	$(BIN)/python tools/gates.py site
+	$(BIN)/python -m tools.release.checks site
 
 .PHONY: hosts
 hosts: venv ## Scenarios on real hosts (systemd-nspawn, needs root); SCENARIO=build runs one, or several
@@ -272,7 +276,7 @@ hosts: venv ## Scenarios on real hosts (systemd-nspawn, needs root); SCENARIO=bu
 
 .PHONY: gates
 gates: venv ## What a release has to pass besides: ansible-test sanity, Galaxy's importer, web pages, AWX, real clients, other ansible-core; GATE=sanity runs one
-	$(BIN)/python tools/gates.py $(GATE)
+	$(BIN)/python -m tools.release.checks $(GATE)
 
 .PHONY: test-hosts
 test-hosts: venv ## Three of the scenarios of `make hosts`
@@ -289,16 +293,16 @@ dist: plays ## Build the Galaxy artefact and the server's archive for sites with
 	@echo "Building the server's archive, for holdfast_node_archive on a controller without internet"
 	@$(BIN)/python roles/holdfast_node/files/build_archive.py --progress --cache dist $(TARGETS:%=--target=%) $(EXTRAS:%=--extra=%)
 	@echo "Packing the collection, for ansible-galaxy collection install"
-	@$(BIN)/python tools/artefact.py dist
+	@$(BIN)/python -m tools.release.artefact dist
 
 .PHONY: collection
 collection: ## Build only the Galaxy artefact, in dist/; needs ansible-galaxy and no internet
-	@$(PYTHON) tools/artefact.py --without-wheels dist
+	@$(PYTHON) -m tools.release.artefact --without-wheels dist
 
 .PHONY: release
 release: venv ## Build what is published from REPOSITORY=https://…, if all places name the same version
-	$(BIN)/python tools/version.py
-	$(BIN)/python tools/release.py $(REPOSITORY)
+	$(BIN)/python -m tools.release.version
+	$(BIN)/python -m tools.release.prepare $(REPOSITORY)
 	$(MAKE) --no-print-directory dist
 
 .PHONY: lock

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-# Written by tools/awx_jobs.py.
+# Written by tools/generate/awx_jobs.py.
 ---
 # In the form of infra.aap_configuration (controller_templates); the keys are options of awx.awx.job_template.
 # A job is never sliced, since it reads the whole cluster. AWX keeps apart only the jobs of one template (allow_simultaneous).

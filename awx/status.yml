@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-# Written by tools/awx_jobs.py.
+# Written by tools/generate/awx_jobs.py.
 ---
 - name: Show the cluster
   ansible.builtin.import_playbook: holdfast.raft.status

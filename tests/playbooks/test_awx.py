@@ -18,9 +18,7 @@ import pytest
 import yaml
 from local_cluster import ROOT, LocalCluster, collections_path
 
-sys.path.insert(0, str(ROOT / "tools"))
-
-import gates
+from tools.release import checks
 
 pytestmark = pytest.mark.slow
 
@@ -54,9 +52,9 @@ def image_programs() -> pathlib.Path:
     """What the image of the jobs has, in a venv. Where this machine has not its Python, another one that runs the same ansible-core."""
     has = yaml.safe_load(IMAGE.read_text())["dependencies"]
     core, runner = (has[name]["package_pip"] for name in ("ansible_core", "ansible_runner"))
-    own = gates.python(has["python_interpreter"]["package_system"].removeprefix("python"))
+    own = checks.python(has["python_interpreter"]["package_system"].removeprefix("python"))
     needs = (ROOT / "meta" / "ee-requirements.txt").read_text().split()
-    return gates.venv("awx-image", core, runner, *needs, python=own or gates.python_for(minor(core)))
+    return checks.venv("awx-image", core, runner, *needs, python=own or checks.python_for(minor(core)))
 
 
 def minor(requirement: str) -> str:
@@ -240,8 +238,8 @@ def test_the_image_has_what_the_collection_supports(tmp_path: pathlib.Path) -> N
     """It had an older ansible-core, with which no job could work. A registry is needed to build it."""
     has = yaml.safe_load(IMAGE.read_text())["dependencies"]
     core = minor(has["ansible_core"]["package_pip"])
-    assert has["python_interpreter"]["package_system"].removeprefix("python") in gates.CORES[core]
-    builder = gates.venv("builder", gates.BUILDER) / "ansible-builder"
+    assert has["python_interpreter"]["package_system"].removeprefix("python") in checks.CORES[core]
+    builder = checks.venv("builder", checks.BUILDER) / "ansible-builder"
     done = subprocess.run([builder, "create", "-f", IMAGE, "-c", tmp_path], capture_output=True, text=True, check=False)
     assert done.returncode == 0, done.stdout + done.stderr
 

@@ -7,25 +7,23 @@ import pathlib
 import sys
 
 import pytest
-from local_cluster import ROOT, LocalCluster
+from local_cluster import LocalCluster
 
-sys.path.insert(0, str(ROOT / "tools"))
-
-import gates
+from tools.release import checks
 
 pytestmark = pytest.mark.slow
 
 NEEDS = ("requests", "cryptography")
 
 
-@pytest.mark.parametrize("version", [min(gates.CORES, key=gates.number), max(gates.CORES, key=gates.number)])
+@pytest.mark.parametrize("version", [min(checks.CORES, key=checks.number), max(checks.CORES, key=checks.number)])
 def test_life(version: str, tmp_path: pathlib.Path, archive: str) -> None:
-    python = gates.python_for(version)
+    python = checks.python_for(version)
     if not python:
-        pytest.skip(f"ansible-core {version} needs Python {gates.CORES[version][0]}, which is not on this machine")
+        pytest.skip(f"ansible-core {version} needs Python {checks.CORES[version][0]}, which is not on this machine")
     cluster = LocalCluster(tmp_path, archive)
     hosts = ("-e", f"holdfast_node_python={sys.executable}")  # the archive is for this one
-    cluster.programs = gates.venv(f"play-{version}", f"ansible-core=={version}.*", *NEEDS, python=python)
+    cluster.programs = checks.venv(f"play-{version}", f"ansible-core=={version}.*", *NEEDS, python=python)
     snapshots = tmp_path / "cluster-snapshots"
     try:
         assert cluster.play("build", *hosts).changed > 0
@@ -44,7 +42,7 @@ def test_life(version: str, tmp_path: pathlib.Path, archive: str) -> None:
 def test_an_older_one_is_refused(tmp_path: pathlib.Path) -> None:
     """That of Debian 12, before anything else, and with the way out."""
     cluster = LocalCluster(tmp_path)
-    cluster.programs = gates.venv("play-2.14", "ansible-core==2.14.*", *NEEDS)
+    cluster.programs = checks.venv("play-2.14", "ansible-core==2.14.*", *NEEDS)
     for playbook in ("build", "snapshot"):
         said = cluster.play(playbook, fails=True).output
         assert "ERROR! this is ansible-core 2.14." in said

@@ -14,8 +14,9 @@ import sys
 import typing as t
 
 import pytest
-from artefact import known
 from local_cluster import ROOT, LocalCluster
+
+from tools.release.artefact import known
 
 pytestmark = pytest.mark.slow
 

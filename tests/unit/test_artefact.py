@@ -19,7 +19,7 @@ BELONGS = {"plugins", "roles", "playbooks", "meta", "monitoring", "docs", "inven
 
 @pytest.fixture(scope="module")
 def packed(tmp_path_factory: pytest.TempPathFactory) -> dict[str, bytes]:
-    return content(program("tools", "artefact.py").build(ROOT, tmp_path_factory.mktemp("artefact")))
+    return content(program("tools", "release/artefact.py").build(ROOT, tmp_path_factory.mktemp("artefact")))
 
 
 def content(artefact: pathlib.Path) -> dict[str, bytes]:
@@ -40,7 +40,7 @@ def test_what_lies_about_in_a_checkout_is_not_packed(tmp_path: pathlib.Path, cap
     (tmp_path / ".gitignore").write_text("*.whl\n")
     for command in (["init", "--quiet"], ["add", "galaxy.yml", "README.md", "plugins"]):
         subprocess.run(["git", *command], cwd=tmp_path, check=True)
-    packed = content(program("tools", "artefact.py").build(tmp_path, tmp_path / "dist"))
+    packed = content(program("tools", "release/artefact.py").build(tmp_path, tmp_path / "dist"))
     assert {name for name in packed if name not in ("MANIFEST.json", "FILES.json")} == {"README.md", "plugins/modules/a.py", wheel}
     assert "production.yml" in capsys.readouterr().err
 
@@ -69,5 +69,5 @@ def test_nothing_is_packed_that_only_a_checkout_can_use(packed: dict[str, bytes]
 
 
 def test_the_server_source_is_packed_without_its_tests(packed: dict[str, bytes]) -> None:
-    source = program("tools", "artefact.py").known(ROOT, "node/src", "node/pyproject.toml")
+    source = program("tools", "release/artefact.py").known(ROOT, "node/src", "node/pyproject.toml")
     assert {name for name in packed if name.startswith("node/")} == set(source)

@@ -11,7 +11,9 @@ import pytest
 from ansible_collections.holdfast.raft.tests.unit.conftest import ROOT
 
 
-@pytest.mark.parametrize("tool", ["role_docs.py", "server_docs.py", "cli_docs.py", "awx_jobs.py"])
+@pytest.mark.parametrize("tool", ["role_docs", "server_docs", "cli_docs", "awx_jobs"])
 def test_nothing_is_stale(tool: str) -> None:
-    done = subprocess.run([sys.executable, str(ROOT / "tools" / tool), "--check"], capture_output=True, text=True, check=False)
+    done = subprocess.run(
+        [sys.executable, "-m", f"tools.generate.{tool}", "--check"], cwd=ROOT, capture_output=True, text=True, check=False
+    )
     assert done.returncode == 0, done.stdout + done.stderr

@@ -13,9 +13,9 @@ import yaml
 from jinja2 import nodes
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-sys.path.insert(0, str(ROOT / "tools"))
+sys.path.append(str(ROOT))
 
-import gates
+from tools.release import checks
 
 FILES = sorted(path for place in ("playbooks", "roles", "awx") for path in (ROOT / place).rglob("*.yml"))
 NUMERIC = (nodes.Sub, nodes.Mul, nodes.Div, nodes.FloorDiv, nodes.Mod, nodes.Pow)
@@ -70,7 +70,7 @@ def test_what_is_a_fault(key: str, text: str, wrong: int) -> None:
 
 
 def test_the_oldest_one_is_told_to_ansible_and_tested() -> None:
-    oldest = min(gates.CORES, key=gates.number)
+    oldest = min(checks.CORES, key=checks.number)
     assert yaml.safe_load((ROOT / "meta" / "runtime.yml").read_text())["requires_ansible"] == f">={oldest}.0"
 
 

@@ -11,7 +11,7 @@ import sys
 
 import pytest
 
-PROGRAM = pathlib.Path(__file__).resolve().parents[2] / "tools" / "parts.py"
+PROGRAM = pathlib.Path(__file__).resolve().parents[2] / "tools" / "ci" / "run_targets.py"
 MAKEFILE = f"""
 good:
 \t@echo fine

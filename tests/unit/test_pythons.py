@@ -7,7 +7,7 @@ import pathlib
 import subprocess
 import sys
 
-PROGRAM = pathlib.Path(__file__).resolve().parents[2] / "tools" / "pythons.py"
+PROGRAM = pathlib.Path(__file__).resolve().parents[2] / "tools" / "ci" / "pythons.py"
 
 
 def test_each_missing_python_is_named(tmp_path: pathlib.Path) -> None:

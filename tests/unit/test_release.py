@@ -12,7 +12,7 @@ from ansible_collections.holdfast.raft.tests.unit.conftest import ROOT, program
 
 
 def test_the_repository_is_named() -> None:
-    text = program("tools", "release.py").named((ROOT / "galaxy.yml").read_text(), "https://code.test/holdfast/raft/")
+    text = program("tools", "release/prepare.py").named((ROOT / "galaxy.yml").read_text(), "https://code.test/holdfast/raft/")
     assert "\nrepository: https://code.test/holdfast/raft\n" in text
     assert "\nissues: https://code.test/holdfast/raft/issues\n" in text
     assert "example.com" not in text
@@ -26,10 +26,10 @@ def test_what_is_not_committed_is_named(tmp_path: pathlib.Path) -> None:
         subprocess.run(["git", *command], cwd=tmp_path, check=True)
     for name in ("galaxy.yml", "b", "other"):
         (tmp_path / name).write_text("two")
-    assert program("tools", "release.py").changed(tmp_path) == ["b"]
+    assert program("tools", "release/prepare.py").changed(tmp_path) == ["b"]
 
 
 @pytest.mark.parametrize("address", ["", "https://example.com/holdfast/raft", "http://code.test/a", "https://code.test", "code.test/a"])
 def test_what_is_no_public_repository_is_refused(address: str) -> None:
     with pytest.raises(ValueError, match="is no public repository"):
-        program("tools", "release.py").named("repository: x\n", address)
+        program("tools", "release/prepare.py").named("repository: x\n", address)

@@ -10,9 +10,9 @@ import sys
 import pytest
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-sys.path.insert(0, str(ROOT / "tools"))
+sys.path.append(str(ROOT))
 
-import version
+from tools.release import version
 
 
 def test_all_places_name_the_same() -> None:

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-# Written by tools/role_docs.py, from the documentation of the module holdfast_node.
+# Written by tools/generate/role_docs.py, from the documentation of the module holdfast_node.
 ---
 argument_specs:
   main:

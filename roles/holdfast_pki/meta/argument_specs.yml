@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-# Written by tools/role_docs.py, from the documentation of the module holdfast_pki.
+# Written by tools/generate/role_docs.py, from the documentation of the module holdfast_pki.
 ---
 argument_specs:
   main:

@@ -323,9 +323,7 @@ async def test_refusals_of_the_api(api: KubeApi, configure: Configure) -> None:
         DiscoveryError, match=r"refuses to list the pods of forbidden \(403\): allow the account the verb list on pods"
     ):
         await found(kubeconfig=path, namespace="forbidden")
-    with pytest.raises(
-        DiscoveryError, match=r"rejects the request \(400\): check label_selector and field_selector"
-    ):
+    with pytest.raises(DiscoveryError, match=r"rejects the request \(400\): check label_selector and field_selector"):
         await found(kubeconfig=path, label_selector="((")
     with pytest.raises(DiscoveryError, match="answered 404 when asked for the pods of default"):
         await found(kubeconfig=configure(f"{api.url}/prefix"))

@@ -5,7 +5,7 @@
 The page comes from plugins/plugin_utils/_inventory/variables.py. A role's variables come from the documentation of the module that it
 calls.
 
-    python3 tools/role_docs.py [--check]
+    python3 -m tools.generate.role_docs [--check]
 
 With --check, write nothing and exit with status 1 if a file is out of date.
 """
@@ -19,15 +19,16 @@ import sys
 import typing as t
 
 import yaml
-from local_cluster import collections_path
 
-ROOT = pathlib.Path(__file__).resolve().parents[1]
+from tools.local_cluster import collections_path
+
+ROOT = pathlib.Path(__file__).resolve().parents[2]
 HEAD = """# SPDX-License-Identifier: GPL-3.0-or-later
-# Written by tools/role_docs.py, from the documentation of the module {role}.
+# Written by tools/generate/role_docs.py, from the documentation of the module {role}.
 ---
 """
 VARIABLES = """<!-- SPDX-License-Identifier: GPL-3.0-or-later -->
-<!-- Written by tools/role_docs.py. -->
+<!-- Written by tools/generate/role_docs.py. -->
 # Playbook variables
 
 Set these variables in the inventory or with `-e`. The playbooks reject wrong types and likely typos before they change anything.
@@ -184,7 +185,7 @@ def main() -> int:
                 if "--check" not in sys.argv:
                     path.write_text(text)
     if stale:
-        print("written: " if "--check" not in sys.argv else "stale, run tools/role_docs.py: ", ", ".join(stale))
+        print("written: " if "--check" not in sys.argv else "stale, run python -m tools.generate.role_docs: ", ", ".join(stale))
     return int(bool(stale) and "--check" in sys.argv)
 
 

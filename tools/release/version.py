@@ -7,7 +7,7 @@ import pathlib
 import re
 import sys
 
-ROOT = pathlib.Path(__file__).resolve().parents[1]
+ROOT = pathlib.Path(__file__).resolve().parents[2]
 PLACES = {
     "galaxy.yml": r"^version: (\S+)$",
     "node/pyproject.toml": r'^version = "([^"]+)"$',

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""`python tools/molecule.py test`: molecule, with free ports, a directory for each scenario and the node's archive built once."""
+"""`python -m tools.ci.run_molecule test`: molecule, with free ports, a directory for each scenario and the node's archive built once."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ import subprocess
 import sys
 import tempfile
 
-from local_cluster import ROOT, LocalCluster, build_archive, collections_path
+from tools.local_cluster import ROOT, LocalCluster, build_archive, collections_path
 
 SCENARIOS = ROOT / "extensions" / "molecule"
 

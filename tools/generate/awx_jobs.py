@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Writes wrapper playbooks, surveys and job templates of awx/ from one table, JOBS.
 
-    python3 tools/awx_jobs.py [--check]
+    python3 -m tools.generate.awx_jobs [--check]
 
 With --check nothing is written, and the status is 1 when something would be.
 """
@@ -16,9 +16,9 @@ import typing as t
 
 import yaml
 
-AWX = pathlib.Path(__file__).resolve().parents[1] / "awx"
+AWX = pathlib.Path(__file__).resolve().parents[2] / "awx"
 # REUSE-IgnoreStart
-HEAD = "# SPDX-License-Identifier: GPL-3.0-or-later\n# Written by tools/awx_jobs.py.\n---\n"
+HEAD = "# SPDX-License-Identifier: GPL-3.0-or-later\n# Written by tools/generate/awx_jobs.py.\n---\n"
 # REUSE-IgnoreEnd
 
 
@@ -241,7 +241,7 @@ def main() -> int:
     stale = [name for name, text in files().items() if not (AWX / name).exists() or (AWX / name).read_text() != text]
     if "--check" in sys.argv:
         if stale:
-            print("stale, run tools/awx_jobs.py:", ", ".join(stale))
+            print("stale, run python -m tools.generate.awx_jobs:", ", ".join(stale))
         return int(bool(stale))
     for name in stale:
         (AWX / name).write_text(files()[name])

@@ -4,7 +4,7 @@
 
 The names, types and defaults come from the server's configuration parsers. The descriptions are in this file.
 
-    python3 tools/server_docs.py [--check]
+    python3 -m tools.generate.server_docs [--check]
 
 With --check, write nothing and exit with status 1 if the page is out of date.
 """
@@ -17,7 +17,7 @@ import re
 import sys
 import typing as t
 
-ROOT = pathlib.Path(__file__).resolve().parents[1]
+ROOT = pathlib.Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "node" / "src"))
 
 from holdfast.audit.registry import DEVICES
@@ -35,7 +35,7 @@ from holdfast.storage.registry import file, postgresql, raft
 from holdfast.telemetry.metrics import Telemetry
 
 PAGE = ROOT / "docs" / "server.md"
-BEGIN, END = "<!-- settings: written by tools/server_docs.py -->\n", "<!-- end of settings -->"
+BEGIN, END = "<!-- settings: written by tools/generate/server_docs.py -->\n", "<!-- end of settings -->"
 KINDS = {v.string: "string", v.boolean: "boolean", v.duration: "duration", v.integer: "number", v.natural: "number"}
 DISABLED = ("false", "Set to `true` to [migrate away from this seal](seal.md#migrate-the-seal-by-hand)")
 
@@ -291,7 +291,9 @@ def defaults(settings: t.Iterable[t.Any]) -> dict[str, t.Any]:
 def table(block: Block) -> str:
     """Render one block. Exit if the parser's keys differ from the described keys."""
     if differing := set(block.keys) ^ set(block.about):
-        sys.exit(f"tools/server_docs.py: {block.title}: these keys need both a parser and a description: {', '.join(sorted(differing))}")
+        sys.exit(
+            f"tools/generate/server_docs.py: {block.title}: these keys need both a parser and a description: {', '.join(sorted(differing))}"
+        )
     known = defaults(block.settings)
     rows = [f"### {block.title}\n", "| Key | Type | Default | Meaning |", "|---|---|---|---|"]
     for key, reader in block.keys.items():
@@ -346,7 +348,7 @@ def main() -> int:
     if page(text) == text:
         return 0
     if "--check" in sys.argv:
-        print("stale, run tools/server_docs.py: docs/server.md")
+        print("stale, run python -m tools.generate.server_docs: docs/server.md")
         return 1
     PAGE.write_text(page(text))
     return 0

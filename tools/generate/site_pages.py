@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""`python tools/site_pages.py DIRECTORY`: build the documentation site from the Markdown pages and the plugins' documentation.
+"""`python -m tools.generate.site_pages DIRECTORY`: build the documentation site from the Markdown pages and the plugins' documentation.
 
 Run it with a Python that has the packages of NEEDS (`make docs` does).
 """
@@ -15,7 +15,7 @@ import subprocess
 import sys
 import urllib.parse
 
-ROOT = pathlib.Path(__file__).resolve().parents[1]
+ROOT = pathlib.Path(__file__).resolve().parents[2]
 NEEDS = (
     "antsibull-docs==2.28.0",
     "sphinx==9.0.4",

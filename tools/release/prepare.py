@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""`python tools/release.py URL`: has galaxy.yml name the repository that the collection is published from."""
+"""`python -m tools.release.prepare URL`: has galaxy.yml name the repository that the collection is published from."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ import subprocess
 import sys
 from urllib.parse import urlsplit
 
-GALAXY = pathlib.Path(__file__).resolve().parents[1] / "galaxy.yml"
+GALAXY = pathlib.Path(__file__).resolve().parents[2] / "galaxy.yml"
 
 
 def named(text: str, repository: str) -> str:

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""`python tools/artefact.py [--without-wheels] DIRECTORY`: the Galaxy artefact of this checkout, made there.
+"""`python -m tools.release.artefact [--without-wheels] DIRECTORY`: the Galaxy artefact of this checkout, made there.
 
 `ansible-galaxy collection build` packs whatever lies about, such as inventories with tokens. So it gets a copy of what git knows, with
 the wheels that `make dist` has made."""
@@ -13,7 +13,7 @@ import subprocess
 import sys
 import tempfile
 
-ROOT = pathlib.Path(__file__).resolve().parents[1]
+ROOT = pathlib.Path(__file__).resolve().parents[2]
 WHEELS = "roles/holdfast_node/files/*.whl"
 
 

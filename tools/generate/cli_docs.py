@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Generate docs/cli.md from the click commands of the `holdfast` program.
 
-    python3 tools/cli_docs.py [--check]
+    python3 -m tools.generate.cli_docs [--check]
 
 With --check, write nothing and exit with status 1 if the page is out of date.
 """
@@ -17,14 +17,14 @@ import typing as t
 
 import click
 
-ROOT = pathlib.Path(__file__).resolve().parents[1]
+ROOT = pathlib.Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "node" / "src"))
 
 from holdfast.cli.main import cli
 
 PAGE = ROOT / "docs" / "cli.md"
 INTRODUCTION = """<!-- SPDX-License-Identifier: GPL-3.0-or-later -->
-<!-- Written by tools/cli_docs.py. -->
+<!-- Written by tools/generate/cli_docs.py. -->
 # Command line
 
 The `holdfast` program runs the server and is also a client for its API. Its commands follow those of `bao` and `vault`.
@@ -113,7 +113,7 @@ def main() -> int:
     if "--check" not in sys.argv:
         PAGE.write_text(text, encoding="utf-8")
     elif not PAGE.exists() or PAGE.read_text(encoding="utf-8") != text:
-        print("stale, run tools/cli_docs.py: docs/cli.md")
+        print("stale, run python -m tools.generate.cli_docs: docs/cli.md")
         return 1
     return 0
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""`python tools/gates.py [GATE…]`: what the collection has to pass before it is published, beside the tests of every day.
+"""`python -m tools.release.checks [GATE…]`: what the collection has to pass before it is published, beside the tests of every day.
 
 sanity      ansible-test sanity, on the artefact and on the checkout, without ignore entries; sanity-checkout is the second half
 molecule    the molecule scenario of a whole cluster
@@ -30,13 +30,13 @@ import tarfile
 import tempfile
 import typing as t
 
-import live_server
-import site_pages as site
-from artefact import build as build_artefact
-from local_cluster import build_archive
-from pythons import interpreter
+from tools import live_server
+from tools.ci.pythons import interpreter
+from tools.generate import site_pages as site
+from tools.local_cluster import build_archive
+from tools.release.artefact import build as build_artefact
 
-ROOT = pathlib.Path(__file__).resolve().parents[1]
+ROOT = pathlib.Path(__file__).resolve().parents[2]
 PLACE = ROOT / ".state" / "gates"
 OWN = f"{sys.version_info.major}.{sys.version_info.minor}"
 CORES = {"2.17": ("3.11", "3.12"), "2.18": ("3.11", "3.12", "3.13"), "2.20": ("3.12", "3.13", "3.14"), "2.21": ("3.12", "3.13", "3.14")}
@@ -223,7 +223,7 @@ def documents() -> bool:
     linted = run(
         programs / "antsibull-docs", *lint, checkout("documented"), PATH=search, ANSIBLE_COLLECTIONS_PATH=str(PLACE / "documented")
     )
-    return run(programs / "python", ROOT / "tools" / "site_pages.py", ROOT / "build" / "site") and linted
+    return run(programs / "python", ROOT / "tools" / "generate" / "site_pages.py", ROOT / "build" / "site") and linted
 
 
 def licences() -> bool:
@@ -247,7 +247,7 @@ def sequences() -> bool:
 
 GATES: dict[str, t.Callable[[], bool]] = {
     "sanity": sanity,
-    "molecule": lambda: run(sys.executable, ROOT / "tools" / "molecule.py", "test", "-s", "default"),
+    "molecule": lambda: run(sys.executable, "-m", "tools.ci.run_molecule", "test", "-s", "default"),
     "importer": importer,
     "site": documents,
     "licences": licences,

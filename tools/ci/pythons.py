@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""`python tools/pythons.py`: the node's unit tests on every other Python of this machine that the node supports.
+"""`python -m tools.ci.pythons`: the node's unit tests on every other Python of this machine that the node supports.
 
 Each gets a venv in .state/pythons/, made again when node/pyproject.toml changes. One that is not there is named and left out.
 """
@@ -13,7 +13,7 @@ import shutil
 import subprocess
 import sys
 
-ROOT = pathlib.Path(__file__).resolve().parents[1]
+ROOT = pathlib.Path(__file__).resolve().parents[2]
 NODE = ROOT / "node"
 VERSIONS = ("3.11", "3.12", "3.13", "3.14")
 
