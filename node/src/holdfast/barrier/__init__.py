@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Encryption between the core and storage: keyring and AES-256-GCM envelope in OpenBao's formats, Shamir's secret sharing.
+"""The encryption layer between the core and storage.
 
-May import `storage`. Doors: `barrier.Barrier`, `keyring.Keyring`, `memory.Key`, `shamir.split_key` and `shamir.combine_key`.
+It holds the keyring and the AES-256-GCM envelope in OpenBao's formats, and Shamir's secret sharing. It may import
+`storage`. Its entry points are `barrier.Barrier`, `keyring.Keyring`, `memory.Key`, `shamir.split_key` and
+`shamir.combine_key`.
 """

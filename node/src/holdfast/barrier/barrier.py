@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The barrier: everything above sees plaintext, everything below sees ciphertext (reference/formats.md: Barrier)."""
+"""The encryption barrier: layers above it see plaintext, and storage sees ciphertext (reference/formats.md: Barrier).
+"""
 
 from __future__ import annotations
 
@@ -13,48 +14,52 @@ from holdfast.storage.types import ABSENT, Item, Storage, StorageError, Version,
 
 
 class BarrierSealed(BarrierError):
-    """There is no keyring: the node is sealed."""
+    """An attempt to use the barrier while the server is sealed and has no keyring."""
 
     def __init__(self) -> None:
         super().__init__("Vault is sealed")
 
 
 class Barrier:
-    """Encrypts and decrypts the values of one `Storage`. Closed until `open` is called.
+    """A wrapper that encrypts and decrypts the values of one `Storage`. It is sealed until `open` is called.
 
-    `low` is called when half of the uses that are stored ahead are over (core/seal/rotation.py).
+    The stored keyring records uses of the active key in advance. `low` is called when half of that allowance is spent
+    (core/seal/rotation.py).
     """
 
     def __init__(self, storage: Storage) -> None:
         self._storage = storage
         self._keyring: Keyring | None = None
-        # Uses of the active key: `_half` of them when there are none `_left`. A value costs one subtraction.
+        # The active key has been used `_half - _left` times. Counting down costs one subtraction per value.
         self._left = self._half = 0
         self.low: Callable[[], None] = lambda: None
-        self.opened: Version = ABSENT  # the version of the stored keyring that is open, ABSENT where that is not known
+        self.opened: Version = ABSENT  # storage version of the open keyring, or ABSENT if unknown
         self.steady = storage.steady
         self.value_limit = storage.value_limit
-        self.stored = storage.get  # the ciphertext at a key; with its version and without a step in between
+        self.stored = storage.get  # direct access to the ciphertext and version at a key
 
     @property
     def keyring(self) -> Keyring:
-        """The open keyring. Raises BarrierSealed."""
+        """Return the open keyring. Raises BarrierSealed."""
         if self._keyring is None:
             raise BarrierSealed
         return self._keyring
 
     @property
     def encryptions(self) -> int:
-        """Values encrypted with the active key: what was stored when this server began to count, and its own."""
+        """Return the number of values encrypted with the active key: the initial stored count plus this server's."""
         return self._half - self._left
 
     @property
     def counts(self) -> bool:
-        """Whether more than half of the uses that are stored ahead are left."""
+        """Return whether more than half of the key uses that were recorded in advance remain."""
         return self._left > 0
 
     def open(self, keyring: Keyring, version: Version = ABSENT, uses: int | None = None) -> None:
-        """Use `keyring` from now on; replaces an earlier one. `uses` of its active key: None for what is stored."""
+        """Start using `keyring`, replacing any earlier one.
+
+        `uses` is how often its active key has been used, or None to take the stored count.
+        """
         stored = keyring.active.encryptions
         uses = stored if uses is None else uses
         self._keyring, self.opened = keyring, version
@@ -62,22 +67,22 @@ class Barrier:
         self._half = uses + self._left
 
     async def follow(self, *, counted: bool = False) -> None:
-        """Take up the keyring that is stored now, where that is another one.
+        """Load the stored keyring if it differs from the open one.
 
-        `counted`: this server has stored it, and goes on counting.
-        Raises BarrierError when the keys that are known do not lead to it, and StorageError.
+        Set `counted` if this server stored it, to keep its own count of key uses. Raises BarrierError if the known keys
+        cannot decrypt it, or StorageError.
         """
         known, before = self.keyring, self.opened
         if before is not ABSENT and await self.version(KEYRING_KEY) == before:
             return
         keyring, version = await follow(self._storage, known)
-        if self._keyring is known:  # else it was closed or replaced meanwhile
+        if self._keyring is known:  # otherwise it was closed or replaced meanwhile
             uses = self.encryptions if keyring.active_term == known.active_term else 0
-            # The root key is encrypted with it each time.
+            # Storing the keyring uses the active key once, to encrypt the root key.
             self.open(keyring, version, uses + 1 if counted else None)
 
     async def stored_by_us(self, keyring: Keyring) -> None:
-        """Use a keyring that this server has just stored, even if the storage does not answer now. Never raises."""
+        """Switch to a keyring that this server has just stored, even if the storage is unavailable. Never raises."""
         try:
             await self.follow(counted=True)
         except (StorageError, BarrierError):
@@ -85,17 +90,17 @@ class Barrier:
                 self.open(keyring, uses=0)
 
     def close(self) -> None:
-        """Drop every key."""
+        """Seal the barrier by dropping all keys."""
         self._keyring, self.opened = None, ABSENT
 
     def decrypt(self, key: str, value: bytes) -> bytes:
-        """The plaintext of a value stored at `key`. Raises BarrierError."""
+        """Return the plaintext of a value stored at `key`. Raises BarrierError."""
         if self._keyring is None:
             raise BarrierSealed
         return self._keyring.decrypt(key, value)
 
     async def secret(self, key: str) -> Key | None:
-        """The value at `key`, which is a key itself. Raises as `get`."""
+        """Return the plaintext at `key` as a wipeable `Key`, or None if it is absent. Raises like `get`."""
         item = await self._storage.get(key)
         if item is None:
             return None
@@ -106,12 +111,12 @@ class Barrier:
             return decrypt_secret(self.keyring.ciphers, key, item.value)
 
     async def newer(self, key: str, item: Item) -> Item:
-        """As `get`, of what was found there: it is encrypted with a key that was made since."""
+        """Reload the keyring and decrypt `item`, which was encrypted with a newer data key."""
         await self.follow()
         return as_item((self.decrypt(key, item.value), item.version))
 
     def encrypt(self, key: str, plaintext: Buffer) -> bytes:
-        """The ciphertext to store at `key`."""
+        """Return the ciphertext to store at `key`, and count one use of the active key."""
         keyring = self._keyring
         if keyring is None:
             raise BarrierSealed
@@ -121,7 +126,7 @@ class Barrier:
         return encrypt_value(keyring.ciphers[keyring.active_term], keyring.active_term, key, plaintext)
 
     async def get(self, key: str) -> Item | None:
-        """Plaintext and version of `key`, or None. Raises BarrierError, and errors of `Storage.get`."""
+        """Return the plaintext and version at `key`, or None. Raises BarrierError and the errors of `Storage.get`."""
         item = await self._storage.get(key)
         if item is None:
             return None
@@ -131,7 +136,7 @@ class Barrier:
             return await self.newer(key, item)
 
     async def get_many(self, keys: Sequence[str]) -> AsyncIterator[tuple[str, Item]]:
-        """Yield plaintext and version of those of a few hundred keys that exist. Raises as `get`."""
+        """Yield (key, decrypted item) for the keys that exist. Pass a few hundred at most. Raises like `get`."""
         for key, item in (await bulk.get_many(self._storage, keys)).items():
             try:
                 plain = as_item((self.decrypt(key, item.value), item.version))
@@ -140,41 +145,41 @@ class Barrier:
             yield key, plain
 
     async def occupied(self, prefixes: Sequence[str]) -> set[str]:
-        """See `bulk.occupied`."""
+        """Return the prefixes that contain at least one key. See `bulk.occupied`."""
         return await bulk.occupied(self._storage, prefixes)
 
     async def version(self, key: str) -> Version:
-        """The version of `key`, ABSENT when there is none; nothing is decrypted."""
+        """Return the version of `key` without decrypting it, or ABSENT if it does not exist."""
         item = await self._storage.get(key)
         return ABSENT if item is None else item.version
 
     def scan(self, prefix: str, after: str = "") -> AsyncIterator[list[str]]:
-        """As `Storage.scan`."""
+        """Yield pages of the keys that start with `prefix`. See `Storage.scan`."""
         return self._storage.scan(prefix, after)
 
     async def list(self, prefix: str, after: str = "", limit: int = 0) -> list[str]:
-        """As `Storage.list`."""
+        """Return the immediate children of `prefix`. See `Storage.list`."""
         return await self._storage.list(prefix, after, limit)
 
     async def transaction(
         self, preconditions: Mapping[str, Version], puts: Mapping[str, bytes], deletes: Collection[str] = ()
     ) -> Version:
-        """As `Storage.transaction`, with the values of `puts` encrypted. Raises BarrierError too."""
+        """Encrypt the values in `puts` and run `Storage.transaction`. May also raise BarrierError."""
         return await self._storage.transaction(
             preconditions, {key: self.encrypt(key, value) for key, value in puts.items()}, deletes
         )
 
     async def read_barrier(self) -> None:
-        """As `Storage.read_barrier`."""
+        """Wait until all acknowledged writes are visible. See `Storage.read_barrier`."""
         await self._storage.read_barrier()
 
     def view(self, prefix: str) -> View:
-        """The part of the barrier below `prefix`, with keys relative to it."""
+        """Return a view of the keys under `prefix`, addressed relative to it."""
         return View(self, self._storage, prefix)
 
 
 class View:
-    """A subtree of the barrier; satisfies what mounts ask for (mount.view.View)."""
+    """A subtree of the barrier, with keys relative to its prefix. It implements `framework.view.View` for mounts."""
 
     __slots__ = ("_barrier", "_prefix", "_storage", "steady")
 
@@ -185,7 +190,7 @@ class View:
         self.steady = storage.steady
 
     async def get(self, key: str) -> Item | None:
-        """As `Barrier.get`."""
+        """Return the plaintext and version at `key`, or None. See `Barrier.get`."""
         key = self._prefix + key
         item = await self._storage.get(key)
         if item is None:
@@ -196,24 +201,24 @@ class View:
             return await self._barrier.newer(key, item)
 
     async def version(self, key: str) -> Version:
-        """As `Barrier.version`."""
+        """Return the version of `key` without decrypting it, or ABSENT if it does not exist."""
         item = await self._storage.get(self._prefix + key)
         return ABSENT if item is None else item.version
 
     async def scan(self, prefix: str, after: str = "") -> AsyncIterator[list[str]]:
-        """As `Barrier.scan`; keys are relative to the view, `after` too."""
+        """Yield pages of the keys that start with `prefix`. All keys, including `after`, are relative to the view."""
         start = len(self._prefix)
         async for page in self._barrier.scan(self._prefix + prefix, self._prefix + after if after else ""):
             yield [key[start:] for key in page]
 
     async def list(self, prefix: str, after: str = "", limit: int = 0) -> list[str]:
-        """As `Barrier.list`."""
+        """Return the immediate children of `prefix`. See `Storage.list`."""
         return await self._barrier.list(self._prefix + prefix, after, limit)
 
     async def transaction(
         self, preconditions: Mapping[str, Version], puts: Mapping[str, bytes], deletes: Collection[str] = ()
     ) -> Version:
-        """As `Barrier.transaction`."""
+        """Atomically write and delete keys in this view. See `Barrier.transaction`."""
         prefix = self._prefix
         if preconditions:
             preconditions = {prefix + key: version for key, version in preconditions.items()}
@@ -224,9 +229,9 @@ class View:
         return await self._barrier.transaction(preconditions, puts, deletes)
 
     def view(self, prefix: str) -> View:
-        """The part of this view below `prefix`."""
+        """Return a view of the keys under `prefix` within this view."""
         return View(self._barrier, self._storage, self._prefix + prefix)
 
     async def read_barrier(self) -> None:
-        """As `Storage.read_barrier`."""
+        """Wait until all acknowledged writes are visible. See `Storage.read_barrier`."""
         await self._barrier.read_barrier()

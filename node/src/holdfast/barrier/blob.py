@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The seal's envelope: protobuf BlobInfo of go-kms-wrapping v2, read and written by hand (reference/formats.md: Seal and shares).
+"""A hand-written codec for the seal's envelope, go-kms-wrapping v2's protobuf BlobInfo.
 
-BlobInfo: ciphertext=1, iv=2, hmac=3, wrapped=4, key_info=5; KeyInfo: mechanism=1, key_id=3, wrapped_key=5. The Shamir seal uses
-the ciphertext only (12-byte IV, then GCM output) and sometimes a key_info; fields that nobody here has a use for are skipped.
+The fields of BlobInfo are ciphertext=1, iv=2, hmac=3, wrapped=4 and key_info=5. Those of KeyInfo are mechanism=1,
+key_id=3 and wrapped_key=5 (reference/formats.md: Seal and shares). The Shamir seal uses only the ciphertext (a 12-byte
+IV, then the GCM output) and sometimes key_info. Unused fields are skipped.
 """
 
 from __future__ import annotations
@@ -16,14 +17,15 @@ _VARINT, _FIXED64, _BYTES, _FIXED32 = 0, 1, 2, 5
 
 
 class BlobError(ValueError):
-    """The bytes are not a BlobInfo."""
+    """Data that is not a valid BlobInfo."""
 
 
 @dataclass(frozen=True, slots=True)
 class Blob:
-    """What a BlobInfo holds. `key_id` names the key that it was made with, "" for the Shamir seal.
+    """The contents of a BlobInfo.
 
-    `wrapped_key`: the key of this ciphertext alone, encrypted with the key `key_id`.
+    `key_id` names the seal key, and is "" for the Shamir seal. `wrapped_key` is the one-time key of this ciphertext,
+    encrypted with the seal key.
     """
 
     ciphertext: bytes
@@ -33,7 +35,7 @@ class Blob:
 
 
 def encode(ciphertext: bytes, iv: bytes = b"", key_id: str = "", wrapped_key: bytes = b"") -> bytes:
-    """A BlobInfo that holds these."""
+    """Return an encoded BlobInfo with these fields."""
     key_info = _field(_KEY_ID, key_id.encode()) if key_id else b""
     if wrapped_key:
         key_info = bytes([_MECHANISM << 3 | _VARINT, _ENVELOPE]) + key_info + _field(_WRAPPED_KEY, wrapped_key)
@@ -45,12 +47,12 @@ def encode(ciphertext: bytes, iv: bytes = b"", key_id: str = "", wrapped_key: by
 
 
 def decode(blob: bytes) -> bytes:
-    """The ciphertext inside a BlobInfo. Raises BlobError when the bytes are malformed or hold none."""
+    """Return the ciphertext of a BlobInfo. Raises BlobError if it is malformed or has no ciphertext."""
     return parse(blob).ciphertext
 
 
 def parse(blob: bytes) -> Blob:
-    """The inverse of `encode`. Raises BlobError when the bytes are malformed or hold no ciphertext."""
+    """Decode a BlobInfo. Raises BlobError if it is malformed or has no ciphertext."""
     found = _fields(blob)
     if _CIPHERTEXT not in found:
         raise BlobError("no ciphertext")
@@ -64,7 +66,7 @@ def _field(number: int, value: bytes) -> bytes:
 
 
 def _fields(message: bytes) -> dict[int, bytes]:
-    """The fields of a protobuf message that hold bytes, by number; the last of each counts. Raises BlobError."""
+    """Return a protobuf message's length-delimited fields by number. The last duplicate wins. Raises BlobError."""
     found: dict[int, bytes] = {}
     position = 0
     while position < len(message):

@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
-"""How a server that is unsealed takes up keys that another one has made (reference/formats.md: Barrier).
+"""The way an unsealed server picks up keys that another server has rotated (reference/formats.md: Barrier).
 
-The data keys are in the keyring, under the root key. When that has changed too, the new one is at `core/root-key`,
-under the active data key; and whoever does not have that finds at `core/upgrade/<term>` the key that came after his.
+The data keys are in the keyring, which is encrypted with the root key. If the root key has changed too, the new one is
+at `core/root-key`, encrypted with the active data key. A server that lacks that data key follows `core/upgrade/<term>`,
+which holds the next data key encrypted with the key of `<term>`.
 """
 
 from __future__ import annotations
@@ -30,11 +31,11 @@ _NEVER = "0001-01-01T00:00:00Z"
 
 
 class KeysReplaced(BarrierError):
-    """The keys in memory do not lead to the stored keyring. Only the seal opens it."""
+    """A stored keyring that the keys in memory cannot decrypt. Only the seal can open it."""
 
 
 def traces(before: Keyring, after: Keyring) -> dict[str, bytes]:
-    """What to store with the keyring `after`, so that servers with `before`, or with an earlier one, can open it."""
+    """Return the entries to store with keyring `after`, so that servers with `before` or older can open it."""
     root = DataKey(1, after.root_key, _NEVER)
     found = {ROOT_KEY_KEY: _seal(after, after.active_term, ROOT_KEY_KEY, root)}
     if after.active_term != before.active_term:
@@ -48,10 +49,10 @@ def _seal(keyring: Keyring, term: int, name: str, key: DataKey) -> bytes:
 
 
 async def follow(storage: Storage, known: Keyring) -> tuple[Keyring, Version]:
-    """The stored keyring and its version, opened with what is `known`.
+    """Return the stored keyring and its version, decrypted by way of the `known` keyring.
 
-    Raises KeysReplaced when that leads nowhere (the keys are another cluster's, or too much has changed since), and
-    StorageError.
+    Raises KeysReplaced if that is impossible, because the keys are another cluster's or too much has changed since.
+    Also raises StorageError.
     """
     while True:
         item = await storage.get(KEYRING_KEY)
@@ -66,7 +67,7 @@ async def follow(storage: Storage, known: Keyring) -> tuple[Keyring, Version]:
             except BarrierError:
                 pass
             again = await storage.get(KEYRING_KEY)
-            if (again.version if again else ABSENT) == version:  # else these were keys of two states
+            if (again.version if again else ABSENT) == version:  # otherwise it changed between the reads, so retry
                 raise KeysReplaced(str(error)) from None
 
 

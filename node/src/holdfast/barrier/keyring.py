@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The keyring: data keys by term, kept under the root key in OpenBao's JSON form (reference/formats.md: Barrier)."""
+"""The keyring: data keys by term, stored as OpenBao's JSON and encrypted with the root key (reference/formats.md:
+Barrier).
+"""
 
 from __future__ import annotations
 
@@ -26,32 +28,38 @@ _HEADER = struct.Struct(">IB")
 HEADER_SIZE = _HEADER.size
 _BODY = HEADER_SIZE + NONCE_SIZE
 _SMALLEST = _BODY + TAG_SIZE
-_ROOT_TERM = 1  # the keyring itself always says term 1
-# Secrets are taken out of a text before json reads it, and put in after json has written it.
+_ROOT_TERM = 1  # the encrypted keyring itself is always marked as term 1
+# Secrets are cut out before JSON is parsed and inserted after it is written, so that they never become strings.
 _SECRET = re.compile(rb'"(?:MasterKey|Value)"\s*:\s*"([A-Za-z0-9+/]+=*)"')
-# AES-GCM with random nonces is good for 2^32 values under one key; a tenth is left for what nobody has counted.
+# AES-GCM with random nonces is safe for 2^32 values per key. A tenth is kept as a margin for uncounted uses.
 MOST_USES, FEWEST_USES = 3_865_470_566, 1_000_000
 SHORTEST_INTERVAL = 86_400.0  # seconds
 
 
 class BarrierError(Exception):
-    """A value cannot be decrypted: wrong key, unknown term, moved or damaged. The text holds no secret."""
+    """A value that cannot be decrypted: the key is wrong, or the value was moved or damaged.
+
+    No secret is in the message.
+    """
 
 
 class UnknownTerm(BarrierError):
-    """There is no key of this term here: another server may have made one since."""
+    """A value whose key term is not in this keyring. Another server may have rotated the key since."""
 
 
 def encrypt_value(cipher: AESGCM, term: int, key: str, plaintext: Buffer) -> bytes:
-    """4-byte big-endian term, version 2, 12-byte nonce, AES-256-GCM output; `key` (the storage path) is bound to it."""
-    nonce = os.urandom(NONCE_SIZE)  # what secrets.token_bytes calls, without two Python calls a value
+    """Encrypt a value, with its storage path `key` as additional authenticated data.
+
+    The result is the 4-byte big-endian term, the version byte 2, a 12-byte nonce and the AES-256-GCM output.
+    """
+    nonce = os.urandom(NONCE_SIZE)  # the source of secrets.token_bytes, without two extra calls per value
     return _HEADER.pack(term, VERSION) + nonce + cipher.encrypt(nonce, plaintext, key.encode())
 
 
 def decrypt_value(ciphers: Mapping[int, AESGCM], key: str, value: bytes) -> bytes:
-    """The plaintext of what `encrypt_value` made, with the cipher of its term. Raises BarrierError.
+    """Decrypt the result of `encrypt_value` with the cipher for its term. Raises BarrierError.
 
-    In one piece, for every secret that is read passes here.
+    It calls no helper functions, because every read of a secret passes through it.
     """
     if len(value) < _SMALLEST:
         raise BarrierError("the stored value is too short")
@@ -72,7 +80,7 @@ def decrypt_value(ciphers: Mapping[int, AESGCM], key: str, value: bytes) -> byte
 
 
 def decrypt_secret(ciphers: Mapping[int, AESGCM], key: str, value: bytes) -> Key:
-    """As `decrypt_value`, for what must not stay in the heap."""
+    """Decrypt like `decrypt_value`, but into a wipeable `Key` so that no copy stays on the heap."""
     plaintext = Key(max(0, len(value) - _SMALLEST))
     into = {term: _Into(cipher, plaintext) for term, cipher in ciphers.items()}
     decrypt_value(cast("Mapping[int, AESGCM]", into), key, value)
@@ -80,7 +88,7 @@ def decrypt_secret(ciphers: Mapping[int, AESGCM], key: str, value: bytes) -> Key
 
 
 class _Into:
-    """A cipher whose plaintext goes to a buffer."""
+    """A cipher wrapper that decrypts into an existing buffer."""
 
     def __init__(self, cipher: AESGCM, buffer: bytearray) -> None:
         self._cipher = cipher
@@ -92,7 +100,7 @@ class _Into:
 
 @dataclass(frozen=True, slots=True)
 class DataKey:
-    """One data key. `installed` is RFC 3339. `encryptions`: it has been used for so many values, or for fewer."""
+    """One data encryption key. `installed` is an RFC 3339 time, and `encryptions` is an upper bound on its uses."""
 
     term: int
     value: Key = field(repr=False)
@@ -102,18 +110,18 @@ class DataKey:
 
     @classmethod
     def new(cls, term: int) -> DataKey:
-        """A random key, installed now."""
+        """Return a new random key for `term`, installed now."""
         return cls(term, Key.random(KEY_SIZE), datetime.now(UTC).isoformat().replace("+00:00", "Z"))
 
     def age(self) -> float:
-        """Seconds since it was installed; 0 where that is not known."""
+        """Return the seconds since the key was installed, or 0 if that is unknown."""
         try:
             return (datetime.now(UTC) - datetime.fromisoformat(self.installed)).total_seconds()
         except (ValueError, TypeError):
             return 0.0
 
     def fields(self) -> dict[str, Any]:
-        """The object that is stored, with a letter for the key itself: for `write_secrets`."""
+        """Return the JSON object to store, with a placeholder for the key that `write_secrets` fills in."""
         return {
             "Term": self.term,
             "Version": self.version,
@@ -124,7 +132,7 @@ class DataKey:
 
     @classmethod
     def of_fields(cls, fields: Any, secrets: Sequence[Key]) -> DataKey:
-        """From what `read_secrets` has found. Raises ValueError, LookupError or TypeError for another form."""
+        """Build a key from the result of `read_secrets`. Raises ValueError, LookupError or TypeError if malformed."""
         return cls(
             int(fields["Term"]),
             secrets[int(fields["Value"])],
@@ -135,7 +143,7 @@ class DataKey:
 
 
 def write_secrets(fields: dict[str, Any], secrets: Sequence[Key]) -> Key:
-    """The JSON text of `fields`, with `secrets` in the places of their letters, in order."""
+    """Return `fields` as JSON in a wipeable buffer, with `secrets` replacing the placeholders in order."""
     text = json.dumps(fields).encode()
     pieces = [secret.base64() for secret in secrets]
     plaintext = Key(len(text) + sum(len(piece) - 1 for piece in pieces))
@@ -151,9 +159,9 @@ def write_secrets(fields: dict[str, Any], secrets: Sequence[Key]) -> Key:
 
 
 def read_secrets(plaintext: Key) -> tuple[Any, list[Key]]:
-    """The object in a JSON text, in which a number stands for each secret, and these. The text is written over.
+    """Parse JSON and return the object and its secrets. In the object, each secret is replaced by its index.
 
-    Raises ValueError for another form.
+    The secrets in `plaintext` are overwritten. Raises ValueError if it is malformed.
     """
     secrets: list[Key] = []
     for number, found in enumerate(_SECRET.finditer(plaintext)):
@@ -165,14 +173,17 @@ def read_secrets(plaintext: Key) -> tuple[Any, list[Key]]:
 
 @dataclass(frozen=True, slots=True)
 class RotationConfig:
-    """When the active key is replaced by itself: before so many uses, and after `interval` seconds (0: never)."""
+    """The settings for automatic key rotation.
+
+    The active key is rotated before `max_operations` uses, and after `interval` seconds unless that is 0.
+    """
 
     max_operations: int = MOST_USES
     interval: float = 0.0
     enabled: bool = True
 
     def fields(self) -> dict[str, Any]:
-        """The object that is stored."""
+        """Return the JSON object to store."""
         return {
             "Disabled": not self.enabled,
             "MaxOperations": self.max_operations,
@@ -181,7 +192,7 @@ class RotationConfig:
 
     @classmethod
     def of_fields(cls, fields: Any) -> RotationConfig:
-        """From what is stored: what is missing or out of bounds becomes what is allowed."""
+        """Build the settings from their stored form, defaulting missing values and clamping those out of range."""
         if not isinstance(fields, dict):
             return cls()
         uses, interval = int(fields.get("MaxOperations") or MOST_USES), int(fields.get("Interval") or 0) / 10**9
@@ -193,7 +204,7 @@ class RotationConfig:
 
 
 class Keyring:
-    """The root key and every data key. New values use the highest term. It never changes: there is another one then."""
+    """An immutable set of the root key and all data keys. New values are encrypted with the highest term."""
 
     def __init__(self, root_key: Key, keys: list[DataKey], rotation: RotationConfig | None = None) -> None:
         if not keys:
@@ -206,34 +217,35 @@ class Keyring:
 
     @classmethod
     def generate(cls) -> Keyring:
-        """A new root key and a first data key, term 1."""
+        """Return a keyring with a new root key and one data key for term 1."""
         return cls(Key.random(KEY_SIZE), [DataKey.new(1)])
 
     @property
     def active(self) -> DataKey:
-        """The key that new values are encrypted with."""
+        """Return the key that encrypts new values."""
         return self.keys[self.active_term]
 
     def rotated(self) -> Keyring:
-        """With a new active key."""
+        """Return a copy with a new active data key."""
         known = [replace(key, encryptions=0) for key in self.keys.values()]
         return Keyring(self.root_key, [*known, DataKey.new(self.active_term + 1)], self.rotation)
 
     def renewed(self) -> Keyring:
-        """Return this keyring with a new root key and a new active key. Either alone would give the other away."""
+        """Return a copy with a new root key and a new active key. If only one changed, the old other would reveal it.
+        """
         return self.rotated().rooted(Key.random(KEY_SIZE))
 
     def counted(self, encryptions: int) -> Keyring:
-        """With so many uses of the active key."""
+        """Return a copy with the active key's use count set to `encryptions`."""
         known = self.keys | {self.active_term: replace(self.active, encryptions=encryptions)}
         return Keyring(self.root_key, list(known.values()), self.rotation)
 
     def configured(self, rotation: RotationConfig) -> Keyring:
-        """With other settings."""
+        """Return a copy with new rotation settings."""
         return Keyring(self.root_key, list(self.keys.values()), rotation)
 
     def rooted(self, root_key: Key) -> Keyring:
-        """Under another root key."""
+        """Return a copy with a different root key."""
         return Keyring(root_key, list(self.keys.values()), self.rotation)
 
     def encrypt(self, key: str, plaintext: Buffer) -> bytes:
@@ -241,11 +253,11 @@ class Keyring:
         return encrypt_value(self.ciphers[self.active_term], self.active_term, key, plaintext)
 
     def decrypt(self, key: str, value: bytes) -> bytes:
-        """The plaintext of a value stored at `key`. Raises BarrierError."""
+        """Return the plaintext of a value stored at `key`. Raises BarrierError."""
         return decrypt_value(self.ciphers, key, value)
 
     def seal(self) -> bytes:
-        """The value of core/keyring."""
+        """Return the keyring encrypted with the root key, for storing at core/keyring."""
         fields = {
             "MasterKey": "A",
             "Keys": [key.fields() for key in self.keys.values()],
@@ -256,7 +268,7 @@ class Keyring:
 
     @classmethod
     def open(cls, root_key: Buffer, value: bytes) -> Keyring:
-        """Decrypt the value of core/keyring with the root key. Raises BarrierError when it does not fit."""
+        """Decrypt the value of core/keyring with the root key. Raises BarrierError if the key is wrong."""
         plaintext = decrypt_secret({_ROOT_TERM: AESGCM(root_key)}, KEYRING_KEY, value)
         try:
             fields, secrets = read_secrets(plaintext)

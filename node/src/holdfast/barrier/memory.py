@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Keys that live as long as a server is unsealed: zeroed as soon as nobody has them, and never swapped out where that is possible.
+"""Memory for keys, which is zeroed when the last reference is dropped and, where possible, never swapped out.
 
-Nothing here makes a `bytes` or `str` of a key: such objects cannot be wiped, and what was in them stays in the heap. Text forms
-are read and written in groups of a few characters for the same reason. docs/security.md says what is left.
+Nothing here turns a key into `bytes` or `str`, because those cannot be wiped and their contents stay on the heap. For
+the same reason, text encodings are converted a few characters at a time. docs/security.md lists the remaining exposure.
 """
 
 from __future__ import annotations
@@ -18,16 +18,16 @@ Buffer = bytes | bytearray | memoryview
 
 
 class MemoryLockError(OSError):
-    """The memory of a key cannot be locked."""
+    """A failure to lock a key's memory against swapping."""
 
 
 class Key(bytearray):
-    """A secret of a fixed size."""
+    """A fixed-size secret that is zeroed when it is freed and is compared in constant time."""
 
     locked = False  # whether the memory of new keys is to be locked; see `lock`
 
     def __init__(self, source: int | Buffer = 0) -> None:
-        """Of so many zero bytes, or a copy: a `bytes` that it is made of stays where it is."""
+        """Create a key of `source` zero bytes, or copy a buffer. The source buffer is not wiped."""
         super().__init__(source)
         if Key.locked and self:
             _lock(self)
@@ -48,7 +48,7 @@ class Key(bytearray):
 
     @classmethod
     def random(cls, size: int) -> Key:
-        """From the system's generator."""
+        """Return a key of `size` bytes from the system's random generator."""
         key = cls(size)
         with open("/dev/urandom", "rb", buffering=0) as source:  # os.urandom would return `bytes`
             if source.readinto(key) != size:
@@ -57,7 +57,7 @@ class Key(bytearray):
 
     @classmethod
     def from_hex(cls, text: str) -> Key:
-        """Raises ValueError."""
+        """Decode a key from hexadecimal. Raises ValueError."""
         key = cls(len(text) // 2)
         for at in range(len(key)):
             key[at] = int(text[2 * at : 2 * at + 2], 16)
@@ -65,7 +65,7 @@ class Key(bytearray):
 
     @classmethod
     def from_base64(cls, text: Buffer | str) -> Key:
-        """Raises ValueError."""
+        """Decode a key from base64. Raises ValueError."""
         size = len(text) // 4 * 3 - sum(end in ("=", 61) for end in text[-2:])
         if len(text) % 4 or size < 1:
             raise ValueError("not base64")
@@ -79,7 +79,7 @@ class Key(bytearray):
         return key
 
     def base64(self) -> Key:
-        """Its text form."""
+        """Return the base64 encoding of the key, in another wipeable `Key`."""
         text = Key(-(-len(self) // 3) * 4)
         for number, start in enumerate(range(0, len(self), 3)):
             group = memoryview(self)[start : start + 3]
@@ -88,18 +88,18 @@ class Key(bytearray):
 
 
 def lock() -> None:
-    """Have the memory of keys locked from now on. Raises MemoryLockError when this process may not do that."""
+    """Lock the memory of all future keys against swapping. Raises MemoryLockError if that is not permitted."""
     _lock(Key(1))
     Key.locked = True
 
 
-@functools.cache  # each one that is made leaves classes of its own to the garbage collector
+@functools.cache  # every CDLL instance creates classes that only the garbage collector can free
 def _libc() -> ctypes.CDLL:
     return ctypes.CDLL(None, use_errno=True)
 
 
 def _lock(key: Key) -> None:
-    """Lock the pages that a key is in. They stay locked, for another key may be there; there are few of them."""
+    """Lock the pages that hold a key. They are few and are never unlocked, because another key may share them."""
     libc = _libc()
     address = ctypes.addressof(ctypes.c_char.from_buffer(key))
     if libc.mlock(ctypes.c_void_p(address), ctypes.c_size_t(len(key))) and not Key.locked:
@@ -107,7 +107,7 @@ def _lock(key: Key) -> None:
 
 
 def wipe(*buffers: Any) -> None:
-    """Zero every bytearray among these; the others cannot be wiped."""
+    """Zero each argument that is a bytearray. Other types cannot be wiped."""
     for buffer in buffers:
         if isinstance(buffer, bytearray):
             buffer[:] = bytes(len(buffer))

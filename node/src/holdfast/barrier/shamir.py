@@ -14,7 +14,7 @@ SHARE_OVERHEAD = 1  # the x coordinate, last byte of a share
 
 
 class ShamirError(ValueError):
-    """The shares or the parameters cannot be used. The text names no share."""
+    """Invalid key shares or parameters. The message never contains a share."""
 
 
 def _tables() -> tuple[bytes, bytes]:
@@ -33,12 +33,12 @@ _EXP, _LOG = _tables()
 
 
 def multiply(a: int, b: int) -> int:
-    """The product of two field elements (0..255)."""
+    """Return the product of two field elements (0..255)."""
     return _EXP[_LOG[a] + _LOG[b]] if a and b else 0
 
 
 def divide(a: int, b: int) -> int:
-    """The quotient of two field elements. Raises ShamirError when `b` is 0."""
+    """Return the quotient of two field elements. Raises ShamirError if `b` is 0."""
     if not b:
         raise ShamirError("division by zero")
     return _EXP[_LOG[a] - _LOG[b] + 255] if a else 0
@@ -68,9 +68,10 @@ def split(secret: Buffer, shares: int, threshold: int) -> list[bytes]:
 
 
 def combine(parts: Sequence[Buffer]) -> Key:
-    """Interpolate at 0. A wrong set of parts yields garbage: the caller's cipher must notice.
+    """Reconstruct the secret by interpolating at 0.
 
-    Raises ShamirError for fewer than two parts, unequal lengths, an x of 0 or the same x twice.
+    Wrong parts yield garbage, which the caller's cipher must detect. Raises ShamirError for fewer than two parts,
+    unequal lengths, an x of 0 or a duplicate x.
     """
     if len(parts) < 2:
         raise ShamirError("less than two parts cannot be used to reconstruct the secret")
@@ -101,10 +102,10 @@ def combine(parts: Sequence[Buffer]) -> Key:
 
 
 def split_key(key: Buffer, shares: int, threshold: int) -> list[bytes]:
-    """Like `split`, but one share of one is the key itself, as OpenBao does it."""
+    """Split a key like `split`, except that a single share is the key itself, as in OpenBao."""
     return [bytes(key)] if shares == 1 else split(key, shares, threshold)
 
 
 def combine_key(parts: Sequence[Buffer], threshold: int) -> Key:
-    """The inverse of `split_key`: with a threshold of 1 the single part is the key."""
+    """Reconstruct a key from the shares of `split_key`. With a threshold of 1, the single share is the key."""
     return Key(parts[0]) if threshold == 1 else combine(parts)

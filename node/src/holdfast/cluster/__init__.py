@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Joining, whole: the joiner with its retries, and the leader's side that challenges it and admits it.
+"""Joining a cluster: the joiner with its retries, and the leader's side that challenges and admits it.
 
-Also the CA of the cluster port. May import `seals`, `storage` and `logical`; what it needs of the core is handed in.
-Doors: `joiner.Joiner`, `challenger.Challenger`, `ca.ClusterCa`, `params.parse`.
+This package also holds the CA of the cluster port. It may import `seals`, `storage` and `logical`; anything from the
+core is passed in. Its entry points are `joiner.Joiner`, `challenger.Challenger`, `ca.ClusterCa` and `params.parse`.
 """

@@ -1,10 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What ties the four messages of a join to each other, and to one server, one key and one cluster (reference/api.md: Joins). Pure.
+"""The cryptography that binds the four messages of a join to one server, key and cluster (reference/api.md: Joins).
 
-1. joiner: its node_id and certificate request  2. leader: a secret, sealed for exactly that server, that key and this cluster
-3. joiner: the same, with `answer`              4. leader: certificate and members, with `proof`
+1. The joiner sends its node_id and a certificate request.
+2. The leader sends a secret, encrypted with the seal and bound to that server, that key and this cluster.
+3. The joiner repeats its request and adds `answer`.
+4. The leader sends the certificate and the members, and adds `proof`.
 
-The secret never travels in clear: `answer` and `proof` are made with it over everything else that their messages say.
+The secret is never sent in plaintext. `answer` and `proof` are HMACs, keyed with it, over the rest of their messages.
 """
 
 from __future__ import annotations
@@ -19,37 +21,37 @@ from typing import Any
 
 SECRET_SIZE = PROOF_SIZE = 24  # bytes
 _CHALLENGE = b"holdfast join: challenge"
-ANSWER, PROOF = "answer", "proof"  # the fields that hold them
+ANSWER, PROOF = "answer", "proof"  # names of the fields that hold the HMACs
 
 
 def packed(*parts: bytes) -> bytes:
-    """The parts, each after its length in 4 bytes: no other parts give the same bytes."""
+    """Concatenate the parts, each with a 4-byte length prefix, so that the encoding is unambiguous."""
     return b"".join(struct.pack(">I", len(part)) + part for part in parts)
 
 
 def challenge_aad(cluster_id: str, node_id: str, public_key: bytes, ca_pem: str) -> bytes:
-    """What the seal binds a challenge to; nothing else that a cluster seals has such additional data."""
+    """Return the additional authenticated data of a challenge. No other use of the seal has data of this form."""
     sums = (hashlib.sha256(part).digest() for part in (public_key, ca_pem.encode()))
     return packed(_CHALLENGE, cluster_id.encode(), node_id.encode(), *sums)
 
 
 def digest(*messages: Mapping[str, Any]) -> bytes:
-    """SHA-256 of what messages say, however their JSON is written."""
+    """Return the SHA-256 of the messages, independent of their JSON formatting."""
     return hashlib.sha256(packed(*map(_canonical, messages))).digest()
 
 
 def without(message: Mapping[str, Any], *names: str) -> dict[str, Any]:
-    """The message, but for these fields."""
+    """Return a copy of the message without the named fields."""
     return {name: value for name, value in message.items() if name not in names}
 
 
 def proven(secret: bytes, field: str, message: Mapping[str, Any]) -> dict[str, Any]:
-    """The message with the proof in `field` that it comes from somebody who has the secret."""
+    """Return the message with an HMAC in `field` that proves knowledge of the secret."""
     return {**message, field: _proof(secret, field, message)}
 
 
 def proves(secret: bytes, field: str, message: Mapping[str, Any]) -> bool:
-    """Whether `proven` has made this message, of which nothing was changed since."""
+    """Return whether the HMAC in `field` is valid, so that the message came unchanged from `proven`."""
     given, made = str(message.get(field, "")), _proof(secret, field, without(message, field))
     return hmac.compare_digest(given.encode(), made.encode())
 

@@ -18,25 +18,25 @@ from holdfast.consensus.transport.certificates import subject
 
 RAFT_TLS_KEY = "core/raft/tls"
 _FORMAT = 1
-_CA_DAYS = _CERT_DAYS = 3650  # removal from the membership is the revocation, not expiry
+_CA_DAYS = _CERT_DAYS = 3650  # access is revoked by removing the member, not by expiry
 _SKEW = timedelta(hours=1)
 _HOST_NAME = re.compile(r"[A-Za-z0-9](?:[A-Za-z0-9._-]{0,62}[A-Za-z0-9])?", re.ASCII)
 
 
 class CertificateError(ValueError):
-    """A certificate request or a key cannot be used; one sentence."""
+    """An unusable certificate request or key. The message is one sentence."""
 
 
 @dataclass(frozen=True, slots=True)
 class ClusterCa:
-    """CA certificate and private key, PEM."""
+    """The cluster's CA certificate and private key, in PEM format."""
 
     cert_pem: str
     key_pem: str = field(repr=False)
 
     @classmethod
     def generate(cls, cluster_id: str) -> ClusterCa:
-        """A new CA (EC P-256) named after the cluster's UUID."""
+        """Return a new CA with an EC P-256 key, named after the cluster's UUID."""
         key = ec.generate_private_key(ec.SECP256R1())
         name = x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, f"holdfast cluster {cluster_id}"[:64])])
         now = datetime.now(UTC)
@@ -57,12 +57,12 @@ class ClusterCa:
         return cls(_pem(certificate), _key_pem(key))
 
     def to_bytes(self) -> bytes:
-        """The value of core/raft/tls (inside the barrier)."""
+        """Return the value to store at core/raft/tls, inside the barrier."""
         return json.dumps({"format": _FORMAT, "ca_cert": self.cert_pem, "ca_key": self.key_pem}).encode()
 
     @classmethod
     def from_bytes(cls, value: bytes) -> ClusterCa:
-        """The inverse of `to_bytes`. Raises CertificateError for another format (OpenBao's keyring, for one)."""
+        """Decode the result of `to_bytes`. Raises CertificateError for other formats, such as OpenBao's keyring."""
         try:
             fields = json.loads(value)
             if fields["format"] == _FORMAT:
@@ -72,9 +72,9 @@ class ClusterCa:
         raise CertificateError("core/raft/tls does not hold a cluster CA of a known format")
 
     def sign(self, csr_pem: str, node_id: str) -> str:
-        """A certificate (PEM) for the key of a request, whose CN is `node_id`. Raises CertificateError.
+        """Return a certificate (PEM) for the key in a CSR, with `node_id` as its common name.
 
-        Names inside the request are ignored: the leader decides to which server a key belongs.
+        Names in the CSR are ignored, because the leader decides which server a key belongs to. Raises CertificateError.
         """
         public_key = requested_key(csr_pem)
         issuer = x509.load_pem_x509_certificate(self.cert_pem.encode())
@@ -101,7 +101,7 @@ class ClusterCa:
         return _pem(builder.sign(key, hashes.SHA256()))
 
     def trusted_by(self, ca_pem: str) -> bool:
-        """Whether our certificate is one of those in `ca_pem` (the replicated configuration's)."""
+        """Return whether this CA's certificate is in `ca_pem`, the list from the replicated configuration."""
         own = x509.load_pem_x509_certificate(self.cert_pem.encode())
         try:
             return own in x509.load_pem_x509_certificates(ca_pem.encode())
@@ -110,14 +110,14 @@ class ClusterCa:
 
 
 def requested_key(csr_pem: str) -> ec.EllipticCurvePublicKey:
-    """The key that a certificate request (PEM) is for, and was signed with. Raises CertificateError."""
+    """Return the public key of a CSR (PEM) after verifying its signature. Raises CertificateError."""
     unusable = (ValueError, TypeError, x509.InvalidVersion, InvalidSignature, UnsupportedAlgorithm)
     try:
         request = x509.load_pem_x509_csr(csr_pem.encode())
         public_key = request.public_key()
     except unusable:
         raise CertificateError("csr is not a PEM certificate request") from None
-    # Before its signature is looked at, which takes 50 ms with large keys of other kinds, and anybody may ask.
+    # Check the key type first. Anyone can send a CSR, and verifying a large key of another type takes 50 ms.
     if not isinstance(public_key, ec.EllipticCurvePublicKey) or not isinstance(public_key.curve, ec.SECP256R1):
         raise CertificateError("the csr must be for an EC P-256 key")
     try:
@@ -130,14 +130,14 @@ def requested_key(csr_pem: str) -> ec.EllipticCurvePublicKey:
 
 
 def public_bytes(csr_pem: str) -> bytes:
-    """That key as SubjectPublicKeyInfo (DER). Raises CertificateError."""
+    """Return the public key of a CSR as a DER-encoded SubjectPublicKeyInfo. Raises CertificateError."""
     return requested_key(csr_pem).public_bytes(
         serialization.Encoding.DER, serialization.PublicFormat.SubjectPublicKeyInfo
     )
 
 
 def new_request(node_id: str) -> tuple[str, str]:
-    """A new private key and a certificate request for it, both PEM."""
+    """Return a new private key and a CSR for it, both in PEM format."""
     key = ec.generate_private_key(ec.SECP256R1())
     request = x509.CertificateSigningRequestBuilder().subject_name(subject(node_id)).sign(key, hashes.SHA256())
     return _key_pem(key), request.public_bytes(serialization.Encoding.PEM).decode()

@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """The leader's side of the two-phase join (reference/api.md: Joins; architecture.md: cluster port).
 
-Nothing is kept for a challenge, for anybody may ask for one: what is needed to judge its answer comes back with it, and the secret
-is derived from a key that lives in this process only. A server that can open the challenge has the cluster's seal; that is the
-proof of being allowed in.
+Anyone can request a challenge, so the leader stores nothing for it. The joiner returns everything needed to verify its
+answer, and the secret is derived from a key that exists only in this process. Decrypting the challenge requires the
+cluster's seal, which proves that the server may join.
 """
 
 from __future__ import annotations
@@ -25,14 +25,17 @@ from holdfast.seals.types import Seal, SealConfig
 from holdfast.storage.directory import checked_id
 from holdfast.storage.types import NotLeader, RaftMembership, Server
 
-LIFETIME = 600.0  # seconds that a challenge can be answered
-REFUSED = "invalid answer given"  # begins every refusal after which another challenge may help
-_TICKET = struct.Struct(">d8s32s")  # when it was issued, a random number, what was said in phase one
+LIFETIME = 600.0  # seconds until a challenge expires
+REFUSED = "invalid answer given"  # prefix of every rejection that a new challenge may fix
+_TICKET = struct.Struct(">d8s32s")  # issue time, random nonce, digest of the phase one messages
 _MAX_ID = 16_384
 
 
 class Challenger:
-    """Issues challenges and accepts answers. The callables return the current seal configuration, seal and CA."""
+    """The issuer of join challenges and verifier of their answers.
+
+    The callables return the current seal configuration, seal and CA.
+    """
 
     def __init__(
         self,
@@ -46,14 +49,14 @@ class Challenger:
         self._seal = seal
         self._ca = ca
         self._key = secrets.token_bytes(32)
-        self._answered: dict[bytes, float] = {}  # tickets that count no more, and until when they would
+        self._answered: dict[bytes, float] = {}  # used tickets, and when each expires
 
     def _secret(self, node_id: str, public_key: bytes, ticket: bytes) -> bytes:
         mac = hmac.digest(self._key, binding.packed(node_id.encode(), public_key, ticket), "sha256")
         return mac[: binding.SECRET_SIZE]
 
     async def challenge(self, data: dict[str, Any]) -> dict[str, Any]:
-        """Phase one. `cluster_addr` lets a joiner fail early and clearly."""
+        """Issue a challenge (phase one). The optional `cluster_addr` lets a conflict be reported early."""
         node_id = _server_id(data, "no server id provided")
         address, csr = fields.string(data, "cluster_addr"), fields.string(data, "csr")
         if not csr:
@@ -77,7 +80,7 @@ class Challenger:
         return {"challenge": base64.b64encode(blob).decode(), "ticket": base64.b64encode(ticket).decode(), **said}
 
     async def accept(self, data: dict[str, Any]) -> dict[str, Any]:
-        """Phase two: check the answer, sign the joiner's certificate, add it as a learner."""
+        """Verify the answer, add the joiner as a learner and sign its certificate (phase two)."""
         node_id = _server_id(data, "no server_id provided")
         if not fields.string(data, binding.ANSWER):
             raise ApiError(400, "no answer provided")
@@ -99,10 +102,10 @@ class Challenger:
             )
         try:
             await self._add(node_id, address, csr, non_voter, reads)
-        except NotLeader:  # nobody was added: the same answer counts again
+        except NotLeader:  # the server was not added, so it may reuse this answer
             self._answered.pop(base64.b64decode(fields.string(data, "ticket")), None)
             raise
-        # Signed when it is a member, so that no rotation of the CA leaves it behind; `_redeem` has looked at the request.
+        # Sign only once it is a member, so that a CA rotation cannot miss it. `_redeem` has validated the CSR.
         certificate = (self._ca() or ca).sign(csr, node_id)
         said = {
             "peers": [_peer(server) for server in self._cluster.servers()],
@@ -116,12 +119,12 @@ class Challenger:
 
     async def _add(self, node_id: str, address: str, csr: str, non_voter: bool, reads: int) -> None:
         if self._server(node_id) is not None:
-            # A wiped server has forgotten its votes and its log: it must not count as the voter it was.
+            # A wiped server has lost its votes and its log, so it must not keep its place as a voter.
             await self._cluster.remove_server(node_id)
         await self._cluster.add_server(node_id, address, non_voter, reads, public_bytes(csr))
 
     def _redeem(self, node_id: str, csr: str, data: dict[str, Any]) -> bytes:
-        """The secret of the challenge that `data` answers, which counts as answered from now on. Raises ApiError 400."""
+        """Verify the answer in `data`, mark its ticket as used and return the secret. Raises ApiError 400."""
         try:
             base64.b64decode(str(data[binding.ANSWER]), validate=True)
         except (binascii.Error, ValueError):
@@ -147,13 +150,18 @@ class Challenger:
         return next((server for server in self._cluster.servers() if server.node_id == node_id), None)
 
     def _runs(self, known: Server, address: str) -> bool:
-        """Whether a member is there now: connected, or heard of a moment ago at another address than the joiner's."""
+        """Return whether a member is running: it is connected, or was recently alive at an address other than the
+        joiner's.
+        """
         state = self._cluster.autopilot_state()
         health = next((found for found in state.servers if found.node_id == known.node_id), None) if state else None
         return health is not None and (health.connected or (health.alive and address not in ("", known.address)))
 
     def _refuse_conflict(self, node_id: str, address: str) -> None:
-        """Same id and same address is a rejoin after a wipe; everything else that is taken is refused."""
+        """Raise ApiError 400 if the ID belongs to a running member, or the address belongs to another member.
+
+        A server that rejoins with its old ID after a wipe is allowed.
+        """
         known = self._server(node_id)
         if known is not None and node_id == self._cluster.node_id:
             raise ApiError(

@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Why a join failed, for two readers: the log is told exactly, callers, whom nobody knows, only what class it was.
+"""Join failures, with the exact reason for the log and only a broad class for the caller.
 
-A join needs no token and may name any address: exact reasons would tell a stranger which ports of the inner network are open.
+A join needs no token and may name any address. Exact reasons would let an unauthenticated client discover which ports
+are open on the internal network.
 """
 
 from __future__ import annotations
@@ -14,20 +15,24 @@ from typing import Any
 
 from holdfast.remote.client import RemoteClient, RemoteError
 
-NO_ANSWER = "no_answer"  # unreachable, not TLS, not trusted: not told apart; http:// has no other class
+NO_ANSWER = "no_answer"  # unreachable, not TLS or untrusted, deliberately alike; also any failure over http://
 SEALED = "sealed"  # or without a leader
-MISMATCH = "mismatch"  # another seal type or cluster
+MISMATCH = "mismatch"  # a different seal type or cluster
 REFUSED = "refused"
-SEARCH = "auto_join"  # where a search failed
+SEARCH = "auto_join"  # the value of `where` for a failed search
 _LOG = "the log of this server says why"
 _UNUSABLE = f"no usable answer (unreachable, not TLS, or its certificate is not trusted); {_LOG}"
 
 
 @dataclass(frozen=True, slots=True)
 class JoinFailure:
-    """One attempt. `where`: an address as it was given, or auto_join. `endpoint`: host:port, "" where no server was asked.
+    """One failed join attempt.
 
-    `told`: what a caller may read instead of `reason`. `passing`: it may be otherwise in a moment.
+    - `where`: the address as it was given, or "auto_join".
+    - `reason`: the exact reason, for the log.
+    - `told`: the version of the reason that is safe to show to the caller.
+    - `endpoint`: host:port, or "" if no server was contacted.
+    - `passing`: whether a retry may soon succeed.
     """
 
     where: str
@@ -39,25 +44,26 @@ class JoinFailure:
 
     @classmethod
     def of(cls, client: RemoteClient, error: RemoteError) -> JoinFailure:
-        """What a call of a server came to."""
+        """Build the failure for a request to a server that raised `error`."""
         kind = NO_ANSWER if not error.trusted else SEALED if error.status >= 500 else REFUSED
         passing = error.status == 0 or error.status >= 500
         return cls.at(client, str(error), kind, passing=passing, trusted=error.trusted)
 
     @classmethod
     def at(cls, client: RemoteClient, reason: str, kind: str, *, trusted: bool, passing: bool = False) -> JoinFailure:
-        """`trusted`: the certificate of the server was verified; else nothing is told of it."""
+        """Build a failure at one server. The caller learns the reason only if its certificate was verified (`trusted`).
+        """
         told = reason if trusted else _UNUSABLE
         return cls(client.address, reason, told, kind if trusted else NO_ANSWER, client.endpoint, passing)
 
     @classmethod
     def searching(cls, shown: str, reason: str) -> JoinFailure:
-        """A search that failed or found nothing; `shown` is its expression without secrets."""
+        """Build the failure for a search that failed or found nothing. `shown` is its expression without secrets."""
         return cls(SEARCH, f"{reason} ({shown})", f"no server was found; {_LOG}", passing=True)
 
 
 class JoinError(Exception):
-    """A join failed. Its text is for the log: the reasons, each after its address; `told` is for the caller."""
+    """A failed join. The message lists each address with its exact reason, for the log. Show `told` to the caller."""
 
     def __init__(self, *failures: JoinFailure) -> None:
         super().__init__("; ".join(_sentence(failure.where, failure.reason) for failure in failures))
@@ -65,17 +71,17 @@ class JoinError(Exception):
 
     @classmethod
     def plain(cls, reason: str, where: str = "") -> JoinError:
-        """One that anybody may read: the request itself, or this server, is the reason."""
+        """Build an error that anyone may read, because it is caused by the request itself or by this server."""
         return cls(JoinFailure(where, reason, reason))
 
     @property
     def told(self) -> str:
-        """As the text, with nothing that a stranger should not learn."""
+        """Return the message without the details that an unauthenticated client must not learn."""
         return "; ".join(_sentence(failure.where, failure.told) for failure in self.failures)
 
     @property
     def passing(self) -> bool:
-        """Whether the same may succeed in a moment: no server has refused."""
+        """Return whether a retry may soon succeed, because every failure was temporary."""
         return all(failure.passing for failure in self.failures)
 
 
@@ -84,7 +90,7 @@ def _sentence(where: str, reason: str) -> str:
 
 
 def shown(address: str) -> str:
-    """An address as it was given, without user name, password, query and fragment, which may hold secrets."""
+    """Return an address without its user name, password, query and fragment, which may hold secrets."""
     scheme, separator, rest = address.partition("://")
     if not scheme.isalnum() or not separator:
         scheme, separator, rest = "", "", address
@@ -93,7 +99,7 @@ def shown(address: str) -> str:
 
 
 class JoinProgress:
-    """How far the join of this server is, for `join-status`."""
+    """The progress of this server's join, for `join-status`."""
 
     def __init__(self) -> None:
         self._since = ""
@@ -101,21 +107,21 @@ class JoinProgress:
         self._failures: Sequence[JoinFailure] = ()
 
     def begin(self) -> None:
-        """A join is under way from now on."""
+        """Record the start of a join."""
         self._since = datetime.now(UTC).strftime("%Y-%m-%dT%H:%M:%SZ")
         self._attempts, self._failures = 0, ()
 
     def failed(self, error: JoinError) -> None:
-        """One more round has failed."""
+        """Record a failed round of attempts."""
         self._attempts += 1
         self._failures = error.failures
 
     def found(self) -> None:
-        """A challenge is here: what failed before does not matter any more."""
+        """Clear the recorded failures, because a challenge has arrived."""
         self._failures = ()
 
     def as_dict(self) -> dict[str, Any]:
-        """`since` in RFC 3339, failed rounds, and of the last of them each server with the class of its failure."""
+        """Return the start time (RFC 3339), the number of failed rounds and each server's latest failure class."""
         classes = {failure.endpoint: failure.kind for failure in self._failures if failure.endpoint}
         candidates = [{"address": address, "class": kind} for address, kind in sorted(classes.items())]
         return {"pending": True, "since": self._since, "attempts": self._attempts, "candidates": candidates}

@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The joiner's side of the two-phase join (reference/api.md: Joins): hold a challenge, answer it, and one loop that asks again.
+"""The joining server's side of the two-phase join (reference/api.md: Joins).
 
-Nothing here holds a lock while it waits for the network: what init, unseal and seal need is theirs at once. The loop serves
-a join with `retry` and the `retry_join` stanzas of the configuration together.
+It requests a challenge, holds it and answers it. No lock is held while waiting for the network, so init, unseal and
+seal are never blocked. One retry loop serves both a join with `retry` and the `retry_join` stanzas of the
+configuration.
 """
 
 from __future__ import annotations
@@ -31,21 +32,25 @@ _NOT_COMPLETED = "failed to join raft cluster"
 _FORGED = "its answer was changed on the way, so this server did not join: see what is between the two"
 _PLAIN = "the join goes over http: nobody on the way learns a secret or can change anything, but https hides the addresses too"
 _RETRY_PAUSE = 2.0  # seconds between two rounds
-_MAX_TEXT = 8_000  # characters of reasons in one line of the log; servers write them
-_SETTLE = 2.0  # seconds that an answered challenge waits for the cluster's data before its caller is told
+_MAX_TEXT = 8_000  # maximum length of the reasons in one log line, since remote servers supply them
+_SETTLE = 2.0  # how long the caller waits for the cluster's data after the challenge is answered
 
 
 class AnswerRejected(JoinError):
-    """The second phase failed at the leader."""
+    """A failure of the join's second phase at the leader."""
 
 
 class Joiner:
-    """At most one join at a time: `challenge` from phase one to the answer, then `arriving` until the server is unsealed.
+    """The state of this server's join. At most one join runs at a time.
 
-    `kind`: of this server's seal. `free()`: whether this server may still join: it is neither initialised nor being
-    initialised. `challenged()`: a challenge is here; the seal that answers it, None when that waits for shares.
-    `arrived(seal)`: unseal with the cluster's data; returns when that has come. `entered()`: whether shares are here that do not
-    suffice yet.
+    `challenge` is set from phase one until it is answered. Then `arriving` is True until the server is unsealed. The
+    constructor takes:
+    - `kind`: the type of this server's seal.
+    - `free()`: returns whether this server may still join, because it is neither initialised nor being initialised.
+    - `challenged()`: is called when a challenge arrives. It returns the seal that answers it, or None if unseal keys
+      are needed first.
+    - `arrived(seal)`: waits for the cluster's data and unseals with it.
+    - `entered()`: returns whether some unseal keys have been entered, but not yet enough.
     """
 
     def __init__(
@@ -69,48 +74,49 @@ class Joiner:
         self._asking: asyncio.Task[Challenge] | None = None
         self._given_up: dict[asyncio.Task[Challenge], str] = {}  # why a task was cancelled
         self._stanzas: tuple[JoinParams, ...] = ()
-        self._retried: JoinParams | None = None  # the last join with `retry`
+        self._retried: JoinParams | None = None  # the latest join with `retry`
         self._again: Sequence[JoinParams] = ()  # see `_accept`
         self._loop: asyncio.Task[None] | None = None
         self._arrival: asyncio.Task[None] | None = None
         self._entering = False
         self._progress = JoinProgress()
         self._told = ""  # why the last round failed
-        self._closed: Target | None = None  # of the last challenge that did not open: others go first now
+        # the source of the last challenge that could not be decrypted; others are preferred
+        self._closed: Target | None = None
         self.challenge: Challenge | None = None
-        self.config: SealConfig | None = None  # of the cluster, until its own is replicated
+        self.config: SealConfig | None = None  # the cluster's seal configuration, until it is replicated here
 
     @property
     def arriving(self) -> bool:
-        """Whether a challenge is being answered, or the cluster's data is on its way."""
+        """Return whether a challenge is being answered or the cluster's data is being received."""
         return self._arrival is not None and not self._arrival.done()
 
     @property
     def begun(self) -> bool:
-        """Whether a challenge was answered since the process started, and the attempt has not failed."""
+        """Return whether this process has answered a challenge and that attempt has not failed."""
         return self._arrival is not None
 
     @property
     def pending(self) -> bool:
-        """Whether a join is under way: asking, waiting for shares, or for the cluster's data."""
+        """Return whether a join is in progress: requesting a challenge, or waiting for unseal keys or for data."""
         waiting = self._loop is not None or self._asking is not None or self.challenge is not None
         return self.arriving or (waiting and not self._cluster.has_state())
 
     def status(self) -> dict[str, Any]:
-        """What `join-status` answers (reference/api.md: Joins)."""
+        """Return the response for `join-status` (reference/api.md: Joins)."""
         return self._progress.as_dict() if self.pending else NOT_PENDING
 
     # -- phase one
 
     async def join(self, params: JoinParams) -> bool:
-        """Ask for a challenge. True: it is here. False: `retry` is set and asking goes on in the background.
+        """Request a challenge. Return True once it has arrived, or False if `retry` continues in the background.
 
-        Raises ApiError 500 with address and class of the failure, 400 for a mismatched certificate and key.
+        Raises ApiError 500 with the address and class of the failure, or 400 if the certificate and key do not match.
         """
         try:
             await params.check()
             self._refuse_second(params.name)
-            if not params.retry:  # else it waits until the challenge that is held has had its turn
+            if not params.retry:  # a retrying join instead waits until the current challenge is finished
                 self._refuse_replacing()
             self.interrupt("another join was asked for")
             if params.retry:
@@ -133,7 +139,7 @@ class Joiner:
             challenge = await task
         except asyncio.CancelledError:
             why = self._given_up.get(task, "")
-            if not why:  # it is the caller that is cancelled
+            if not why:  # the caller itself was cancelled
                 task.cancel()
                 raise
             raise JoinError.plain(f"the join was given up because {why}", params.name) from None
@@ -145,7 +151,7 @@ class Joiner:
         self._forget_retried()
 
     async def _answer_at_once(self) -> None:
-        """With a seal that waits for no shares. Raises ApiError."""
+        """Answer the challenge now if the seal needs no unseal keys. Raises ApiError."""
         challenge = self.challenge
         assert challenge is not None
         failure = JoinFailure("", "", "")
@@ -156,7 +162,7 @@ class Joiner:
                 await self.answer(used, kept=False)
         except asyncio.CancelledError:
             if not self.begun:
-                self.challenge = None  # nobody else would answer it
+                self.challenge = None  # otherwise it would never be answered
             raise
         except SealError as error:
             self.challenge = None
@@ -164,20 +170,20 @@ class Joiner:
             raise ApiError(500, f"{_NOT_COMPLETED}: {error}") from None
 
     def keep_trying(self, candidates: Sequence[JoinParams]) -> None:
-        """From now on ask all `candidates` at once, again and again, while this server may join (`retry_join`)."""
+        """Keep asking all `candidates` in parallel for as long as this server may join (`retry_join`)."""
         self._stanzas = tuple(candidates)
         self._begin()
         self._start_loop()
 
     def interrupt(self, why: str) -> None:
-        """Give up a join that is still asking, for `why`; the loop, and a challenge that is here, stay."""
+        """Cancel a join that is still requesting a challenge. The retry loop and any held challenge remain."""
         if self._asking is not None:
             self._given_up[self._asking] = why
             self._asking.cancel()
             self._asking = None
 
     def _accept(self, challenge: Challenge, again: Sequence[JoinParams]) -> None:
-        """Hold a challenge. `again`: who is asked when its leader is lost before the answer is complete."""
+        """Hold a challenge. `again` lists the servers to ask if its leader is lost before the join completes."""
         self._refuse_second(challenge.client.address)
         self._refuse_replacing()
         if not self._free():
@@ -197,7 +203,7 @@ class Joiner:
             raise JoinError.plain(reason, where)
 
     def _refuse_replacing(self) -> None:
-        """What operators have entered is for the challenge that is held. Raises ApiError 400 when there are such shares."""
+        """Raise ApiError 400 if unseal keys were entered for the held challenge, because they are meant only for it."""
         if self.challenge is not None and self._entered():
             raise ApiError(
                 400,
@@ -209,7 +215,7 @@ class Joiner:
         self._progress.begin()
         self._told = ""
 
-    # -- again and again
+    # -- the retry loop
 
     def _start_loop(self) -> None:
         self._stop_loop()
@@ -221,13 +227,13 @@ class Joiner:
             self._loop = None
 
     def _forget_retried(self) -> None:
-        """The last join with `retry` is over; the stanzas of the configuration never are."""
+        """Stop retrying the latest join with `retry`. The `retry_join` stanzas stay active."""
         self._retried = None
         if not self._stanzas:
             self._stop_loop()
 
     def _candidates(self) -> list[JoinParams]:
-        """Whom the loop asks; nobody when there is none."""
+        """Return the joins that the retry loop attempts."""
         return [*self._stanzas, *([self._retried] if self._retried is not None else [])]
 
     async def _keep_asking(self) -> None:
@@ -235,20 +241,23 @@ class Joiner:
             if self._free() and self._wanting() and not self.arriving:
                 try:
                     await self._try_all()
-                except Exception as error:  # such as no room for another thread: the next round may be better
+                except Exception as error:  # for example, a thread could not start; the next round may succeed
                     self._missed(JoinError(JoinFailure("", f"the attempt broke off: {error}", passing=True)))
             await asyncio.sleep(_RETRY_PAUSE)
 
     def _wanting(self) -> bool:
-        """Whether the loop is to bring a challenge: there is none, or its cluster may be another one than that of the shares."""
+        """Return whether the loop should fetch a challenge.
+
+        It should if there is none, or if the held one may be from the wrong cluster and no unseal keys are entered.
+        """
         return self.challenge is None or (self.challenge.doubtful and not self._entered())
 
     async def _try_all(self) -> None:
-        """One round of the loop; what it fails of is logged."""
+        """Run one round of the retry loop and log any failure."""
         try:
             asked = self._candidates()
             challenge = await self._asker.first(asked, self._closed)
-            if not self._wanting():  # a join by the API was quicker
+            if not self._wanting():  # a join through the API was faster
                 return
             self._accept(challenge, asked)
         except JoinError as error:
@@ -258,23 +267,25 @@ class Joiner:
             await self._answer_at_once()
 
     def _missed(self, error: JoinError) -> None:
-        """One more round has failed; it is logged once while the reasons stay the same."""
+        """Record a failed round, and log it unless the reasons are the same as last time."""
         self._progress.failed(error)
         if str(error) != self._told:
             self._told = str(error)
             self._warn("join failed, trying again" if self._candidates() else "join failed", error)
 
     def _warn(self, what: str, error: JoinError) -> None:
-        """The exact reasons, which nobody else is told."""
+        """Log the exact reasons, which callers are not told."""
         self._failures.line(what, {"reasons": str(error)[:_MAX_TEXT]})
 
     # -- phase two
 
     async def answer(self, used: Seal, *, kept: bool = True) -> None:
-        """Answer the challenge with the seal, in the background; waits a bounded time for the cluster's data, so
-        that a refusal reaches the caller. `kept`: after a failure the challenge may be answered again, with other shares.
+        """Answer the challenge in the background, using the seal `used`.
 
-        Raises SealError for a seal that does not open the challenge, and ApiError 500 for a refusal.
+        This waits briefly for the cluster's data, so that a rejection reaches the caller. If `kept` is True, the
+        challenge is kept after a failure and can be answered again with other unseal keys.
+
+        Raises SealError if the seal cannot decrypt the challenge, and ApiError 500 for a rejection.
         """
         challenge = self.challenge
         assert challenge is not None
@@ -285,7 +296,7 @@ class Joiner:
         for task in done:
             failure = None if task.cancelled() else task.exception()
             if isinstance(failure, JoinError):
-                text = str(failure) if kept else failure.told  # who has given the shares may know the reason
+                text = str(failure) if kept else failure.told  # a key holder may see the exact reason
                 raise ApiError(
                     500, f"{_NOT_ANSWERED if isinstance(failure, AnswerRejected) else _NOT_COMPLETED}: {text}"
                 )
@@ -293,7 +304,7 @@ class Joiner:
                 raise failure
 
     async def _open(self, challenge: Challenge, used: Seal) -> bytes:
-        """The secret of a challenge. Raises SealError."""
+        """Decrypt a challenge and return its secret. Raises SealError."""
         try:
             return await challenge.open(used)
         except SealError:
@@ -301,7 +312,7 @@ class Joiner:
             raise
 
     async def _open_later(self, challenge: Challenge, used: Seal) -> bytes:
-        """That of one which this server has asked for by itself. Raises JoinError."""
+        """Decrypt a challenge that this server requested in the background. Raises JoinError."""
         client = challenge.client
         try:
             return await self._open(challenge, used)
@@ -312,9 +323,9 @@ class Joiner:
         error = None if task.cancelled() else task.exception()
         if error is None and not task.cancelled():
             return
-        self._arrival = None  # nothing of this attempt counts: the shares may be given again
+        self._arrival = None  # discard this attempt, so that the unseal keys can be entered again
         if not kept:
-            self.challenge = None  # else nobody would ask for another
+            self.challenge = None  # otherwise no new one would be requested
         if isinstance(error, JoinError):
             self._missed(error)
         elif error is not None:
@@ -331,7 +342,7 @@ class Joiner:
         await self._arrived(used)
 
     async def _complete_later(self, used: Seal) -> None:
-        """The leader was lost between the phases, and this join is one that is tried again: begin anew, without new shares."""
+        """Restart a retrying join whose leader was lost between the phases, without needing the unseal keys again."""
         while True:
             await asyncio.sleep(_RETRY_PAUSE)
             try:
@@ -349,7 +360,7 @@ class Joiner:
                 self._missed(error)
 
     async def _complete(self, used: Seal, secret: bytes) -> None:
-        """Send the answer, receive certificate and members, start Raft as a learner. Raises JoinError."""
+        """Send the answer, receive the certificate and members, and start Raft as a learner. Raises JoinError."""
         pending = self.challenge
         assert pending is not None
         data = None
@@ -359,7 +370,7 @@ class Joiner:
             except RemoteError as error:
                 if challenger.REFUSED not in str(error):
                     raise AnswerRejected(JoinFailure.of(pending.client, error)) from None
-        if data is None:  # the challenge is too old, or the leader changed or restarted since: its key is another
+        if data is None:  # the challenge expired, or the leader changed or restarted and has a new key
             pending = await self._asker.ask(pending.client, pending.non_voter)
             secret = await self._open_later(pending, used)
             self.challenge, self.config = pending, pending.config
@@ -418,7 +429,7 @@ class Joiner:
             raise JoinError(JoinFailure.at(client, reason, REFUSED, trusted=client.verifies)) from None
         return identity, servers
 
-    # -- the end
+    # -- stopping
 
     def drop(self) -> None:
         """Forget the challenge and a join with `retry`, unless this server is a member already."""
@@ -430,7 +441,7 @@ class Joiner:
             self._arrival.cancel()
 
     def stop(self) -> None:
-        """End everything that runs."""
+        """Cancel all join activity."""
         self.interrupt("the server is stopping")
         self._stop_loop()
         self.challenge = None

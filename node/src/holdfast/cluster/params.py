@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What a join is given: by the API, or by a `retry_join` stanza (reference/api.md: Joins)."""
+"""The parameters of a join, from the API or from a `retry_join` stanza (reference/api.md: Joins)."""
 
 from __future__ import annotations
 
@@ -19,24 +19,27 @@ _NOTHING = "leader_api_addr is missing: give the API address of a server of the 
 
 @dataclass(frozen=True, slots=True)
 class JoinParams:
-    """A join request: an address, an expression by which servers are found, or both."""
+    """A join request, with a leader address, an auto-join expression or both."""
 
     address: str
     auto_join: str = field(repr=False)  # may hold secrets
     tls: TlsMaterial
     retry: bool = False
     non_voter: bool = False
-    scheme: str = "https"  # of the servers that auto_join finds
+    scheme: str = "https"  # used for the servers that auto_join finds
     port: int = 8200
-    configured: bool = False  # by a `retry_join` stanza; a join by the API may come from anybody
+    configured: bool = False  # from a `retry_join` stanza; an API request is unauthenticated and so less trusted
 
     @property
     def name(self) -> str:
-        """What messages call it."""
+        """Return the name of this join in messages: its address without secrets, or "auto_join"."""
         return shown(self.address) or SEARCH
 
     async def check(self) -> None:
-        """Asks nobody. Raises JoinError for what can never succeed, and ApiError 400 for a mismatched certificate and key."""
+        """Validate the parameters without contacting any server.
+
+        Raises JoinError if the join can never succeed, and ApiError 400 if the certificate and key do not match.
+        """
         if self.address or not self.auto_join:
             await self.given()
             return
@@ -44,13 +47,16 @@ class JoinParams:
         await self.search()
 
     async def given(self) -> RemoteClient:
-        """A client of the address. Raises as `check`."""
+        """Return a client for the given address. Raises like `check`."""
         if not self.address:
             raise JoinError.plain(_NOTHING)
         return await self._client(self.address)
 
     async def found(self) -> list[RemoteClient]:
-        """Clients of the servers that the expression finds now, at least one. Raises as `check`, and JoinError."""
+        """Run the auto-join search and return a client for each server found.
+
+        Raises like `check`, and JoinError if the search fails or finds nothing.
+        """
         searching = await self.search()
         before = configured.set(self.configured)
         try:
@@ -65,7 +71,7 @@ class JoinParams:
         return [await self._client(f"{self.scheme}://{_with_port(host, self.port)}") for host in hosts]
 
     async def search(self) -> Search:
-        """The search for servers. Raises JoinError for an expression that cannot be used."""
+        """Return the search for the auto-join expression. Raises JoinError if the expression is invalid."""
         try:
             return await search(self.auto_join, configured=self.configured)
         except DiscoveryError as error:
@@ -83,14 +89,14 @@ class JoinParams:
 
 
 def _with_port(host: str, port: int) -> str:
-    """`host` with a port; a literal IPv6 address in brackets."""
+    """Return `host` with `port` added unless it has one, and with brackets around an IPv6 address."""
     if host.count(":") > 1 and not host.startswith("["):
         host = f"[{host}]"
     return host if host.rpartition("]")[2].count(":") else f"{host}:{port}"
 
 
 def parse(params: Mapping[str, Any], *, configured: bool = False) -> JoinParams:
-    """The request in `params`, whose types are checked already. Raises ApiError 400 for an impossible scheme or port."""
+    """Build a join request from type-checked `params`. Raises ApiError 400 for an invalid scheme or port."""
     scheme = params.get("auto_join_scheme") or "https"
     if scheme not in ("http", "https"):
         raise ApiError(400, f'invalid scheme "{scheme}"; must either be http or https')

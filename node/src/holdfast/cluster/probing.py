@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Phase one of a join: everybody who might be of the cluster is asked at once, and the first challenge wins."""
+"""Phase one of a join: all candidate servers are asked in parallel, and the first challenge wins."""
 
 from __future__ import annotations
 
@@ -23,18 +23,18 @@ from holdfast.storage.types import RaftMembership
 
 _GRACE = 1.0  # seconds
 _FRESH = (
-    540.0  # seconds after which another challenge is asked for, since the leader will not take the answer much longer
+    540.0  # age at which a challenge is replaced, because it is about to expire on the leader
 )
 _CHANGED = "its answer does not fit the question: something on the way changes messages, or it runs another version"
 
 
 @dataclass(slots=True)
 class Challenge:
-    """What the first phase brought, and the key that it was made for; kept in memory only."""
+    """The result of phase one, with the private key that it is bound to. It is kept only in memory."""
 
     client: RemoteClient
     blob: bytes
-    aad: bytes  # what the blob must be bound to
+    aad: bytes  # the additional authenticated data of the blob
     ticket: str
     config: SealConfig
     non_voter: bool
@@ -42,15 +42,18 @@ class Challenge:
     key_pem: str = field(repr=False)
     asked: float
     answered: bool = False
-    doubtful: bool = False  # a seal did not open it: that of another cluster, or this challenge is
+    doubtful: bool = False  # decryption failed, so the seal or the challenge is from another cluster
 
     @property
     def usable(self) -> bool:
-        """Whether the leader may still take an answer."""
+        """Return whether the challenge is unanswered and not about to expire."""
         return not self.answered and clock.now() - self.asked < _FRESH
 
     async def open(self, seal: Seal) -> bytes:
-        """The secret in it. Raises SealError for another seal, and for whatever else of a cluster was sent as challenge."""
+        """Decrypt and return the secret.
+
+        Raises SealError for the wrong seal, or if the blob is some other ciphertext of the cluster and not a challenge.
+        """
         secret = await seal.unwrap(self.blob, self.aad)
         if len(secret) != binding.SECRET_SIZE:
             raise SealError("the challenge has the wrong size")
@@ -58,7 +61,7 @@ class Challenge:
 
 
 class ChallengeClient:
-    """Asks for challenges on behalf of the server `cluster`, whose seal is of `kind`."""
+    """A client that requests join challenges for this server (`cluster`), whose seal has the type `kind`."""
 
     def __init__(self, cluster: RaftMembership, kind: str, logger: logging.Logger) -> None:
         self._cluster = cluster
@@ -66,9 +69,9 @@ class ChallengeClient:
         self._logger = logger
 
     async def first(self, candidates: Sequence[JoinParams], last: Target | None = None) -> Challenge:
-        """The first challenge of any server that the candidates name or find; that of `last` when there is no other.
+        """Return the first challenge from any server that the candidates name or find.
 
-        Raises JoinError with all reasons.
+        A challenge from `last` is used only if there is no other. Raises JoinError with all reasons.
         """
         asked = _Round(self, candidates, last)
         challenge = await asked.run()
@@ -77,7 +80,7 @@ class ChallengeClient:
         return challenge
 
     async def ask(self, client: RemoteClient, non_voter: bool) -> Challenge:
-        """The challenge of one server. Raises JoinError."""
+        """Request a challenge from one server. Raises JoinError."""
         node_id, asked = self._cluster.node_id, clock.now()
         key_pem, csr = new_request(node_id)
         public_key = public_bytes(csr)
@@ -108,7 +111,7 @@ class ChallengeClient:
 
 
 class _Round:
-    """One round. A server that is named or found more than once is asked once."""
+    """One round of parallel challenge requests. A server that is named or found several times is asked once."""
 
     def __init__(self, asker: ChallengeClient, candidates: Sequence[JoinParams], last: Target | None) -> None:
         self._asker = asker
@@ -120,7 +123,7 @@ class _Round:
         self._failures: list[JoinFailure] = []
 
     async def run(self) -> Challenge:
-        """Ends as soon as one challenge is here, or nobody is left to be asked."""
+        """Return the first challenge, or raise JoinError once every candidate has failed."""
         for params in self._candidates:
             if params.address or not params.auto_join:
                 self._start(self._given(params))
@@ -130,7 +133,7 @@ class _Round:
         try:
             while self._tasks:
                 done, _ = await asyncio.wait(self._tasks, return_when=asyncio.FIRST_COMPLETED)
-                self._tasks -= done  # those that are left may have grown meanwhile
+                self._tasks -= done  # more tasks may have been added meanwhile
                 challenges += [challenge for task in done if (challenge := self._result(task)) is not None]
                 challenges.sort(key=lambda challenge: challenge.client.target == self._last)
                 if challenges and (challenges[0].client.target != self._last or not self._tasks):
@@ -143,7 +146,7 @@ class _Round:
         raise JoinError(*sorted(self._failures, key=lambda failure: (failure.where, failure.reason)))
 
     async def _last_words(self) -> None:
-        """A search that fails is told of in the log, also when the address that stands beside it has answered."""
+        """Wait briefly for running searches, so that a failed one is logged even though a challenge has arrived."""
         running = [task for task in self._searches if task in self._tasks]
         if not running:
             return
@@ -153,7 +156,7 @@ class _Round:
             self._result(task)
 
     def vain(self) -> list[JoinFailure]:
-        """The searches that were of no use."""
+        """Return the failures of auto-join searches."""
         return [failure for failure in self._failures if failure.where == SEARCH]
 
     def _start(self, work: Coroutine[Any, Any, Challenge | None]) -> asyncio.Task[Challenge | None]:
@@ -174,7 +177,7 @@ class _Round:
         self._ask(await params.given(), params)
 
     async def _found(self, params: JoinParams) -> None:
-        """The address that is given beside the expression is not waiting for this."""
+        """Run the search and ask the servers that it finds. An explicit address is asked without waiting for this."""
         clients = await params.found()
         for client in clients[:MOST]:
             self._ask(client, params)

@@ -1,9 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A new CA for the cluster port, with every server connected all the time (architecture.md: cluster port).
+"""Rotation of the cluster port's CA without disconnecting any server (architecture.md: cluster port).
 
-Invariants: a certificate is signed only by a CA that every server trusts already, and a CA is trusted until every server has a
-certificate of another one. A server that is away keeps the rotation waiting. The leader does it; the next one goes on from what is
-stored and what the servers say.
+Invariants:
+- A CA signs certificates only once every server trusts it.
+- A CA stays trusted until every server has a certificate from another one.
+
+An offline server therefore blocks the rotation. The leader drives it, and a new leader resumes from the stored state
+and the servers' reports.
 """
 
 from __future__ import annotations
@@ -20,20 +23,23 @@ from cryptography.hazmat.primitives import hashes
 from holdfast.cluster.ca import CertificateError, ClusterCa
 from holdfast.storage.types import CertificateFingerprints, RaftMembership
 
-_PAUSE = 0.2  # seconds between two looks while a rotation is under way
-_REST = 3600.0  # seconds between two looks at the age of the CA
-EARLY = timedelta(days=365)  # so long before its CA expires a cluster makes a new one by itself
+_PAUSE = 0.2  # between checks during a rotation
+_REST = 3600.0  # between checks of the CA's age
+EARLY = timedelta(days=365)  # how long before its expiry the CA is rotated automatically
 
 
 def fingerprint(pem: str) -> str:
-    """SHA-256 of a certificate, in hexadecimal."""
+    """Return the hexadecimal SHA-256 fingerprint of a certificate."""
     return x509.load_pem_x509_certificate(pem.encode()).fingerprint(hashes.SHA256()).hex()
 
 
 def missing(
     mark: str, servers: set[str], holdings: Mapping[str, CertificateFingerprints], *, signed: bool
 ) -> list[str]:
-    """The servers that do not say that they trust the CA `mark` (fingerprint), or that it has signed their certificate."""
+    """Return the servers that have not reported trusting the CA with fingerprint `mark`.
+
+    If `signed` is True, return those that have not reported a certificate signed by it instead.
+    """
     return sorted(
         server
         for server in servers
@@ -42,8 +48,11 @@ def missing(
 
 
 class CaRotation:
-    """The leader's part. `ca()`: the CA with its key, as `read()` has found it last; `store(ca)`: put another in its place;
-    `hand_over(to)`: have another server lead.
+    """The leader's side of a CA rotation.
+
+    - `ca()` returns the CA and its key, as last loaded by `read()`.
+    - `store(ca)` replaces the stored CA.
+    - `hand_over(to)` transfers leadership.
     """
 
     def __init__(
@@ -59,7 +68,7 @@ class CaRotation:
         self._read = read
         self._store = store
         self._hand_over = hand_over
-        self._unstored: ClusterCa | None = None  # trusted already, and its key not stored yet
+        self._unstored: ClusterCa | None = None  # a new CA that is already trusted but whose key is not stored yet
         self._one_at_a_time = asyncio.Lock()
         self._wake = asyncio.Event()
 
@@ -67,7 +76,7 @@ class CaRotation:
         return {server.node_id for server in self._cluster.servers()}
 
     def state(self) -> dict[str, Any]:
-        """`sys/storage/raft/tls`: the trusted CAs, whether they are being rotated, and which servers that waits for."""
+        """Return the data for `sys/storage/raft/tls`: the trusted CAs, and the servers that a rotation waits for."""
         trusted, ca = self._cluster.certificates.trusted(), self._ca()
         rotating = len(trusted) > 1
         behind: list[str] = []
@@ -81,25 +90,26 @@ class CaRotation:
         }
 
     async def begin(self) -> None:
-        """Make a new CA and have it trusted; `run` does the rest. Nothing happens while a rotation is under way that can go on.
+        """Create a new CA and have all servers trust it. `run` completes the rotation.
 
-        The key of the present one is not needed, so this also helps where it is lost. Raises StorageError.
+        This does nothing if a rotation is in progress and able to finish. It does not need the current CA's key, so it
+        also recovers from losing that key. Raises StorageError.
         """
         async with self._one_at_a_time:
             trusted = self._cluster.certificates.trusted()
-            # Without a CA the key of a new one was lost, too.
+            # If there is no CA key, the key of the rotation in progress was lost too, so start again.
             if len(trusted) == 1 or self._ca() is None or self._unstored is not None:
                 new = self._unstored or ClusterCa.generate(self._cluster.cluster_id())
                 if new.cert_pem not in trusted:
                     await self._cluster.certificates.trust((*trusted, new.cert_pem))
                 self._unstored = new
-                # When this fails, `run` tries it again, and another leader finds out which of them is stored.
+                # If this fails, `run` retries it. A new leader checks which CA is stored.
                 await self._store(new)
                 self._unstored = None
         self._wake.set()
 
     async def run(self) -> None:
-        """From the start of leadership to its end. Raises StorageError: call it again."""
+        """Drive rotations for as long as this server is the leader. After a StorageError, call it again."""
         self._cluster.certificates.sign_with(self._sign)
         while True:
             self._wake.clear()
@@ -109,7 +119,7 @@ class CaRotation:
                     await self._wake.wait()
 
     async def _step(self) -> bool:
-        """Whether a rotation is under way."""
+        """Advance or start a rotation if needed, and return whether one is in progress."""
         trusted = self._cluster.certificates.trusted()
         if self._unstored is not None:
             await self.begin()
@@ -129,10 +139,10 @@ class CaRotation:
         return True
 
     def _known_to_all(self, mark: str, holdings: Mapping[str, CertificateFingerprints]) -> str:
-        """Who has to lead instead of this server; "" when it may go on.
+        """Return the server that must take over as leader to finish the rotation, or "" if this one can.
 
-        One that has joined during the rotation has a certificate of the new CA, of which a server that was away has not heard yet. It
-        cannot hear of it from this one.
+        A server that joined during the rotation has a certificate from the new CA. If it leads, a server that was
+        offline and does not trust that CA yet rejects it, and so can never learn of the new CA.
         """
         own = holdings.get(self._cluster.node_id)
         if own is None or own.issuer != mark or not missing(mark, self._servers(), holdings, signed=False):
@@ -141,7 +151,7 @@ class CaRotation:
         return next((voter for voter in voters if voter in holdings and holdings[voter].issuer != mark), "")
 
     def _sign(self, node_id: str, request: str) -> str:
-        """A certificate for a server that has none of the CA yet, once all trust that."""
+        """Return a new certificate for a server that needs one, once all servers trust the CA. Otherwise return ""."""
         ca = self._ca()
         if ca is None:
             return ""

@@ -1,7 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Raft: elections, log, membership, reads, snapshots, and the port on which servers of a cluster talk (docs/consensus.md).
+"""Raft consensus: elections, the log, membership, reads, snapshots and the cluster port (docs/consensus.md).
 
-`Raft` takes steps and messages and never waits; `Driver` gives it the event loop and the journal's thread, the simulator in the
-tests does the same with its own clock, network and disk. The policies are pure: `election`, `log_match`, `replication`,
-`quorum`, `reads`, `membership`, `autopilot`, `install`. May import `state`. Doors: `replica.Replica`, and `streams` for bodies.
+`Raft` processes steps and messages and never blocks. In production, `Driver` connects it to the event loop and the
+write-ahead log (WAL) thread. In tests, the simulator supplies its own clock, network and disk. The decision logic is in
+separate modules of `raft`: `election`, `log_match`, `progress`, `quorum`, `reads`, `membership`, `autopilot` and
+`snapshot_transfer`.
+
+This package may import `state`. Its entry points are `replica.Replica` and, for requests with bodies,
+`transport.streams`.
 """

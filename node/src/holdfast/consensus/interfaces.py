@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What the Raft layer needs of the world, so that a simulator can stand in for all of it."""
+"""The interfaces through which Raft reaches the outside world, so that a simulator can replace all of them."""
 
 from __future__ import annotations
 
@@ -9,24 +9,27 @@ from holdfast.consensus.types import Configuration, Message, RestoreFile, Snapsh
 
 
 class Disk(Protocol):
-    """One flat directory. Calls raise OSError; a failed sync is never tried again, a write only for want of room (shortage.py)."""
+    """A flat directory whose methods raise OSError.
+
+    A failed sync is never retried. A failed write is retried only after a resource shortage (wal/resource_errors.py).
+    """
 
     def list(self) -> list[str]: ...
 
     def exists(self, name: str) -> bool:
-        """Whether there is such a file; needs no descriptor."""
+        """Return whether the file exists. This needs no file descriptor."""
 
     def read(self, name: str, offset: int = 0, size: int | None = None) -> bytes: ...
 
     def size(self, name: str) -> int: ...
 
     def create(self, name: str, size: int) -> None:
-        """A new file of `size` reserved bytes; an existing one is emptied."""
+        """Create a file of `size` preallocated bytes, emptying it if it exists."""
 
     def write(self, name: str, offset: int, data: bytes) -> None: ...
 
     def sync(self, name: str) -> None:
-        """fdatasync."""
+        """Flush the file's data to disk with fdatasync."""
 
     def rename(self, old: str, new: str) -> None: ...
 
@@ -36,51 +39,55 @@ class Disk(Protocol):
         """Make creations, renames and removals durable."""
 
     def free(self) -> int:
-        """Bytes available to this process on the file system."""
+        """Return the number of bytes available to this process on the file system."""
 
 
 class Clock(Protocol):
-    """Monotonic seconds."""
+    """A monotonic clock that returns seconds."""
 
     def __call__(self) -> float: ...
 
 
 class Random(Protocol):
-    """Uniform numbers in [0, 1)."""
+    """A source of uniform random numbers in [0, 1)."""
 
     def random(self) -> float: ...
 
 
 class Network(Protocol):
-    """Best-effort messages to a server by id: they may be lost, repeated, late or out of order."""
+    """Best-effort delivery of messages by server ID. Messages may be lost, duplicated, delayed or reordered."""
 
     def send(self, peer: str, message: Message) -> None: ...
 
 
 class Machine(Protocol):
-    """The replicated state machine. `apply` is pure and fast; the `begin_*` calls work aside and report to Raft when done."""
+    """The replicated state machine.
+
+    `apply` is fast and does no I/O. The `begin_*` methods work in the background and call back into Raft when they
+    finish.
+    """
 
     def apply(self, index: int, term: int, payload: bytes) -> object:
-        """Apply one REGULAR entry; the result goes to its proposer. An exception is fatal for the server."""
+        """Apply one REGULAR entry and return the result for its proposer. An exception stops the server."""
 
     def begin_snapshot(self, index: int, term: int, configuration: Configuration, configuration_index: int) -> None:
-        """Write the state as it is now to a file; then call `Raft.snapshot_saved`."""
+        """Start writing the current state to a file, and call `Raft.snapshot_saved` when done."""
 
     def begin_install(self, snapshot: Snapshot) -> None:
-        """Replace the state by the file; then call `Raft.installed`."""
+        """Start replacing the state with the snapshot's file, and call `Raft.installed` when done."""
 
     def begin_restore(self, index: int, term: int, restore: RestoreFile) -> None:
-        """Replace the state by the restore file as of `index`; then call `Raft.restored`."""
+        """Start replacing the state with the restore file at `index`, and call `Raft.restored` when done."""
 
 
 class Observer(Protocol):
-    """Is told what happens. Called in the middle of a step: note it and return."""
+    """A listener for Raft events. It is called in the middle of a step, so it must only record the event and return."""
 
     def state_changed(self) -> None:
-        """Leadership, term or configuration changed."""
+        """Handle a change of leadership, term or configuration."""
 
     def was_removed(self) -> None:
-        """This server is no longer a member."""
+        """Handle this server's removal from the cluster."""
 
     def fatal(self, reason: str) -> None:
-        """The server must stop now; nothing more may be acknowledged."""
+        """Stop the server now. Nothing more may be acknowledged."""

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The nouns of the Raft layer: entries, configurations, snapshots on disk, and the messages between servers.
+"""The data types of the Raft layer: entries, configurations, snapshots and the messages between servers.
 
-Messages are named tuples: immutable, cheap to build and to pack. Terms, indexes and offsets are whole numbers; the first
-entry a client can write has index 2 (index 1 is the sentinel that every log starts with).
+Messages are named tuples, which are immutable and cheap to build and encode. Terms, indexes and offsets are integers.
+Every log starts with a sentinel at index 1, so the first real entry has index 2.
 """
 
 from __future__ import annotations
@@ -13,25 +13,25 @@ from typing import Any, NamedTuple
 
 import msgpack
 
-# Formats (docs/decisions/0014): one number for all forms on the wire and on disk. BASE is the first that lasts.
+# One format number covers all wire and disk formats (docs/decisions/0014). BASE is the oldest supported one.
 BASE = 2
-FORMAT = 3  # the highest that this version reads, and what a new cluster writes
+FORMAT = 3  # the highest format that this version can read; a new cluster writes it
 
 
 class ConsensusError(Exception):
-    """The Raft layer refused a call. The text is fit for a user."""
+    """The base class of Raft errors. The message is suitable for showing to users."""
 
 
 class NotLeaderError(ConsensusError):
-    """This server does not lead, or no longer does; the proposal was not appended."""
+    """A proposal that was not appended, because this server is not the leader."""
 
 
 class UnknownOutcomeError(ConsensusError):
-    """The entry was appended but leadership was lost before it was known to be committed."""
+    """A proposal that may or may not be committed: it was appended, but leadership was lost before confirmation."""
 
 
 class RefusedError(ConsensusError):
-    """A configuration change is impossible or unsafe now. `passing`: the reason goes away by itself soon."""
+    """A configuration change that is impossible or unsafe now. If `passing` is True, a retry may soon succeed."""
 
     def __init__(self, reason: str, *, passing: bool = False) -> None:
         super().__init__(reason)
@@ -39,15 +39,15 @@ class RefusedError(ConsensusError):
 
 
 class NoSpaceError(ConsensusError):
-    """Too many servers have no room on their disks; nothing was changed. The text names them."""
+    """A failure because too many servers lack disk space. The message names them, and nothing was changed."""
 
 
 class WalError(ConsensusError):
-    """The journal or a snapshot on disk cannot be trusted. The text names the file, the offset and what to do."""
+    """An unusable write-ahead log or snapshot on disk. The message names the file, the offset and the remedy."""
 
 
 class NewerFormatError(WalError):
-    """The data are in a format that this version does not read. Nothing was changed."""
+    """Data in a newer format than this version can read. Nothing was changed."""
 
     def __init__(self, format: int, reads: int) -> None:
         super().__init__(
@@ -57,11 +57,14 @@ class NewerFormatError(WalError):
 
 
 class CorruptionError(ConsensusError):
-    """Data on disk are lost or damaged. The text names file and offset; what to do is added where the members are known."""
+    """Lost or damaged data on disk.
+
+    The message names the file and offset. A caller that knows the cluster's members adds the remedy.
+    """
 
 
 class Role(IntEnum):
-    """Suffrage of a member. A LEARNER is promoted once it has caught up; a NON_VOTER never by itself."""
+    """A member's voting status. A LEARNER is promoted automatically once it has caught up; a NON_VOTER is not."""
 
     VOTER = 0
     LEARNER = 1
@@ -70,12 +73,15 @@ class Role(IntEnum):
 
 @dataclass(frozen=True, slots=True)
 class Member:
-    """One server of a configuration: identity, cluster address host:port, suffrage, highest format that it reads.
+    """One server in a cluster configuration.
 
-    `key`: the mark of its certificate's key (consensus/transport/hello.py), "" when that is not known; `since`: a log
-    index that tells when
-    it was added. A name can be used again, by another machine, and only this tells them apart. `more`: what a later version has
-    stored beside; it is kept.
+    - `address`: its cluster address, as host:port.
+    - `format`: the highest data format that it can read.
+    - `key`: the fingerprint of its certificate's key (consensus/transport/hello.py), or "" if unknown.
+    - `since`: the log index at which it was added.
+    - `more`: extra fields that a newer version stored, which are preserved.
+
+    Another machine can reuse a node ID. Only `key` and `since` tell the two apart.
     """
 
     node_id: str
@@ -87,13 +93,13 @@ class Member:
     more: tuple[Any, ...] = ()
 
     def pack(self) -> list[Any]:
-        """The fields as they are stored."""
+        """Return the fields in their stored form."""
         beside = [self.key, self.since, *self.more] if self.key or self.more else []
         return [self.node_id, self.address, int(self.role), self.format, *beside]
 
     @staticmethod
     def unpack(fields: list[Any]) -> Member:
-        """Inverse of `pack`. Raises TypeError, ValueError, LookupError."""
+        """Build a member from the result of `pack`. Raises TypeError, ValueError or LookupError."""
         node_id, address, role, reads, *beside = fields
         key, since, *more = beside or ("", 0)
         if not all(isinstance(text, str) for text in (node_id, address, key)) or {type(reads), type(since)} != {int}:
@@ -103,9 +109,12 @@ class Member:
 
 @dataclass(frozen=True, slots=True)
 class Configuration:
-    """The members of the cluster. `ca` holds the trusted CA certificates (PEM); `removed` the ids that were removed.
+    """The membership of the cluster.
 
-    `format`: the highest that may be written; every member reads it. `more`: what a later version has stored beside; it is kept.
+    - `ca`: the trusted CA certificates (PEM).
+    - `removed`: the IDs of removed servers.
+    - `format`: the highest data format that may be written. Every member can read it.
+    - `more`: extra fields that a newer version stored, which are preserved.
     """
 
     cluster_id: str
@@ -120,11 +129,11 @@ class Configuration:
         object.__setattr__(self, "voters", frozenset(m.node_id for m in self.members if m.role is Role.VOTER))
 
     def member(self, node_id: str) -> Member | None:
-        """The member with this id, or None."""
+        """Return the member with this ID, or None."""
         return next((m for m in self.members if m.node_id == node_id), None)
 
     def pack(self) -> bytes:
-        """The form that is logged and kept in snapshots."""
+        """Return the encoded form that is stored in the log and in snapshots."""
         members = [member.pack() for member in self.members]
         packed: bytes = msgpack.packb(
             [self.cluster_id, members, list(self.ca), list(self.removed), self.format, *self.more]
@@ -133,7 +142,7 @@ class Configuration:
 
     @staticmethod
     def unpack(data: bytes) -> Configuration:
-        """Inverse of `pack`. Raises ValueError on anything else."""
+        """Decode the result of `pack`. Raises ValueError for anything else."""
         try:
             cluster_id, members, ca, removed, number, *more = msgpack.unpackb(data)
             if not all(isinstance(text, str) for text in (cluster_id, *ca, *removed)) or type(number) is not int:
@@ -159,13 +168,13 @@ class Entry(NamedTuple):
 
 
 REGULAR, NO_OP, MEMBERSHIP = 0, 1, 2  # pysyncobj's command types
-RESTORE = 4  # our own: {id, sha256, size} of a state file that replaces the state (architecture.md: restores)
-KINDS = dict.fromkeys((REGULAR, NO_OP, MEMBERSHIP, RESTORE), BASE)  # kind of entry -> the format that brought it
+RESTORE = 4  # holdfast's own type; it names a state file that replaces the state (architecture.md: restores)
+KINDS = dict.fromkeys((REGULAR, NO_OP, MEMBERSHIP, RESTORE), BASE)  # entry type -> the format that introduced it
 
 
 @dataclass(frozen=True, slots=True)
 class Snapshot:
-    """A state file on this server's disk: everything up to and including `index` (of `term`)."""
+    """A state file on this server's disk that covers the log up to and including `index`, an entry from `term`."""
 
     index: int
     term: int
@@ -176,7 +185,7 @@ class Snapshot:
     configuration_index: int
 
     def pack(self) -> list[Any]:
-        """As a msgpack-able list."""
+        """Return the fields as a list that msgpack can encode."""
         return [
             self.index,
             self.term,
@@ -189,7 +198,7 @@ class Snapshot:
 
     @staticmethod
     def unpack(fields: list[Any]) -> Snapshot:
-        """Inverse of `pack`. Raises ValueError."""
+        """Build a snapshot from the result of `pack`. Raises ValueError."""
         try:
             index, term, file, size, sha256, configuration, configuration_index, *_ = fields
         except (TypeError, ValueError) as error:
@@ -219,31 +228,37 @@ class RestoreFile:
 
 @dataclass(slots=True)
 class Timing:
-    """Timings in seconds and limits. `election` is the least election timeout; each is drawn from [election, 2·election]."""
+    """Raft's timeouts, in seconds, and size limits.
+
+    `election` is the minimum election timeout. Each actual timeout is drawn from [election, 2·election].
+    """
 
     heartbeat: float = 0.05
     election: float = 0.4
-    quorum: float = 0.8  # a leader without a majority for this long steps down
-    patience: float = 0.005  # reads wait so long for the quickest servers, until all are asked to confirm the leader
+    quorum: float = 0.8  # a leader steps down after this long without a quorum
+    patience: float = 0.005  # how long reads wait for the fastest voters before all followers are asked
     resend: float = 0.15  # an unanswered probe, append or chunk is repeated after this
     max_batch: int = 512 * 1024  # bytes of entries in one append
-    commit_delay: float = 0.005  # the commit index waits so long for an append to go with before it goes by itself
-    max_inflight: int = 32  # appends under way to one server
+    commit_delay: float = 0.005  # how long the commit index waits for an append before it is sent alone
+    max_inflight: int = 32  # appends in flight to one server
     chunk: int = 256 * 1024
     chunk_window: int = 8
-    sync_bytes: int = 4 * 1024 * 1024  # of an incoming state file: many short syncs, not one that stops the loop
-    compact_bytes: int = 48 * 1024 * 1024  # of log since the last snapshot (architecture.md: compaction)
-    keep_bytes: int = 16 * 1024 * 1024  # of log kept behind a snapshot for servers that lag
-    lease_reads: bool = False  # reads trust the clocks instead of asking a majority (consensus/raft/reads.py)
-    sticky: float = 0.4  # `election` of the server with the least performance_multiplier: a lease counts on all of them
+    sync_bytes: int = 4 * 1024 * 1024  # sync interval of an incoming state file; one long sync would block the loop
+    compact_bytes: int = 48 * 1024 * 1024  # log size that triggers a snapshot (architecture.md: compaction)
+    keep_bytes: int = 16 * 1024 * 1024  # log bytes kept after a snapshot for lagging servers
+    lease_reads: bool = False  # reads rely on clocks instead of asking a quorum (consensus/raft/reads.py)
+    sticky: float = 0.4  # `election` at the lowest performance_multiplier; a lease must be safe for every server
 
     @property
     def lease(self) -> float:
-        """Length of a leader's lease, 0 for none: three quarters of the least election timeout, for clocks run differently."""
+        """Return the duration of a leader lease, or 0 if leases are disabled.
+
+        It is three quarters of the minimum election timeout, to allow for clock drift.
+        """
         return min(self.election, self.sticky) * 0.75 if self.lease_reads else 0.0
 
     def scaled(self, multiplier: float) -> Timing:
-        """The same with waits stretched by `multiplier` (performance_multiplier, at least 1, which each server has its own of)."""
+        """Return a copy with the timeouts scaled by this server's performance_multiplier, which is at least 1."""
         return replace(
             self,
             heartbeat=self.heartbeat * multiplier,
@@ -256,13 +271,16 @@ class Timing:
 # --- messages -------------------------------------------------------------------------------------------------------
 
 
-# The sequence number in the answer to a message of an older term. That tells its sender of the newer term and nothing else: a leader
-# that was elected again would take the number of the old message for one of its own, which begin with 1.
+# The sequence number in a response to a message from an older term. Such a response only announces the newer term. If
+# it echoed the old number, a re-elected leader would mistake that for one of its current numbers, which start at 1.
 STALE = 0
 
 
 class Append(NamedTuple):
-    """Leader → server: entries after (prev_index, prev_term). `seq` grows with every append or heartbeat of a term."""
+    """The leader's request to append entries after (prev_index, prev_term).
+
+    `seq` is the leader's sequence number, which increases during a term.
+    """
 
     term: int
     seq: int
@@ -273,14 +291,18 @@ class Append(NamedTuple):
 
 
 class Heartbeat(NamedTuple):
-    """Leader → server: leadership only, no claim about the log (so it can never move commit)."""
+    """The leader's heartbeat. It says nothing about the log, so it can never advance the commit index."""
 
     term: int
     seq: int
 
 
 class Ack(NamedTuple):
-    """Answer to Append. ok: the log matches the leader's up to `index` and is durable. Else: try again after `index`."""
+    """The response to Append.
+
+    If `ok` is True, the log is durable and matches the leader's up to `index`. Otherwise the leader should retry with
+    the entries after `index`.
+    """
 
     term: int
     seq: int
@@ -290,7 +312,10 @@ class Ack(NamedTuple):
 
 
 class HeartbeatAck(NamedTuple):
-    """Answer to Heartbeat, with what autopilot wants to know. `eligible`: unsealed, may lead; `writable`: its disk has room."""
+    """The response to Heartbeat, with the health data that autopilot needs.
+
+    `eligible` means that the server is unsealed and may lead. `writable` means that its disk has free space.
+    """
 
     term: int
     seq: int
@@ -302,7 +327,7 @@ class HeartbeatAck(NamedTuple):
 
 
 class PreVote(NamedTuple):
-    """Would you vote for me in `term`? (dissertation 9.6)."""
+    """A request that asks whether the receiver would vote for the sender in `term` (dissertation §9.6)."""
 
     term: int
     last_index: int
@@ -310,7 +335,7 @@ class PreVote(NamedTuple):
 
 
 class PreVoteReply(NamedTuple):
-    """`term` is the answerer's own: a refused server that lags in terms must learn it (simulator, seed 1029)."""
+    """The response to PreVote. `term` is the responder's own, so that a sender with an older term learns it."""
 
     term: int
     proposed: int
@@ -318,7 +343,10 @@ class PreVoteReply(NamedTuple):
 
 
 class Vote(NamedTuple):
-    """RequestVote. `transfer`: the leader asked for it, stickiness does not apply (dissertation 4.2.3)."""
+    """Raft's RequestVote message.
+
+    If `transfer` is True, the leader requested this election, so stickiness does not apply (dissertation §4.2.3).
+    """
 
     term: int
     last_index: int
@@ -327,22 +355,23 @@ class Vote(NamedTuple):
 
 
 class VoteReply(NamedTuple):
-    """Answer to Vote; sent only when the vote is durable."""
+    """The response to Vote. A granted vote is sent only once it is durable."""
 
     term: int
     granted: bool
 
 
 class ReadIndex(NamedTuple):
-    """Server that follows → its leader: how far are you? `number` is that of no other question of this server."""
+    """A follower's request for the leader's read index. `number` is unique among this follower's requests."""
 
     number: int
 
 
 class ReadIndexReply(NamedTuple):
-    """Answer to ReadIndex: everything acknowledged before the question is in the entries up to `index`, which is of `index_term`.
+    """The response to ReadIndex.
 
-    0: the one that was asked does not lead, or leads no more. `time`: its wall clock in milliseconds, which nothing in Raft goes by.
+    Every write acknowledged before the request is at or below `index`, an entry from `index_term`. An index of 0 means
+    that the responder is not the leader. `time` is its wall clock in milliseconds, which Raft itself never relies on.
     """
 
     number: int
@@ -352,13 +381,13 @@ class ReadIndexReply(NamedTuple):
 
 
 class TimeoutNow(NamedTuple):
-    """Leader → the server it hands leadership to."""
+    """The leader's instruction to the target of a leadership transfer to start an election at once."""
 
     term: int
 
 
 class Chunk(NamedTuple):
-    """A piece of a state file. Empty `data` asks how far the receiver is."""
+    """A piece of a state file. A chunk with empty `data` asks for the receiver's offset."""
 
     file: str
     size: int
@@ -369,7 +398,10 @@ class Chunk(NamedTuple):
 
 
 class ChunkAck(NamedTuple):
-    """The receiver holds `offset` bytes; `complete`: verified and durable; `full`: its disk has no room for the file."""
+    """The response to Chunk, stating that the receiver holds `offset` bytes.
+
+    `complete` means that the file is verified and durable. `full` means that the receiver has no disk space for it.
+    """
 
     file: str
     offset: int
@@ -378,7 +410,10 @@ class ChunkAck(NamedTuple):
 
 
 class Install(NamedTuple):
-    """Leader → server that holds the snapshot's file: replace log and state by it. `snapshot` is Snapshot.pack()."""
+    """The leader's instruction to replace the log and state with a snapshot whose file the follower has received.
+
+    `snapshot` is the result of `Snapshot.pack`.
+    """
 
     term: int
     seq: int
@@ -386,7 +421,7 @@ class Install(NamedTuple):
 
 
 class Pull(NamedTuple):
-    """A server that applies RESTORE without having the file asks for it."""
+    """A request for a restore file, from a server that must apply a RESTORE entry but lacks the file."""
 
     file: str
     sha256: str
@@ -394,7 +429,10 @@ class Pull(NamedTuple):
 
 
 class Removed(NamedTuple):
-    """To a server that the committed configuration at `index` has removed; `term`: of the newest entry the sender knows committed."""
+    """A notice to a server that the committed configuration at `index` removed it.
+
+    `term` is the term of the newest entry that the sender knows to be committed.
+    """
 
     index: int  # type: ignore[assignment]
     term: int
@@ -422,7 +460,7 @@ Message = (
 
 @dataclass(slots=True)
 class Recovered:
-    """What a journal says after a restart. `entries[0]` is the sentinel at the log's base."""
+    """The state recovered from the write-ahead log after a restart. `entries[0]` is the log's sentinel."""
 
     entries: list[Entry]
     term: int = 0
@@ -431,7 +469,7 @@ class Recovered:
     snapshot: Snapshot | None = None
     removed: bool = False
     leader_commit: int = (
-        1  # the highest commit index that a leader told this server as its member, as far as it is recorded
+        1  # the highest recorded commit index that a leader sent to this server as a member
     )
     cluster_id: str = ""
     node_id: str = ""

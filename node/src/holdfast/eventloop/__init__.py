@@ -1,2 +1,2 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What keeps the event loop free for everybody: long work that rests (`turns`), and a watch on what does not (`steps`)."""
+"""Tools that keep the event loop responsive: time slicing, fair scheduling, keyed locks, a watchdog and a clock."""

@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The clock of the Raft layer: it never goes back, and it goes on while the machine is suspended (CLOCK_BOOTTIME).
+"""The Raft layer's clock, which is monotonic and keeps running while the machine is suspended (CLOCK_BOOTTIME).
 
-With CLOCK_MONOTONIC a leader that was suspended for a minute would wake up and believe that its quorum, or its lease, is fresh.
+With CLOCK_MONOTONIC, a leader that was suspended for a minute would wake up and still consider its quorum and lease
+valid.
 """
 
 from __future__ import annotations
@@ -12,5 +13,5 @@ _CLOCK = getattr(time, "CLOCK_BOOTTIME", time.CLOCK_MONOTONIC)
 
 
 def now() -> float:
-    """Seconds since some moment before this process began."""
+    """Return the seconds since an arbitrary moment before this process started."""
     return time.clock_gettime(_CLOCK)

@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What strangers ask for costs the event loop a small part of each of its rounds, however many they are and however fast they ask.
+"""A limit on the share of each event loop iteration that unauthenticated clients can use.
 
-A stranger is a client that has shown no valid token: requests without one, and TLS handshakes.
+It covers TLS handshakes and requests without a valid token, and holds however many clients there are and however fast
+they send.
 """
 
 from __future__ import annotations
@@ -9,24 +10,24 @@ from __future__ import annotations
 import asyncio
 from collections import deque
 
-_EACH = 4  # requests or handshakes of strangers in one round of the loop, each well below a millisecond
+_EACH = 4  # unauthenticated requests or handshakes per loop iteration, each well under a millisecond
 
-_Waiting = dict[str, deque[asyncio.Future[None]]]  # by address; the next in turn comes first
+_Waiting = dict[str, deque[asyncio.Future[None]]]  # by address, in round-robin order
 
 
 class FairScheduler:
-    """Shared by all listeners. Used on the event loop only."""
+    """A round-robin scheduler for unauthenticated work. All listeners share it, and only the event loop may use it."""
 
     def __init__(self) -> None:
         self._left = _EACH
-        self._running = False  # whether the next round is going to be noticed
+        self._running = False  # whether `_next` is scheduled for the next iteration
         self._first: _Waiting = {}
         self._then: _Waiting = {}
 
     async def turn(self, address: str, *, hurried: bool = False) -> None:
-        """Return in this round of the loop or a later one, in turn with other addresses.
+        """Wait for a slot in this or a later loop iteration, taking turns with other addresses.
 
-        `hurried`: the client has not waited for its last answer, so those who have come first.
+        Set `hurried` if the client did not wait for its previous response. Clients that did wait go first.
         """
         loop = asyncio.get_running_loop()
         if not self._running:
@@ -40,15 +41,15 @@ class FairScheduler:
         await future
 
     def _next(self) -> None:
-        """A round has begun."""
+        """Hand out the slots of a new loop iteration."""
         self._left = _EACH
         while self._left > 0 and (queues := self._first or self._then):
             address = next(iter(queues))
             queue = queues.pop(address)
             future = queue.popleft()
             if queue:
-                queues[address] = queue  # behind the others
-            if not future.done():  # who has gone takes nothing
+                queues[address] = queue  # move to the back
+            if not future.done():  # a cancelled waiter uses no slot
                 future.set_result(None)
                 self._left -= 1
         self._running = self._left < _EACH

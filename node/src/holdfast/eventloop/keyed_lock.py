@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Writers of one thing, one after the other: a busy token, policy or secret costs no futile rounds through consensus."""
+"""Per-key locks that serialise writers, so that a busy token, policy or secret causes no wasted consensus rounds."""
 
 from __future__ import annotations
 
@@ -8,25 +8,25 @@ from types import TracebackType
 
 
 class KeyedLock:
-    """`async with queues.turn(name):` waits for those that came before under the same name. A name nobody uses costs nothing."""
+    """A set of FIFO locks by name, used as `async with locks.turn(name):`. An unused name takes no memory."""
 
     def __init__(self) -> None:
-        self._locks: dict[str, tuple[asyncio.Lock, list[None]]] = {}  # the lock, and an item for each that is there
+        self._locks: dict[str, tuple[asyncio.Lock, list[None]]] = {}  # name -> (lock, one item per holder or waiter)
 
     def __len__(self) -> int:
-        """How many names are in use."""
+        """Return the number of names in use."""
         return len(self._locks)
 
     def __contains__(self, name: str) -> bool:
         return name in self._locks
 
     def turn(self, name: str) -> KeyedLockHold:
-        """One's place in the queue."""
+        """Return a context manager that holds the lock for `name`."""
         return KeyedLockHold(self._locks, name)
 
 
 class KeyedLockHold:
-    """See `KeyedLock`."""
+    """The async context manager that acquires and releases one name of a `KeyedLock`."""
 
     __slots__ = ("_lock", "_locks", "_name")
 

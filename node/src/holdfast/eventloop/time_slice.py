@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Long work on the event loop in short turns, so that other requests need not wait for its end."""
+"""Time slicing for long work on the event loop, so that other requests do not have to wait for it to finish."""
 
 from __future__ import annotations
 
@@ -11,14 +11,18 @@ from itertools import islice
 from types import TracebackType
 from typing import Any
 
-_TURN = 0.004  # seconds that all long work together takes between two looks at everything else
-_RUN = 1000  # items that are sorted or freed in one piece
+_TURN = 0.004  # time that all long work together may take per loop iteration
+_RUN = 1000  # items sorted or freed at a time
 
 
 class TimeSlicer:
-    """`with Turns() as rest:` around long work, and `await rest()` between its pieces, each well below a millisecond."""
+    """A context manager that makes long work yield to the event loop regularly.
 
-    _working = 0  # how much long work is under way
+    Wrap the work in `with TimeSlicer() as rest:`, and call `await rest()` between pieces that each take well under a
+    millisecond.
+    """
+
+    _working = 0  # number of active time slicers
 
     def __init__(self) -> None:
         self._until = 0.0
@@ -40,7 +44,7 @@ class TimeSlicer:
 
 
 async def sorted_in_turns(names: list[str]) -> list[str]:
-    """Sort any number of names without holding the event loop."""
+    """Return `names` sorted, without blocking the event loop however many there are."""
     if len(names) <= _RUN:
         return sorted(names)
     runs, found = [], []
@@ -56,10 +60,10 @@ async def sorted_in_turns(names: list[str]) -> list[str]:
 
 
 def free_in_turns(items: list[Any] | set[Any] | dict[Any, Any]) -> None:
-    """Empty a container that nobody uses any more in the background. To free it at once would hold the event loop."""
+    """Empty an unused container gradually in the background. Freeing it at once would block the event loop."""
     if len(items) > _RUN:
         pop = items.popitem if isinstance(items, dict) else items.pop
         for _ in range(_RUN):
             pop()
-        with contextlib.suppress(RuntimeError):  # Without an event loop nobody waits.
+        with contextlib.suppress(RuntimeError):  # without an event loop there is nothing to block
             asyncio.get_running_loop().call_soon(free_in_turns, items)

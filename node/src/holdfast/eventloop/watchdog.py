@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Watches the steps of the event loop: while one runs, every client waits.
+"""A watchdog that detects slow event loop steps (callbacks), which block every client.
 
-Off unless HOLDFAST_STEP_LIMIT is set, to milliseconds of processor time; a step that takes longer is logged with its stack.
-The tests with real processes set it, and fail on what is logged. Processor time, for on a busy machine the clock says nothing.
+It is enabled by setting HOLDFAST_STEP_LIMIT to a number of milliseconds. A step that takes longer is logged with its
+stack. Tests with real processes enable it and fail if anything is logged. It measures CPU time, because wall-clock time
+is meaningless on a busy machine.
 """
 
 from __future__ import annotations
@@ -23,7 +24,7 @@ import uvloop
 
 VARIABLE = "HOLDFAST_STEP_LIMIT"
 MESSAGE = "the event loop was held"
-# Of protocols, which C code calls directly.
+# Protocol methods that uvloop's C code calls directly.
 _CALLBACKS = (
     "connection_made",
     "data_received",
@@ -33,28 +34,28 @@ _CALLBACKS = (
     "pause_writing",
     "resume_writing",
 )
-_FRAMES = 12  # of a stack that is logged
+_FRAMES = 12  # stack frames to log
 
 
 class StepWatchdog:
-    """Measures the steps of the loop of the thread that makes it. `limit` in seconds."""
+    """A monitor of the CPU time of each event loop step in the thread that creates it. `limit` is in seconds."""
 
     def __init__(self, limit: float, logger: logging.Logger) -> None:
         self._limit = limit
         self._logger = logger
         self._thread = threading.get_ident()
         self._clock = time.pthread_getcpuclockid(self._thread)
-        self._began: float | None = None  # processor time of the thread at the beginning of the present step
+        self._began: float | None = None  # the thread's CPU time when the current step began
         self._collecting = 0.0
-        self._collected = 0.0  # seconds of garbage collection in the present step
+        self._collected = 0.0  # seconds of garbage collection in the current step
         self._apart = ""
         self._stack = ""
-        self.watching = False  # not while the server starts
+        self.watching = False  # False during startup
         gc.callbacks.append(self._garbage)
         threading.Thread(target=self._look, name="steps", daemon=True).start()
 
     def run(self, callback: Callable[..., Any], *args: Any) -> Any:
-        """One step; a call within a step belongs to it."""
+        """Run `callback` as one measured step. A nested call counts towards the outer step."""
         if self._began is not None:
             return callback(*args)
         self._apart = self._stack = ""
@@ -69,7 +70,7 @@ class StepWatchdog:
                 self._report(took)
 
     def apart(self, reason: str) -> None:
-        """The present step may take long, for `reason`."""
+        """Mark the current step as expected to be slow, for `reason`."""
         self._apart = reason
 
     def _report(self, took: float) -> None:
@@ -88,7 +89,7 @@ class StepWatchdog:
             self._collected += time.thread_time() - self._collecting
 
     def _look(self) -> None:
-        """Keep the last stack of a step that is past half of its time."""
+        """Keep sampling the stack of any step that has used more than half of its limit."""
         while True:
             time.sleep(self._limit / 4)
             began = self._began
@@ -104,20 +105,20 @@ _steps: StepWatchdog | None = None
 
 
 def watch() -> None:
-    """The server has started: from now on long steps are reported."""
+    """Start reporting slow steps. Call this once the server has started."""
     if _steps is not None:
         _steps.watching = True
         _steps.apart("starting")
 
 
 def apart(reason: str) -> None:
-    """Called by what may take long, such as unsealing and taking up a state: the present step is not reported as the others are."""
+    """Mark the current step as expected to be slow, such as unsealing, so that it is logged only at debug level."""
     if _steps is not None:
         _steps.apart(reason)
 
 
 def watched(protocol: Any) -> Any:
-    """The same protocol; for one that takes over a connection later."""
+    """Return `protocol` with its callbacks measured, if the watchdog is enabled."""
     if _steps is not None:
         kind: Any = type(protocol)
         protocol.__class__ = _watched_class(kind)
@@ -126,7 +127,10 @@ def watched(protocol: Any) -> Any:
 
 @cache
 def _watched_class(kind: Any) -> Any:
-    """With methods that are steps. As attributes of each protocol they would tie it to itself, until the garbage collector comes."""
+    """Return a subclass of `kind` whose protocol callbacks are measured.
+
+    Wrapping them on each instance instead would create a reference cycle that only the garbage collector frees.
+    """
     watching = {name: _step(method) for name in _CALLBACKS if (method := getattr(kind, name, None)) is not None}
     return type(kind.__name__, (kind,), {"__slots__": (), **watching})
 
@@ -138,11 +142,11 @@ def _step(method: Callable[..., Any]) -> Callable[..., Any]:
     return run
 
 
-_Uvloop: Any = uvloop.Loop  # whose overloads say much of what is only handed on here
+_Uvloop: Any = uvloop.Loop  # typed as Any, because the overrides below only pass their arguments on
 
 
 class _Loop(_Uvloop):  # type: ignore[misc]
-    """Runs everything that it is given as steps: C code calls these methods too, for tasks and futures."""
+    """A uvloop event loop that measures every callback. Tasks and futures are scheduled through these methods too."""
 
     def __init__(self, steps: StepWatchdog) -> None:
         super().__init__()
@@ -174,7 +178,7 @@ class _Loop(_Uvloop):  # type: ignore[misc]
 
 
 def new_event_loop() -> asyncio.AbstractEventLoop:
-    """uvloop's, which is watched when HOLDFAST_STEP_LIMIT says so."""
+    """Return a new uvloop event loop, with the watchdog if HOLDFAST_STEP_LIMIT is set."""
     global _steps
     limit = os.environ.get(VARIABLE, "")
     if not limit:

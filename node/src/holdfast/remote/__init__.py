@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Calls to the API of another server: of a cluster that is to be joined, or of one that has the key of the seal.
+"""A client for another server's API: a cluster to join, or a server that holds the seal key.
 
-Imports nothing of ours. Door: `client.RemoteClient`.
+This package imports no other holdfast package. Its entry point is `client.RemoteClient`.
 """

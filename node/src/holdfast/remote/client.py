@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The HTTPS client of joins and seals (reference/api.md: Joins).
+"""The HTTPS client for joins and seals (reference/api.md: Joins).
 
-Anybody may choose the address of a join, which needs no token. So whatever is at it, a call ends at its deadline, holds no
-thread after that, and nothing of it runs in the event loop.
+A join needs no token, so anyone can choose its address. Whatever the remote side does, a call therefore ends at its
+deadline, holds no thread afterwards, and never blocks the event loop.
 """
 
 from __future__ import annotations
@@ -26,8 +26,8 @@ from urllib.parse import urljoin, urlsplit
 
 _REDIRECTS = (301, 302, 307, 308)
 _MAX_REDIRECTS = 3
-_MAX_ANSWER = 256 * 1024  # bytes; decoding holds the interpreter, also in a thread
-_MAX_TEXT = 500  # characters of a refusal that are shown
+_MAX_ANSWER = 256 * 1024  # bytes; JSON decoding holds the GIL even in a thread
+_MAX_TEXT = 500  # characters of a remote error message that are shown
 _CONNECT, _READ = 5.0, 15.0  # seconds
 _MOST_CA, _MOST_KEY = 256 * 1024, 16 * 1024  # characters
 _NO_KEY = "client_key is not an unencrypted PEM private key (RSA, EC, Ed25519)"
@@ -37,14 +37,14 @@ _BLOCK = re.compile(r"-----BEGIN ([A-Z0-9 ]+)-----(.*?)-----END", re.DOTALL)
 # Algorithms in PKCS #8, as DER: rsaEncryption, id-ecPublicKey, id-Ed25519.
 _KINDS = tuple(bytes.fromhex(text) for text in ("06092a864886f70d010101", "06072a8648ce3d0201", "06032b6570"))
 DEADLINE = 20.0  # seconds for one call, all redirects included
-# Threads of their own: a server that lets its callers wait must not take those of the disk and of the policies.
-# As many as two searches may find: the loop's, and that of a join which is not to wait for it.
-MOST = 32  # servers found by one search that are asked at once
+# Dedicated threads, so that a slow remote server cannot use up those for disk access and policies. There are enough for
+# two searches at once: the retry loop's, and that of a join through the API.
+MOST = 32  # servers from one search that are contacted in parallel
 _THREADS = ThreadPoolExecutor(max_workers=2 * MOST, thread_name_prefix="join")
 
 
 def prepare() -> None:
-    """Load the HTTP client, in a thread: who is about to join needs it, and any other start is 70 ms shorter without."""
+    """Import urllib3 in the background before a join. Servers that do not need it start 70 ms faster."""
     _THREADS.submit(importlib.import_module, "urllib3")
 
 
@@ -53,10 +53,11 @@ Target = tuple[object, ...]
 
 
 class RemoteError(Exception):
-    """The leader could not be asked, or refused. One sentence.
+    """A request to another server that failed or was rejected. The message is one sentence.
 
-    `status`: of an answer of this API that refuses, else 0. `trusted`: it came from a server whose certificate was verified.
-    `transient`: the connection failed, or the server is busy or failing, so the same request may succeed in a moment.
+    - `status`: the HTTP status of a well-formed API error, otherwise 0.
+    - `trusted`: the response came from a server whose certificate was verified.
+    - `transient`: the connection failed or the server is busy or failing, so a retry may succeed.
     """
 
     def __init__(self, reason: str, status: int = 0, *, trusted: bool = False, transient: bool = False) -> None:
@@ -67,7 +68,7 @@ class RemoteError(Exception):
 
 
 class TlsMaterialError(ValueError):
-    """The PEM texts of a join cannot be used; one sentence, never a key. `pair` is True for a mismatched pair."""
+    """Unusable PEM data. The message never contains a key. `pair` is True if the certificate and key do not match."""
 
     def __init__(self, reason: str, *, pair: bool = False) -> None:
         super().__init__(reason)
@@ -76,9 +77,10 @@ class TlsMaterialError(ValueError):
 
 @dataclass(frozen=True, slots=True)
 class TlsMaterial:
-    """PEM texts and the name to verify; all optional, certificate and key only together. `prefix`: of their settings' names.
+    """The TLS settings of a client: PEM strings and the server name to verify.
 
-    `ca` replaces the system's CAs, and `more_cas` adds to them.
+    All are optional, but `cert` and `key` go together. `ca` replaces the system's CAs, and `more_cas` adds to them.
+    `prefix` is put before the names of these settings in error messages.
     """
 
     ca: str = ""
@@ -89,7 +91,8 @@ class TlsMaterial:
     prefix: str = field(default="leader_", compare=False)
 
     def context(self) -> ssl.SSLContext:
-        """A verifying client context, TLS 1.2 or later; the same for the same texts. Raises TlsMaterialError."""
+        """Return a cached client context that verifies the server and needs TLS 1.2 or later. Raises TlsMaterialError.
+        """
         try:
             return _context(self)
         except OSError as error:
@@ -99,7 +102,11 @@ class TlsMaterial:
             ) from None
 
     def _context(self) -> ssl.SSLContext:
-        """Only OpenSSL reads the texts, from files: it lets other threads run meanwhile, and takes no key's word for primes."""
+        """Build the TLS context.
+
+        Only OpenSSL parses the PEM data, from temporary files. It releases the GIL meanwhile and runs no costly checks
+        on a key's primes.
+        """
         if bool(self.cert) != bool(self.key):
             raise TlsMaterialError(f"{self.prefix}client_cert and {self.prefix}client_key must be given together")
         for name, text, most in (
@@ -111,7 +118,7 @@ class TlsMaterial:
                 raise TlsMaterialError(f"{self.prefix}{name} has more than {most} characters")
         if self.cert and not _plain_key(self.key):
             raise TlsMaterialError(self.prefix + (_NO_KEY if "BEGIN CERTIFICATE" in self.cert else _NO_CERTIFICATE))
-        with tempfile.TemporaryDirectory(prefix="holdfast-") as folder:  # 0700, and gone at once
+        with tempfile.TemporaryDirectory(prefix="holdfast-") as folder:  # mode 0700, and deleted at once
             try:
                 context = ssl.create_default_context(
                     cafile=_file(folder, "ca.pem", self.ca) if self.ca.strip() else None
@@ -123,7 +130,7 @@ class TlsMaterial:
             context.minimum_version = ssl.TLSVersion.TLSv1_2
             context.verify_flags = (
                 ssl.VERIFY_X509_TRUSTED_FIRST | ssl.VERIFY_X509_PARTIAL_CHAIN
-            )  # any given one is an anchor, as in Go
+            )  # any given certificate is a trust anchor, as in Go
             if self.cert:
                 cert, key = _file(folder, "cert.pem", self.cert), _file(folder, "key.pem", self.key)
                 try:
@@ -135,7 +142,7 @@ class TlsMaterial:
         return context
 
     def _fault(self, error: ssl.SSLError, cert: str) -> TlsMaterialError:
-        if error.reason in ("KEY_VALUES_MISMATCH", "NO_CERTIFICATE_ASSIGNED"):  # the latter: of another kind
+        if error.reason in ("KEY_VALUES_MISMATCH", "NO_CERTIFICATE_ASSIGNED"):  # the latter: a different key type
             return TlsMaterialError(f"{self.prefix}client_key does not belong to {self.prefix}client_cert", pair=True)
         try:
             ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT).load_verify_locations(cert)
@@ -149,14 +156,19 @@ class _EncryptedError(Exception):
 
 
 def _no_password() -> bytes:
-    """Without a function the server's terminal would be asked. With any answer OpenSSL would begin to derive a key from it, in as
-    many rounds as whoever made the file has wished: minutes of a core for each."""
+    """Reject an encrypted private key when OpenSSL asks for its password.
+
+    Without a callback, OpenSSL would prompt on the server's terminal. Given any password, it would run as many key
+    derivation rounds as the file specifies, which can take minutes of CPU time.
+    """
     raise _EncryptedError
 
 
 def _plain_key(text: str) -> bool:
-    """Whether a PEM text holds a key of a kind that OpenSSL reads in a moment. It takes a DSA key's word for the size of its numbers,
-    and calculates with them."""
+    """Return whether a PEM string holds a type of key that OpenSSL loads quickly.
+
+    DSA keys are excluded, because OpenSSL computes with their numbers however large they are.
+    """
     blocks = _BLOCK.findall(text)
     if any(kind not in ("PRIVATE KEY", "RSA PRIVATE KEY", "EC PRIVATE KEY", "EC PARAMETERS") for kind, _ in blocks):
         return False
@@ -184,7 +196,7 @@ def _context(material: TlsMaterial) -> ssl.SSLContext:
 
 
 class _Sockets:
-    """The connections of one call, so that they can be cut while a thread waits on them."""
+    """The sockets of one call, tracked so that they can be shut down while a thread is blocked on them."""
 
     def __init__(self, unix_socket: str = "") -> None:
         self._unix_socket = unix_socket
@@ -192,13 +204,13 @@ class _Sockets:
         self._cut = False
 
     def add(self, sock: socket.socket) -> None:
-        """A connection that was made. Raises OSError when the call has ended already."""
+        """Track a new connection. Raises OSError if the call has already ended."""
         if self._cut:
             raise OSError("the call has ended")
         self._open.append(sock.dup())
 
     def cut(self) -> None:
-        """End whatever is still waited for."""
+        """Shut down all connections, which unblocks any thread that waits on them."""
         self._cut = True
         for sock in self._open:
             with contextlib.suppress(OSError):
@@ -206,14 +218,14 @@ class _Sockets:
             sock.close()
 
     def pools(self) -> dict[str, Any]:
-        """urllib3's pools, with connections that are added here."""
+        """Return urllib3 pool classes whose connections are tracked by this object."""
         import urllib3
 
         sockets = self
 
         class Plain(urllib3.connection.HTTPConnection):
             def _new_conn(self) -> socket.socket:
-                local = sockets._unix_socket and (self.host, self.port) == ("localhost", 80)  # else it was redirected
+                local = sockets._unix_socket and (self.host, self.port) == ("localhost", 80)  # else a redirect
                 sock = _connect_unix(sockets._unix_socket) if local else super()._new_conn()
                 sockets.add(sock)
                 return sock
@@ -245,7 +257,7 @@ def _connect_unix(path: str) -> socket.socket:
 
 
 class RemoteClient:
-    """Calls one leader's API. `open` makes it."""
+    """A client for the API of one remote server. Create it with `open`."""
 
     def __init__(self, address: str, tls: TlsMaterial, context: ssl.SSLContext, unix_socket: str = "") -> None:
         self._unix_socket = unix_socket
@@ -255,7 +267,10 @@ class RemoteClient:
 
     @classmethod
     async def open(cls, address: str, tls: TlsMaterial, unix_socket: str = "") -> RemoteClient:
-        """Raises TlsMaterialError, and RemoteError for an unusable address. `unix_socket` serves http://localhost."""
+        """Return a client for `address`. If `unix_socket` is set, http://localhost connects to it.
+
+        Raises TlsMaterialError, or RemoteError for an invalid address.
+        """
         address = _lower_scheme(address.rstrip("/"))
         context = await asyncio.get_running_loop().run_in_executor(_THREADS, tls.context)
         try:
@@ -271,33 +286,33 @@ class RemoteClient:
 
     @property
     def endpoint(self) -> str:
-        """host:port of the address; a literal IPv6 host is in brackets."""
+        """Return the address as host:port, with brackets around an IPv6 host."""
         parts = urlsplit(self.address)
         host = f"[{parts.hostname}]" if ":" in (parts.hostname or "") else parts.hostname
         return f"{host}:{parts.port or (443 if parts.scheme == 'https' else 80)}"
 
     @property
     def target(self) -> Target:
-        """The same for two clients that would ask the same server in the same way."""
+        """Return a value that is equal for clients that contact the same server with the same settings."""
         parts = urlsplit(self.address)
         return parts.scheme, self.endpoint, parts.path, self._tls
 
     @property
     def verifies(self) -> bool:
-        """Whether an answer is from a server whose certificate was verified."""
+        """Return whether the client uses HTTPS, and so verifies the server's certificate."""
         return self.address.startswith("https:")
 
     async def post(self, path: str, body: dict[str, Any]) -> dict[str, Any]:
-        """As `call`; returns the `data` of the answer."""
+        """Send a request like `call`, and return the `data` field of the response."""
         data = (await self.call(path, body)).get("data")
         if not isinstance(data, dict):
             raise RemoteError("the answer is not that of a server of this API")
         return data
 
     async def call(self, path: str, body: dict[str, Any], headers: Mapping[str, str] | None = None) -> dict[str, Any]:
-        """PUT `body` to /v1/`path`, follow redirects, return the answer. Raises RemoteError.
+        """PUT `body` to /v1/`path`, follow redirects and return the decoded response. Raises RemoteError.
 
-        Ends after DEADLINE seconds; when it is cancelled, the connection is cut at once.
+        The call times out after DEADLINE seconds. Cancelling it closes the connection at once.
         """
         sockets = _Sockets(self._unix_socket)
         loop = asyncio.get_running_loop()
@@ -361,7 +376,7 @@ def _lower_scheme(address: str) -> str:
 
 
 def _reason(error: Exception) -> str:
-    """The innermost cause of urllib3's error, which names it best."""
+    """Return a message for the innermost cause of a urllib3 error, which is the most specific."""
     cause: BaseException = error
     seen = 0
     while seen < 8:

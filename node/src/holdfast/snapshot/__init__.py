@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Snapshots: the archive format, taking one, looking into one, restoring one.
+"""Snapshots: the archive format, and saving, inspecting and restoring an archive.
 
-May import `storage` and the record format of `state`; of the seal it needs `sealer.Sealer` only, which the core offers.
-Doors: `save.archive_stream`, `restore.Restorer`, `inspect`.
+This package may import `storage` and the record format of `state`. It reaches the seal only through `sealer.Sealer`,
+which the core implements. Its entry points are `save.archive_stream`, `restore.Restorer` and `inspect`.
 """

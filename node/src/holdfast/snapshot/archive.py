@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
-"""OpenBao's snapshot container (reference/formats.md: Archive): a gzipped tar of meta.json, state.bin, SHA256SUMS, SHA256SUMS.sealed.
+"""OpenBao's snapshot archive format (reference/formats.md: Archive).
 
-Pure: both ways work on pieces of bytes and keep nothing of state.bin in memory. The reader refuses whatever is not
-exactly such an archive, its end included.
+An archive is a gzipped tar of meta.json, state.bin, SHA256SUMS and SHA256SUMS.sealed. The reader and writer do no I/O,
+work on chunks of bytes and never hold state.bin in memory. The reader rejects any deviation from the format, including
+a missing end or trailing data.
 """
 
 from __future__ import annotations
@@ -17,7 +18,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 META, STATE, SUMS, SEALED = "meta.json", "state.bin", "SHA256SUMS", "SHA256SUMS.sealed"
-SMALL_LIMIT = 8192  # bytes of every member but state.bin (OpenBao's limit)
+SMALL_LIMIT = 8192  # maximum size of every member except state.bin (OpenBao's limit)
 _BLOCK = 512
 _END_LIMIT = 64 * 1024  # zero bytes accepted after the last member
 _GZIP = 31  # zlib: 32 KiB window, gzip framing
@@ -26,7 +27,7 @@ _SUM_LINE = re.compile(r"([0-9a-f]{64})  (\S+)")
 
 
 class SnapshotError(Exception):
-    """The archive cannot be used. The text is one sentence without any of its content."""
+    """An unusable snapshot archive. The message is one sentence and reveals none of the stored data."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -40,7 +41,7 @@ class SnapshotServer:
 
 @dataclass(frozen=True, slots=True)
 class Meta:
-    """meta.json. `size` is the length of state.bin in bytes."""
+    """The contents of meta.json. `size` is the length of state.bin in bytes."""
 
     index: int
     term: int
@@ -51,7 +52,7 @@ class Meta:
     version: int = 1
 
     def to_json(self) -> bytes:
-        """The member's bytes, with the field names of the Raft library that OpenBao uses."""
+        """Return meta.json as bytes, with the field names of the Raft library that OpenBao uses."""
         servers = [
             {"Suffrage": 0 if server.voter else 1, "ID": server.node_id, "Address": server.address}
             for server in self.servers
@@ -70,7 +71,7 @@ class Meta:
 
     @classmethod
     def from_json(cls, data: bytes) -> Meta:
-        """Raises SnapshotError when a field is missing or of the wrong type."""
+        """Parse meta.json. Raises SnapshotError if a field is missing or has the wrong type."""
         try:
             body: Any = json.loads(data)
             servers = tuple(
@@ -90,20 +91,20 @@ class Meta:
 
 
 class ArchiveWriter:
-    """Builds an archive, in this order: `start`, any number of `state`, `sums`, `finish`; each returns its bytes."""
+    """An incremental archive writer. Call `start`, `state` any number of times, `sums` and `finish`, in that order."""
 
     def __init__(self, meta: Meta, mtime: int) -> None:
-        """`mtime` is Unix time in seconds, for the tar headers."""
+        """Create a writer. `mtime` is the Unix time in seconds for the tar headers."""
         self._meta = meta
         self._mtime = mtime
-        # Ciphertext does not get smaller: store only (OpenBao 2.6 does the same).
+        # Ciphertext does not compress, so use level 0, as OpenBao 2.6 does.
         self._gzip = zlib.compressobj(0, zlib.DEFLATED, _GZIP)
         self._hash = hashlib.sha256()
         self._written = 0
         self._sums = b""
 
     def start(self) -> bytes:
-        """meta.json and the header of state.bin."""
+        """Return the start of the archive: meta.json and the header of state.bin."""
         meta = self._meta.to_json()
         if len(meta) > SMALL_LIMIT:
             raise SnapshotError("the cluster has too many servers for meta.json")
@@ -112,7 +113,7 @@ class ArchiveWriter:
         return self._gzip.compress(self._member(META, meta) + self._header(STATE, self._meta.size))
 
     def state(self, data: bytes) -> bytes:
-        """The next piece of state.bin."""
+        """Add the next chunk of state.bin and return the resulting archive bytes."""
         self._written += len(data)
         if self._written > self._meta.size:
             raise SnapshotError("the state is larger than was counted")
@@ -120,13 +121,13 @@ class ArchiveWriter:
         return self._gzip.compress(data)
 
     def sums(self) -> bytes:
-        """The content of SHA256SUMS, once all of state.bin has been given; this is what gets sealed."""
+        """Return the contents of SHA256SUMS for the caller to seal. All of state.bin must have been added."""
         if self._written != self._meta.size:
             raise SnapshotError("the state is smaller than was counted")
         return self._sums + f"{self._hash.hexdigest()}  {STATE}\n".encode("ascii")
 
     def finish(self, sealed: bytes) -> bytes:
-        """The rest of the archive. `sealed` is the sealed content of SHA256SUMS (protobuf BlobInfo)."""
+        """Return the rest of the archive. `sealed` is the sealed form of SHA256SUMS (protobuf BlobInfo)."""
         sums = self.sums()
         rest = bytes(-self._written % _BLOCK) + self._member(SUMS, sums) + self._member(SEALED, sealed)
         return self._gzip.compress(rest + bytes(2 * _BLOCK)) + self._gzip.flush()
@@ -142,7 +143,10 @@ class ArchiveWriter:
 
 
 def parse_sums(text: bytes) -> dict[str, str]:
-    """SHA256SUMS as {member: hex}. OpenBao and Vault write its lines in random order. Raises SnapshotError."""
+    """Parse SHA256SUMS into {member: hex digest}. Raises SnapshotError.
+
+    OpenBao and Vault write its lines in random order.
+    """
     listed: dict[str, str] = {}
     try:
         lines = text.decode("ascii").splitlines()
@@ -158,7 +162,7 @@ def parse_sums(text: bytes) -> dict[str, str]:
 
 @dataclass(frozen=True, slots=True)
 class Verified:
-    """What a complete archive contained. `sums` and `sealed` are the members' exact bytes; `state_sha256` is hex."""
+    """The metadata of a verified archive. `sums` and `sealed` are those members' exact bytes; `state_sha256` is hex."""
 
     meta: Meta
     sums: bytes
@@ -168,10 +172,10 @@ class Verified:
 
 
 class ArchiveReader:
-    """Takes an archive in pieces (`feed`), hands state.bin on in pieces, and checks everything (`finish`)."""
+    """An incremental archive reader. Pass chunks to `feed`, then call `finish` to verify the archive."""
 
     def __init__(self, on_state: Callable[[bytes], object] | None = None) -> None:
-        """`on_state` gets every piece of state.bin in order; what it raises passes through `feed`."""
+        """Create a reader that passes each chunk of state.bin to `on_state`, whose errors propagate through `feed`."""
         self._on_state = on_state
         self._inflate = zlib.decompressobj(_GZIP)
         self._fed = False
@@ -203,10 +207,10 @@ class ArchiveReader:
             self._tar(piece)
 
     def finish(self) -> Verified:
-        """Check that the archive is complete and that all hashes fit. Raises SnapshotError."""
+        """Check that the archive is complete and that all hashes match. Raises SnapshotError."""
         if not self._fed:
             raise SnapshotError("the snapshot is empty")
-        # Output that did not fit into the last piece.
+        # Drain the output that did not fit in the last chunk.
         while not self._inflate.eof:
             try:
                 piece = self._inflate.decompress(b"", _INFLATE_PIECE)
@@ -238,7 +242,7 @@ class ArchiveReader:
         if extra := set(listed) - {META, STATE}:
             raise SnapshotError(f"file missing for {sorted(extra)[0][:40]!r}")
 
-    # tar, as a state machine over pieces
+    # An incremental tar parser.
     def _tar(self, data: bytes) -> None:
         if self._member == STATE and not self._buffer:  # the bulk goes through without being copied
             data = self._take_state(data)
@@ -262,7 +266,7 @@ class ArchiveReader:
         return data[len(piece) :]
 
     def _step(self) -> bool:
-        """Consume one thing from the buffer; False when more data is needed."""
+        """Consume the next header, member or padding from the buffer. Return False if more data is needed."""
         buffer = self._buffer
         if self._member == STATE:
             rest = self._take_state(bytes(buffer))

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Looking into a snapshot file: check it, and count keys and bytes below every prefix. Values stay ciphertext."""
+"""Inspection of a snapshot file: verifying it and counting keys and bytes per prefix. Values are not decrypted."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ _PIECE = 1024 * 1024
 
 @dataclass(slots=True)
 class Usage:
-    """Keys and stored bytes below a prefix."""
+    """The number of keys and stored bytes under one prefix."""
 
     keys: int = 0
     size: int = 0
@@ -24,7 +24,7 @@ class Usage:
 
 @dataclass(slots=True)
 class Report:
-    """What a snapshot holds. `prefixes` maps the first path segments to their usage."""
+    """A summary of a snapshot's contents. `prefixes` maps the leading path segments to their usage."""
 
     verified: Verified
     keys: int = 0
@@ -33,18 +33,18 @@ class Report:
 
 
 def pieces_of(file: BinaryIO) -> Iterator[bytes]:
-    """A file in pieces of 1 MiB."""
+    """Yield the contents of a file in chunks of 1 MiB."""
     while data := file.read(_PIECE):
         yield data
 
 
 def verify(pieces: Iterator[bytes], on_piece: Callable[[bytes], object] | None = None) -> Verified:
-    """Check a whole archive, its records included; `on_piece` sees every piece. Raises SnapshotError."""
+    """Verify a whole archive, including its records, and pass each chunk to `on_piece`. Raises SnapshotError."""
     return _walk(pieces, lambda key, value: None, on_piece)
 
 
 def inspect(pieces: Iterator[bytes], depth: int = 2) -> Report:
-    """Check a whole archive and count per prefix of `depth` segments. Raises SnapshotError."""
+    """Verify a whole archive and count its keys and bytes per prefix of `depth` segments. Raises SnapshotError."""
     totals: dict[str, Usage] = defaultdict(Usage)
 
     def count(key: str, value: bytes) -> None:

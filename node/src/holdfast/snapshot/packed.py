@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Snapshot files that somebody has packed again, or unpacked, since a server wrote them."""
+"""Handling of snapshot files that were compressed again or decompressed after they were saved."""
 
 from __future__ import annotations
 
@@ -14,10 +14,10 @@ from typing import Any, BinaryIO, cast
 from holdfast.snapshot.archive import META, SEALED, STATE, SUMS, SnapshotError
 
 _GZIP = b"\x1f\x8b"
-_MOST = 4  # layers of gzip: there are files that unpack to themselves
+_MOST = 4  # limit on nested gzip layers, because a file can decompress to itself
 _PIECE = 64 * 1024
 _MEMBERS = (META, STATE, SUMS, SEALED)
-# How files begin that are not unpacked here, and the command that does it.
+# The magic bytes of formats that are not decoded here, and the command that decodes each.
 _COMMANDS = {
     b"BZh": "bzip2 -dc",
     b"\xfd7zXZ": "xz -dc",
@@ -29,9 +29,10 @@ _COMMANDS = {
 
 
 def as_saved(path: str, file: BinaryIO) -> BinaryIO:
-    """`file`, or what a server would have written in its place: one gzip stream of one tar. Raises SnapshotError with what to do.
+    """Return `file` in the form that a server saves: a tar archive with exactly one gzip layer.
 
-    What is no snapshot in any form comes back as it is: the reader of archives says why.
+    If that cannot be done automatically, raise SnapshotError with instructions. A file that is no snapshot at all is
+    returned unchanged, for the archive reader to reject.
     """
     layers, head = 0, b""
     try:
@@ -70,7 +71,7 @@ def _unpacked(file: BinaryIO, layers: int) -> BinaryIO:
 
 
 class _Packed(io.RawIOBase):
-    """The tar below `layers` of gzip in `file`, packed once. Nothing but a piece of it is in memory."""
+    """A stream that removes `layers` of gzip from `file` and adds one, holding only one chunk in memory."""
 
     def __init__(self, file: BinaryIO, layers: int) -> None:
         self._file, self._layers = file, layers
@@ -88,7 +89,7 @@ class _Packed(io.RawIOBase):
         return True
 
     def seek(self, position: int, whence: int = os.SEEK_SET) -> int:
-        """To the start, or to the end, which says how long it is."""
+        """Seek to the start, or to the end to learn the length. Other positions are not supported."""
         if position or whence == os.SEEK_CUR:
             raise io.UnsupportedOperation("seek")
         if whence == os.SEEK_END:
@@ -104,7 +105,7 @@ class _Packed(io.RawIOBase):
         return self._position
 
     def readinto(self, buffer: Any) -> int:
-        """Raises SnapshotError for a file that is damaged or cut off."""
+        """Read the next bytes into `buffer`. Raises SnapshotError if the file is damaged or truncated."""
         while not self._ready and not self._ended:
             try:
                 piece = self._tar.read(_PIECE)

@@ -23,9 +23,9 @@ from holdfast.state.records import EntryDecoder, RecordError
 from holdfast.storage.types import NoSpace, Snapshots, StorageError
 
 _BATCH = 1024 * 1024  # bytes of the body handed to the worker thread at once
-_SYNC_EVERY = 4 * 1024 * 1024  # bytes: one sync of gigabytes would hold up the journal's, on the same disk
-# Names that a state of this software never has; values are ciphertext, names are not. Such a state would be loaded, and
-# then no token of it would be known and no further restore be allowed.
+_SYNC_EVERY = 4 * 1024 * 1024  # bytes; syncing gigabytes at once would delay the write-ahead log on the same disk
+# Keys that only OpenBao and Vault write; key names are not encrypted. Such a state would load, but none of its tokens
+# would work, so no further restore could be authorised.
 _FOREIGN = ("core/versions/", "core/wrapping/jwtkey")
 _FOREIGN_TABLES = frozenset(("core/mounts", "core/local-mounts", "core/auth", "core/local-auth"))
 FOREIGN = (
@@ -45,7 +45,7 @@ MISMATCH = (
 
 @dataclass(slots=True)
 class Status:
-    """How the last restore is doing; times are Unix seconds, `done` and `total` count bytes (0: unknown)."""
+    """The status of the latest restore. Times are Unix seconds. `done` and `total` are bytes, or 0 if unknown."""
 
     stage: str = "idle"  # idle | receiving | verifying | (stages of Snapshots.restore) | done | failed
     done: int = 0
@@ -54,10 +54,10 @@ class Status:
     finished: float = 0.0
     index: int = 0
     last_error: str = ""
-    warnings: tuple[str, ...] = ()  # about keys that the restore has changed
+    warnings: tuple[str, ...] = ()  # about unseal or recovery keys that the restore changed
 
     def body(self) -> dict[str, Any]:
-        """For the API."""
+        """Return the status as an API response body."""
         return {
             "stage": self.stage,
             "done": self.done,
@@ -70,9 +70,10 @@ class Status:
 
 
 class Restorer:
-    """Runs one restore at a time. `spool` is a directory of its own on the file system of the Raft data.
+    """The runner of snapshot restores, one at a time.
 
-    Without the keys `required` no server could ever be unsealed again: a state that lacks one is refused, also with force.
+    `spool` is a dedicated directory on the same file system as the Raft data. `required` lists the storage keys that
+    are needed to unseal. A snapshot that lacks one is rejected, even with force.
     """
 
     def __init__(
@@ -90,20 +91,20 @@ class Restorer:
         self._required = required
         self._logger = logger or logging.getLogger("holdfast.snapshot")
         self._running = False
-        self._replacing: asyncio.Task[int] | None = None  # kept, so that it is not collected
+        self._replacing: asyncio.Task[int] | None = None  # referenced so that it is not garbage collected
 
     def clean(self) -> None:
-        """Remove what an earlier process left in the spool directory."""
+        """Delete the uploads that a previous process left in the spool directory."""
         if self._spool.is_dir():
             for entry in self._spool.glob("restore-*.bin"):
                 entry.unlink(missing_ok=True)
 
     async def restore(self, chunks: AsyncIterator[bytes], force: bool, later: tuple[str, ...] = ()) -> int:
-        """Restore the archive that `chunks` yields; returns the index once the new state is visible here.
+        """Restore the archive that `chunks` yields, and return the log index once the new state is visible here.
 
-        Nothing has changed when this raises SnapshotError or NoSpace. Without `force` the archive must have been sealed
-        with this cluster's seal key (reference/api.md: Snapshots and restores). `later`: how keys begin that have to wait
-        for the end of an upgrade.
+        Without `force`, the archive must be sealed with this cluster's seal key (reference/api.md: Snapshots and
+        restores). `later` holds the prefixes of keys that are not allowed until an upgrade is finished. If this raises
+        SnapshotError or NoSpace, nothing has changed.
         """
         if self._running:
             raise SnapshotError("a restore is running already; see sys/storage/raft/snapshot-status for its progress")
@@ -119,7 +120,7 @@ class Restorer:
         except BaseException as error:
             await self._end(path, error)
             raise
-        # From here on it is not cut short because a client, or the standby that it has asked, went away.
+        # From here on, the restore continues even if the client or the forwarding standby disconnects.
         self._replacing = asyncio.get_running_loop().create_task(self._replace(path, verified, check))
         return await asyncio.shield(self._replacing)
 
@@ -141,7 +142,7 @@ class Restorer:
         return index
 
     async def _receive(self, chunks: AsyncIterator[bytes], path: Path, later: tuple[str, ...]) -> Verified:
-        """Verify the stream while its state.bin goes to `path`."""
+        """Verify the uploaded archive while writing its state.bin to `path`."""
         sink = await asyncio.to_thread(_Sink, path, self._required, later, self.snapshots)
         try:
             batch: list[bytes] = []
@@ -158,7 +159,7 @@ class Restorer:
             self.status.done += size
             return await asyncio.to_thread(sink.finish)
         finally:
-            sink.ended = True  # a piece that is being unpacked may take long, and nobody waits for it any more
+            sink.ended = True  # abort the current chunk, which may take long to decompress
             await asyncio.to_thread(sink.close)
 
     async def _check_seal(self, verified: Verified) -> None:
@@ -168,7 +169,7 @@ class Restorer:
             raise SnapshotError(f"{MISMATCH} ({error})") from None
         except (ValueError, SnapshotError):
             raise SnapshotError(MISMATCH) from None
-        if sealed != parse_sums(verified.sums):  # the order of the lines means nothing
+        if sealed != parse_sums(verified.sums):  # the order of the lines is irrelevant
             raise SnapshotError(MISMATCH)
 
     async def _end(self, path: Path, error: BaseException | None = None) -> None:
@@ -185,10 +186,10 @@ class Restorer:
 
 
 class _Sink:
-    """The worker thread's side: archive reader, record check and spool file."""
+    """The worker thread's part of a restore, which reads the archive, checks its records and writes the spool file."""
 
     def __init__(self, path: Path, required: frozenset[str], later: tuple[str, ...], snapshots: Snapshots) -> None:
-        self._later, self._too_early = later, False  # told at the end: a foreign state has such keys too
+        self._later, self._too_early = later, False  # reported last, because OpenBao's state has such keys too
         self._snapshots = snapshots
         self._size = self._entries = 0  # of the state
         self._missing = set(required)
@@ -225,7 +226,7 @@ class _Sink:
             self._unsynced = 0
             self._file.flush()
             os.fdatasync(self._file.fileno())
-            if self._snapshots.spare() < 0:  # a small archive can hold more than the disk
+            if self._snapshots.spare() < 0:  # a small archive can expand to more than the disk holds
                 raise NoSpace("there is not enough disk space to unpack the snapshot; nothing was changed")
             self._check_memory()
         for key, _ in self._decoder.feed(piece):
@@ -265,7 +266,7 @@ class _Sink:
             with self._lock:
                 del (
                     self._reader
-                )  # it knows `_state`: with a MiB of output, the two would wait for the garbage collector
+                )  # break the reference cycle through `_state`, which would keep a MiB of output alive
                 self._file.close()
         except OSError as error:  # buffered bytes that no longer fit
             if not lacks_room(error):

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Taking a snapshot: the state of one index as a stream of archive pieces, never all in memory."""
+"""Saving a snapshot: the state at one index is streamed as an archive that is never fully in memory."""
 
 from __future__ import annotations
 
@@ -16,15 +16,15 @@ from holdfast.state.records import encode_entry, encoded_size
 from holdfast.storage.types import SnapshotSource
 
 _PIECE = 512 * 1024  # bytes of state.bin in one piece
-_PORTION = 4096  # entries that are measured at a time
-_THREAD = ThreadPoolExecutor(1, "snapshots")  # of all downloads: many together hold up the server as much as one does
+_PORTION = 4096  # entries measured per call to the worker thread
+_THREAD = ThreadPoolExecutor(1, "snapshots")  # shared, so many downloads slow the server no more than one
 
 
 async def archive_stream(source: SnapshotSource, sealer: Sealer) -> AsyncGenerator[bytes, None]:
-    """The archive of `source` in pieces. The caller closes `source`.
+    """Yield the snapshot archive of `source` in chunks. The caller closes `source`.
 
-    Iterating is done in a worker thread, one piece ahead of the consumer. Raises what `sealer` and the source raise; an
-    archive that was not consumed to its end lacks SHA256SUMS.sealed and is recognised as incomplete by every reader.
+    A worker thread stays one chunk ahead of the consumer. Errors from `sealer` and `source` propagate. A truncated
+    archive lacks SHA256SUMS.sealed, so every reader recognises it as incomplete.
     """
     loop = asyncio.get_running_loop()
     sizes, size = _sizes(source), 0
@@ -41,7 +41,7 @@ async def archive_stream(source: SnapshotSource, sealer: Sealer) -> AsyncGenerat
         block = next(blocks, None)
         return None if block is None else writer.state(block)
 
-    # The seal is asked first: a node that is sealed meanwhile must fail before the first byte has gone out.
+    # Test the seal first, so that a server that has just been sealed fails before the first byte is sent.
     await sealer.seal_wrap(b"")
     head = writer.start()
     upcoming = loop.run_in_executor(_THREAD, produce)
@@ -57,7 +57,7 @@ async def archive_stream(source: SnapshotSource, sealer: Sealer) -> AsyncGenerat
 
 
 async def _ended(work: asyncio.Future[int]) -> int:
-    """The result of `work`, which has ended in any case when this has: it must not outlive the source."""
+    """Return the result of `work`. Even if cancelled, wait for it, because it must not outlive the source."""
     try:
         return await asyncio.shield(work)
     finally:
@@ -65,7 +65,7 @@ async def _ended(work: asyncio.Future[int]) -> int:
 
 
 def _sizes(source: SnapshotSource) -> Iterator[int]:
-    """The encoded sizes of a portion of entries after the other."""
+    """Yield the total encoded size of each successive batch of entries."""
     pace = Pace()
     entries = iter(source.entries())
     while portion := list(islice(entries, 256)):

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What snapshots need of the seal; the core offers it."""
+"""The interface to the seal that snapshots need. The core implements it."""
 
 from __future__ import annotations
 
@@ -10,13 +10,13 @@ Check = Callable[[], Awaitable[list[str]]]
 
 
 class Sealer(Protocol):
-    """The seal key's encryption (protobuf BlobInfo). Wrapping and opening raise ApiError(503) on a sealed node."""
+    """Encryption with the seal key, in protobuf BlobInfo format. It raises ApiError(503) on a sealed server."""
 
     async def seal_wrap(self, data: bytes) -> bytes:
-        """`data` encrypted under the seal key."""
+        """Return `data` encrypted with the seal key."""
 
     async def seal_open(self, blob: bytes) -> bytes:
-        """The plaintext of a blob. Raises ValueError when it was made with another seal key."""
+        """Return the plaintext of a blob. Raises ValueError if it was encrypted with another seal key."""
 
     async def watch_keys(self) -> Check:
-        """Note the valid keys before a restore. The returned function gives a warning if the restore has changed them."""
+        """Record the current keys before a restore. The returned function warns if the restore changed them."""

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The replicated state: an ordered map of ciphertext with a revision per key, how it is applied, and its files.
+"""The replicated state: an ordered map of ciphertext with a revision per key, its commands and its file formats.
 
-No clock, no network, no secrets; only `files` reads and writes. Imports nothing of ours. Doors: `machine.State`, `files`, `records`.
+This package uses no clock, network or secrets, and only `files` touches the disk. It imports no other holdfast package.
+Its entry points are `machine.State`, `files` and `records`.
 """

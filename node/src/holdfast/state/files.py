@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
-"""State files: a snapshot of the state at one index, on this server's disk or on its way to another.
+"""The format of state files, which hold a snapshot of the state at one log index.
 
-`HFSTATE1`, then blocks `u32 length | u32 crc | payload` (msgpack list of [key, value, revision]), then an end block of length 0 whose
-crc is the number of entries modulo 2**32. Keys are written in order; any order is read. The sha256 of the whole file goes with it
-wherever it goes.
+A file starts with `HFSTATE1`, followed by blocks of `u32 length | u32 crc | payload`. Each payload is a msgpack list of
+[key, value, revision]. The final block has length 0, and its crc field holds the number of entries modulo 2**32. Keys
+are written in order but can be read in any order. The SHA-256 of the whole file accompanies it in every transfer.
 """
 
 from __future__ import annotations
@@ -20,17 +20,20 @@ import msgpack
 MAGIC = b"HFSTATE1"
 _HEAD = struct.Struct("<II")
 _BLOCK = 256 * 1024
-_SYNC_EVERY = 4 * 1024 * 1024  # bytes: one sync of gigabytes would hold up the journal's, on the same disk
+_SYNC_EVERY = 4 * 1024 * 1024  # bytes; syncing gigabytes at once would delay the write-ahead log on the same disk
 
 
 class StateFileError(Exception):
-    """The file is not a whole, undamaged state file. The text names it."""
+    """An incomplete or damaged state file. The message names the file."""
 
 
 def write(
     path: Path, items: Iterable[tuple[str, tuple[bytes, int]]], pause: Callable[[], None] = lambda: None
 ) -> tuple[int, str]:
-    """Write a durable state file (0600) and return (size, sha256). `pause` is called between blocks; may run in a thread."""
+    """Write and sync a state file with mode 0600, and return (size, sha256).
+
+    `pause` is called between blocks. This function may run in a thread.
+    """
     digest = hashlib.sha256()
     size = synced = 0
     descriptor = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_TRUNC | os.O_CLOEXEC, 0o600)
@@ -71,9 +74,10 @@ def _block(entries: list[tuple[str, bytes, int]]) -> bytes:
 
 
 def read(path: Path, pause: Callable[[], None] = lambda: None) -> Iterator[tuple[str, tuple[bytes, int]]]:
-    """Every entry of a state file as (key, (value, revision)), block by block; `pause` is called between blocks.
+    """Yield every entry of a state file as (key, (value, revision)), calling `pause` between blocks.
 
-    Raises StateFileError as soon as something is wrong: only an iterator that came to its end has read a good file.
+    Raises StateFileError at the first sign of damage. The file is known to be intact only once the iterator is
+    exhausted.
     """
     count = 0
     with path.open("rb") as file:
@@ -94,7 +98,7 @@ def read(path: Path, pause: Callable[[], None] = lambda: None) -> Iterator[tuple
                 if file.tell() != whole:
                     raise StateFileError(f"{path.name} goes on after its end at offset {file.tell()}")
                 return
-            if length > whole - file.tell():  # before that much memory is asked for
+            if length > whole - file.tell():  # check before allocating that much memory
                 raise StateFileError(f"{path.name} is damaged near offset {file.tell()}, or cut off")
             payload = file.read(length)
             if len(payload) != length or zlib.crc32(payload) != crc:

@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
-"""An ordered map for millions of keys that never has to do much at once: sorted leaves that are never changed, only exchanged.
+"""An ordered map for millions of keys, built from small immutable sorted leaves so that no operation takes long.
 
-Why not a dictionary: doubling one of millions of keys, copying it, sorting its keys or freeing it takes the interpreter for
-hundreds of milliseconds, and up to another tenth of the state's memory. Here every step touches one leaf; a view of the whole
-state is a copy of the list of leaves. Leaves are tuples of what the garbage collector need not follow, so it forgets them.
+A dict would not do: resizing, copying, sorting or freeing one with millions of keys holds the GIL for hundreds of
+milliseconds and takes up to a tenth more memory. Here each operation replaces one leaf, and a point-in-time view is
+just a copy of the list of leaves. Leaves are tuples of immutable values, so the garbage collector stops tracking them.
 """
 
 from __future__ import annotations
@@ -11,8 +11,8 @@ from __future__ import annotations
 from bisect import bisect_left, bisect_right
 from collections.abc import Iterable, Iterator
 
-LEAF = 32  # keys a leaf holds at most
-_FILL = 24  # keys of a leaf that is built in order: the first inserts need not split it
+LEAF = 32  # maximum keys per leaf
+_FILL = 24  # keys per leaf in a bulk load, which leaves space for inserts without a split
 _PIECE = 32  # leaves released at once: about half a millisecond
 
 Value = tuple[bytes, int]  # stored bytes and revision
@@ -20,11 +20,14 @@ Leaf = tuple[tuple[str, ...], tuple[Value, ...]]
 
 
 class DiscardedError(Exception):
-    """A point-in-time view of the state was released while it was being read: a restore or a snapshot has taken the state's place."""
+    """A read from a point-in-time view that was released because a restore or a snapshot replaced the state."""
 
 
 class Leaves:
-    """Sorted map of keys to (value, revision). `count` keys; `bytes`: length of all keys and values."""
+    """A sorted map from keys to (value, revision).
+
+    `count` is the number of keys, and `bytes` is the total length of all keys and values.
+    """
 
     def __init__(self) -> None:
         self._leaves: list[Leaf] = []
@@ -34,7 +37,7 @@ class Leaves:
 
     @staticmethod
     def build(pairs: Iterable[tuple[str, Value]]) -> Leaves:
-        """A map of `pairs`. Fast in key order, right in any; the last value of a key counts."""
+        """Build a map from `pairs`, which may be in any order but load fastest if sorted. A key's last value wins."""
         made = Leaves()
         keys: list[str] = []
         values: list[Value] = []
@@ -44,7 +47,7 @@ class Leaves:
         for key, value in pairs:
             if last is not None and key <= last:
                 late.append((key, value))
-                if len(late) >= LEAF:  # an unordered file: give what has gathered to the map as it is
+                if len(late) >= LEAF:  # unsorted input: flush the current leaf and insert the rest one by one
                     made._append(keys, values, size)
                     keys, values, size = [], [], 0
                     for item in late:
@@ -75,7 +78,7 @@ class Leaves:
         return self._leaves[-1][0][-1] if self._leaves else None
 
     def get(self, key: str) -> Value | None:
-        """The value at `key`."""
+        """Return the value at `key`, or None."""
         at = bisect_right(self._bounds, key) - 1
         if at < 0:
             return None
@@ -106,13 +109,13 @@ class Leaves:
         if len(keys) <= LEAF:
             self._leaves[at] = (keys, values)
             return
-        # Keys that come in order leave full leaves behind.
+        # When keys are appended in order, split at the end so that the leaves stay full.
         middle = LEAF if position == LEAF and at == len(self._leaves) - 1 else LEAF // 2
         self._leaves[at : at + 1] = [(keys[:middle], values[:middle]), (keys[middle:], values[middle:])]
         self._bounds.insert(at + 1, keys[middle])
 
     def delete(self, key: str) -> None:
-        """Forget `key`, if it is there."""
+        """Delete `key` if it exists."""
         at = bisect_right(self._bounds, key) - 1
         if at < 0:
             return
@@ -132,7 +135,7 @@ class Leaves:
             self._join(at if at + 1 < len(self._leaves) else at - 1)
 
     def _join(self, at: int) -> None:
-        """Make one leaf of `at` and the next, if that is not too large."""
+        """Merge leaf `at` with the next one if the result is small enough."""
         if at < 0:
             return
         (keys, values), (more_keys, more_values) = self._leaves[at], self._leaves[at + 1]
@@ -141,7 +144,7 @@ class Leaves:
             del self._bounds[at + 1]
 
     def keys_from(self, start: str) -> Iterator[str]:
-        """Keys from `start` on, sorted. Nothing may be changed meanwhile."""
+        """Yield the keys from `start` on, in order. The map must not change during the iteration."""
         at = max(0, bisect_right(self._bounds, start) - 1)
         if at < len(self._leaves):
             keys = self._leaves[at][0]
@@ -150,12 +153,13 @@ class Leaves:
             yield from self._leaves[number][0]
 
     def freeze(self) -> Frozen:
-        """The map as it is now."""
+        """Return a point-in-time view of the map."""
         return Frozen(self._leaves.copy())
 
 
 class Frozen:
-    """The map as it was at one moment, sorted: iterate over (key, (value, revision)), also from another thread."""
+    """A point-in-time view of the map. It yields sorted (key, (value, revision)) pairs and may be read from any thread.
+    """
 
     def __init__(self, leaves: list[Leaf]) -> None:
         self._leaves: list[Leaf] | None = leaves
@@ -165,18 +169,18 @@ class Frozen:
         while True:
             leaves = self._leaves
             found = leaves[number : number + 1] if leaves is not None else []
-            # Asked after the look: another thread may be emptying that very list, and half a view must not pass for a whole one.
+            # Check after reading. Another thread may be emptying this list, and a partial view must not look complete.
             if self._leaves is None:
                 raise DiscardedError("the state was replaced meanwhile")
             if not found:
                 return
             keys, values = found[0]
-            del leaves, found  # else this would keep the whole view while the caller works
+            del leaves, found  # otherwise these would keep the whole view alive while the caller works
             number += 1
             yield from zip(keys, values, strict=True)
 
     def discard(self) -> Iterator[None]:
-        """Release everything, one small piece per iteration; a reader that goes on gets a DiscardedError."""
+        """Release the data, a small piece per iteration. A reader that continues gets DiscardedError."""
         leaves, self._leaves = self._leaves, None
         while leaves:
             del leaves[-_PIECE:]

@@ -1,9 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The replicated state machine: an ordered map of ciphertext with a revision per key. Pure; no IO, no clock, no randomness.
+"""The replicated state machine: an ordered map of ciphertext with a revision per key.
 
-A command is a batch of proposals (group commit): `[[preconditions, ops], …]`, msgpack, where preconditions are
-`[[key, revision], …]` (0: must be absent) and ops are `[0, key, value]` (put) or `[1, key]` (delete). Each proposal is atomic; its
-result is the entry's index, or the key whose precondition failed (architecture.md: revisions).
+It is deterministic and uses no I/O, clock or randomness.
+
+A command is a batch of proposals (group commit), encoded in msgpack as `[[preconditions, ops], …]`. Preconditions are
+`[[key, revision], …]`, where revision 0 means that the key must be absent. An op is `[0, key, value]` (put) or `[1,
+key]` (delete). Each proposal is atomic. Its result is the entry's index, or the key whose precondition failed
+(architecture.md: revisions).
 """
 
 from __future__ import annotations
@@ -20,23 +23,26 @@ Result = int | str  # revision, or the key whose precondition failed
 
 
 class ReplacingError(Exception):
-    """The state is being replaced by a snapshot or a restore and cannot be read now. Nothing is wrong with it."""
+    """A temporary failure to read the state while a snapshot or a restore replaces it."""
 
     def __init__(self) -> None:
         super().__init__("the data is being replaced by a snapshot: try again in a moment")
 
 
 def encode(proposals: Sequence[object]) -> bytes:
-    """A command's payload."""
+    """Return the payload of a command that contains these proposals."""
     packed: bytes = msgpack.packb(proposals)
     return packed
 
 
 class State:
-    """Everything that was written, as of the last applied entry."""
+    """All stored keys and values, as of the last applied entry."""
 
     def __init__(self, items: Leaves | None = None, watched: tuple[str, ...] = ()) -> None:
-        """`watched`: beginnings of keys; `written` is the index of the last command that wrote one of them, 0 for none."""
+        """Create a state that tracks writes to keys with a prefix in `watched`.
+
+        `written` is the index of the last command that wrote such a key, or 0 if none has.
+        """
         self._items = items or Leaves()
         self._watched = watched
         self.written = 0
@@ -46,11 +52,11 @@ class State:
 
     @property
     def size(self) -> int:
-        """Length of all keys (in characters) and values together."""
+        """Return the total length of all keys (in characters) and values (in bytes)."""
         return self._items.bytes
 
     def apply(self, index: int, payload: bytes) -> list[Result]:
-        """Apply one command at log `index`; one result for each of its proposals. Deterministic."""
+        """Apply the command at log `index` and return one result per proposal. This is deterministic."""
         results: list[Result] = []
         items = self._items
         for preconditions, ops in msgpack.unpackb(payload):
@@ -72,11 +78,11 @@ class State:
         return results
 
     def get(self, key: str) -> Value | None:
-        """(value, revision) at `key`."""
+        """Return (value, revision) for `key`, or None if it is absent."""
         return self._items.get(key)
 
     def revision(self, key: str) -> int:
-        """Revision of `key`, 0 when it is absent."""
+        """Return the revision of `key`, or 0 if it is absent."""
         found = self._items.get(key)
         return found[1] if found else 0
 
@@ -85,13 +91,13 @@ class State:
         self._items.put(key, (value, revision))
 
     def delete(self, key: str) -> None:
-        """Forget `key`, if it is there."""
+        """Delete `key` if it exists."""
         self._items.delete(key)
 
     def children(self, prefix: str, after: str = "", limit: int = 0) -> list[str]:
-        """Sorted immediate children below `prefix` after `after`, at most `limit` (0: all); folders end in "/".
+        """Return the sorted immediate children of `prefix` that follow `after`, up to `limit` (0 for all).
 
-        Skips over whole folders.
+        Folder names end in "/". The contents of a folder are skipped without being visited.
         """
         result: list[str] = []
         start = prefix + after
@@ -109,10 +115,10 @@ class State:
                     break
             else:
                 return result
-            start = prefix + head + "0"  # "0" follows "/": after everything below this folder
+            start = prefix + head + "0"  # "0" sorts right after "/", so this skips the whole folder
 
     def keys(self, prefix: str, after: str = "", limit: int = 0) -> list[str]:
-        """The keys that start with `prefix` and come after the key `after`, sorted; at most `limit` (0: all)."""
+        """Return the sorted keys that start with `prefix` and follow the key `after`, up to `limit` (0 for all)."""
         found: list[str] = []
         for key in self._items.keys_from(max(prefix, after)):
             if not key.startswith(prefix):
@@ -124,18 +130,19 @@ class State:
         return found
 
     def freeze(self) -> Frozen:
-        """A point-in-time view, in key order, that shares everything with the state: about 1 ms for a million keys."""
+        """Return a sorted point-in-time view that shares its data with the state. A million keys take about 1 ms."""
         return self._items.freeze()
 
     @staticmethod
     def load(items: Iterable[tuple[str, Value]], watched: tuple[str, ...] = ()) -> State:
-        """A state of these (key, (value, revision)); fast when they come in key order."""
+        """Build a state from (key, (value, revision)) items. This is fastest if they are sorted by key."""
         return State(Leaves.build(items), watched)
 
     def end(self, kept: tuple[str, ...]) -> tuple[Replacing, Frozen]:
-        """Stop being the state: (what can still be read of it, everything that is to be released, piece by piece).
+        """Empty this state so that it can be replaced.
 
-        The former are the keys that begin with one of `kept`.
+        Return a placeholder state that still serves the keys with a prefix in `kept`, and a view of the old data for
+        the caller to release gradually.
         """
         left, gone = Leaves(), self._items.freeze()
         for key in (key for prefix in kept for key in self.keys(prefix)):
@@ -147,7 +154,11 @@ class State:
 
 
 class Replacing(State):
-    """A state that is being replaced: what a server must know of itself can be read as it was, nothing else can."""
+    """A placeholder for a state that is being replaced.
+
+    Only the keys that the server needs to operate can be read, with their old values. Everything else raises
+    ReplacingError.
+    """
 
     def __init__(self, items: Leaves, kept: tuple[str, ...]) -> None:
         super().__init__(items)
@@ -158,24 +169,24 @@ class Replacing(State):
             raise ReplacingError
 
     def apply(self, index: int, payload: bytes) -> list[Result]:
-        """Never: the next entry waits for the new state."""
+        """Raise ReplacingError, because entries must wait for the new state."""
         raise ReplacingError
 
     def get(self, key: str) -> Value | None:
-        """As in State, or ReplacingError."""
+        """Return (value, revision) for a kept key. Raises ReplacingError for other keys."""
         self._check(key)
         return super().get(key)
 
     def children(self, prefix: str, after: str = "", limit: int = 0) -> list[str]:
-        """As in State, or ReplacingError."""
+        """List the children of a kept prefix. Raises ReplacingError for other prefixes."""
         self._check(prefix)
         return super().children(prefix, after, limit)
 
     def keys(self, prefix: str, after: str = "", limit: int = 0) -> list[str]:
-        """As in State, or ReplacingError."""
+        """List the keys under a kept prefix. Raises ReplacingError for other prefixes."""
         self._check(prefix)
         return super().keys(prefix, after, limit)
 
     def freeze(self) -> Frozen:
-        """Never: this is not a whole state."""
+        """Raise ReplacingError, because this state is incomplete."""
         raise ReplacingError

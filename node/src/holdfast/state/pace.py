@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Long work in a thread that leaves the event loop its turn: the interpreter runs one thread at a time."""
+"""Pacing for long work in a thread, so that the event loop's thread can get the GIL."""
 
 from __future__ import annotations
 
@@ -10,9 +10,10 @@ _REST = 0.001
 
 
 class Pace:
-    """Call it between pieces of work: every 4 ms it sleeps for 1 ms, during which other threads have the interpreter.
+    """A callable that sleeps for 1 ms after every 4 ms of work, to release the GIL. Call it between pieces of work.
 
-    Without the sleep a thread that wants it waits 5 ms (`sys.getswitchinterval`), and again after each of its system calls.
+    Without the sleep, another thread waits 5 ms for the GIL (`sys.getswitchinterval`), and does so again after each of
+    its system calls.
     """
 
     def __init__(self) -> None:

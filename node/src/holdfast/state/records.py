@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The records of state.bin: uvarint length, then protobuf StorageEntry {string key=1; bytes value=2; bool seal_wrap=3}.
+"""The record format of state.bin, which matches OpenBao's byte for byte (reference/formats.md: Archive).
 
-The encoding is OpenBao's (reference/formats.md: Archive), byte for byte: fields in order, empty ones left out.
+A record is a uvarint length followed by the protobuf message StorageEntry {string key=1; bytes value=2; bool
+seal_wrap=3}. Fields are written in order, and empty ones are omitted.
 """
 
 from __future__ import annotations
@@ -14,7 +15,7 @@ _CHUNK = 256 * 1024
 
 
 class RecordError(ValueError):
-    """The bytes are not a sequence of records. The text says what is wrong."""
+    """Data that is not a valid sequence of records. The message describes the problem."""
 
 
 def _uvarint(number: int) -> bytes:
@@ -29,7 +30,7 @@ def _uvarint(number: int) -> bytes:
 
 
 def encode_entry(key: str, value: bytes) -> bytes:
-    """One framed record of a key and its stored value."""
+    """Return the length-prefixed record for a key and its stored value."""
     name = key.encode("utf-8")
     head = b"\x0a" + _uvarint(len(name)) + name if name else b""
     if value:
@@ -38,7 +39,7 @@ def encode_entry(key: str, value: bytes) -> bytes:
 
 
 def encoded_size(key: str, value: bytes) -> int:
-    """The length of `encode_entry(key, value)` in bytes, without building it."""
+    """Return the length of `encode_entry(key, value)` in bytes, without building it."""
     name = len(key) if key.isascii() else len(key.encode("utf-8"))
     size = 0
     if name:
@@ -53,7 +54,7 @@ def _width(number: int) -> int:
 
 
 def _read_uvarint(buffer: bytes | bytearray, position: int, end: int) -> tuple[int, int] | None:
-    """(value, next position), or None when the number is not complete before `end`. Raises RecordError."""
+    """Return (value, next position), or None if the varint is incomplete at `end`. Raises RecordError."""
     value = shift = 0
     while position < end:
         byte = buffer[position]
@@ -85,7 +86,7 @@ def _decode(record: bytes) -> tuple[str, bytes]:
             else:
                 value = record[position:stop]
             position = stop
-        elif tag[0] != 0x18:  # seal_wrap has no meaning here, its value is skipped
+        elif tag[0] != 0x18:  # seal_wrap is not used, so its value is skipped
             raise RecordError("a record in state.bin has an unknown field")
     try:
         return key.decode("utf-8"), value
@@ -94,19 +95,19 @@ def _decode(record: bytes) -> tuple[str, bytes]:
 
 
 class EntryDecoder:
-    """Decodes records from pieces of any size."""
+    """An incremental decoder that accepts records in chunks of any size."""
 
     def __init__(self) -> None:
         self._rest = b""
 
     def feed(self, data: bytes) -> Iterator[tuple[str, bytes]]:
-        """The records that `data` completes, as (key, value); consume the iterator. Raises RecordError."""
+        """Yield (key, value) for each record that `data` completes. Exhaust the iterator. Raises RecordError."""
         if self._rest:
             data = self._rest + data
-        self._rest = data  # what an iterator that is not consumed leaves behind
+        self._rest = data  # kept in case the iterator is not exhausted
         position, end = 0, len(data)
         while position < end:
-            # The usual record is taken apart right here: a restore decodes millions of them.
+            # The length is decoded inline for speed, because a restore decodes millions of records.
             start, size, shift = position, 0, 0
             while start < end:
                 byte = data[start]
@@ -129,13 +130,16 @@ class EntryDecoder:
         self._rest = data[position:]
 
     def finish(self) -> None:
-        """Raise RecordError when the last record is cut off."""
+        """Raise RecordError if the last record is truncated."""
         if self._rest:
             raise RecordError("state.bin ends in the middle of a record")
 
 
 def _usual(data: bytes, start: int, stop: int) -> tuple[str, bytes] | None:
-    """The record at start:stop when it is a short key and a value of less than 2 MiB in this order, else None."""
+    """Decode the record at start:stop on a fast path, or return None if it needs the general decoder.
+
+    The fast path handles a short key followed by a value of less than 2 MiB.
+    """
     if stop - start < 2 or data[start] != 0x0A or data[start + 1] >= 0x80:
         return None
     middle = start + 2 + data[start + 1]
@@ -157,7 +161,7 @@ def _usual(data: bytes, start: int, stop: int) -> tuple[str, bytes] | None:
 
 
 def decode_entries(stream: BinaryIO) -> Iterator[tuple[str, bytes]]:
-    """Every (key, value) of a state.bin, read piece by piece. Raises RecordError."""
+    """Yield every (key, value) of a state.bin stream, reading it in chunks. Raises RecordError."""
     decoder = EntryDecoder()
     while data := stream.read(_CHUNK):
         yield from decoder.feed(data)

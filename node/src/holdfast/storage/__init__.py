@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Storage: an ordered map of ciphertext, and the roles that a backend may play beside it.
+"""Storage backends: an ordered map of ciphertext, with optional high availability, membership and snapshots.
 
-May import `consensus`, `state` and `hcl`; knows neither HTTP nor tokens nor plaintext. Doors: `types` (what is used of it),
-`registry` (which backends there are) and `member` (what a backend's settings offer).
+This package may import `consensus`, `state` and `hcl`. It knows nothing about HTTP, tokens or plaintext. Its entry
+points are `types` (the interfaces), `registry` (the available backends) and `member` (the interface of their settings).
 """

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Reads of many keys at once. A database answers each with one query; for a storage in memory they are a loop."""
+"""Bulk reads of many keys. A database serves each with one query, and in-memory storage uses a loop."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from holdfast.storage.types import Item, Storage
 
 @runtime_checkable
 class BulkReads(Protocol):
-    """A storage whose reads cost a round trip each. See the functions below."""
+    """A storage that implements the bulk reads below itself, because each single read costs a round trip."""
 
     async def get_many(self, keys: Sequence[str]) -> dict[str, Item]: ...
 
@@ -20,14 +20,17 @@ class BulkReads(Protocol):
 
 
 async def get_many(storage: Storage, keys: Sequence[str]) -> dict[str, Item]:
-    """Return the items of those of a few hundred keys that exist. Raises as `Storage.get`."""
+    """Return the items for the keys that exist. Pass a few hundred keys at most. Raises like `Storage.get`."""
     if isinstance(storage, BulkReads):
         return await storage.get_many(keys)
     return {key: item for key in keys if (item := await storage.get(key)) is not None}
 
 
 async def occupied(storage: Storage, prefixes: Sequence[str]) -> set[str]:
-    """Return those of a few hundred prefixes that have a key below them. Each ends in "/". Raises as `Storage.list`."""
+    """Return the prefixes that contain at least one key.
+
+    Pass a few hundred at most, each ending in "/". Raises like `Storage.list`.
+    """
     if isinstance(storage, BulkReads):
         return await storage.occupied(prefixes)
     found = set()

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A `Storage` over a database that only this process writes: what `file` and `postgresql` have in common.
+"""A `Storage` on top of a database that only this process writes, shared by the `file` and `postgresql` backends.
 
-Writes are committed in groups: while one group is on its way the next one gathers, so that many writers share a commit.
-What was read or written stays in memory, up to a limit, for as long as the table belongs to this process (`Table.owned`).
+Writes use group commit: while one group is being committed, the next one accumulates. Values are cached in memory, up
+to a limit, for as long as this process owns the table (`Table.owned`).
 """
 
 from __future__ import annotations
@@ -33,65 +33,70 @@ from holdfast.storage.types import (
 log = logging.getLogger("holdfast.storage")
 
 MAX_KEY = 32_768  # bytes, as in Raft storage
-_GROUP_SIZE = 1_000  # transactions in one commit, at most
-_GROUP_BYTES = 16_777_216  # of their values
-_CACHE = 33_554_432  # bytes of keys and values that are kept
-_ITEM = 200  # bytes that an item of the cache takes beside what it holds
+_GROUP_SIZE = 1_000  # maximum transactions per commit
+_GROUP_BYTES = 16_777_216  # maximum size of the values in one commit
+_CACHE = 33_554_432  # maximum size of the cached keys and values
+_ITEM = 200  # bytes per cached item in addition to its key and value
 WENT_BACK = "the storage has gone back to an earlier state, which is being loaded; try again"
 _STOPPED = "the server is stopping"
 _FULL = "the disk is nearly full: writes are refused until there is room"
 _UNEXPECTED = "an unexpected error of the storage; see the server's log"
-_ALL = (Unavailable, NoSpace, NotLeader, OutcomeUnknown)  # errors of the database, and not of what one caller writes
+_ALL = (Unavailable, NoSpace, NotLeader, OutcomeUnknown)  # errors that affect the whole group, not one transaction
 
 
 class Table(Protocol):
-    """Keys and values in a database; keys sort by code points. Every call may raise Unavailable or StorageError."""
+    """A table of keys and values in a database, sorted by code point. Any call may raise StorageError or Unavailable.
+    """
 
     @property
     def longest_key(self) -> int:
-        """Bytes that a new key may have."""
+        """Return the maximum length of a new key in bytes."""
 
     @property
     def owned(self) -> bool:
-        """Whether nothing but this process writes to it now, so that what was read may be kept."""
+        """Return whether only this process can write to the table now, so that reads may be cached."""
 
     @property
     def epoch(self) -> int:
-        """Changes whenever the table becomes this process's, or ceases to be: what was read before says nothing of now."""
+        """Return a number that changes whenever this process gains or loses ownership. Earlier reads are then stale."""
 
     async def open(self) -> None:
-        """Connect, and make what is missing. Raises StorageError for a place that is another program's."""
+        """Connect and create whatever is missing. Raises StorageError if the data belongs to another program."""
 
     async def close(self) -> None: ...
 
     def on_replaced(self, listener: Callable[[], None]) -> None:
-        """Have `listener` told when the table holds less than it has acknowledged; `epoch` has changed then."""
+        """Register `listener` to be called, after `epoch` changes, if the table has lost acknowledged writes."""
 
     async def confirm(self) -> None:
-        """Return when it was certain after this call began that this process owns the table.
+        """Confirm that this process owned the table at some point after the call began.
 
-        Raises TakenOver or NotLeader when another one does.
+        Raises TakenOver or NotLeader if another process owns it.
         """
 
     async def room(self) -> float:
-        """Bytes of values that may be written now, so that what makes room still can (storage/space_freeing.py); below 1: none."""
+        """Return how many bytes of values may be written now. A result below 1 means none.
+
+        This excludes the space that is reserved for deletions (storage/space_freeing.py).
+        """
 
     async def read(self, keys: Collection[str]) -> dict[str, bytes]:
-        """The values of those that are there."""
+        """Return the values of the keys that exist."""
 
     async def keys(self, prefix: str, after: str, limit: int) -> list[str]:
-        """See `Storage.scan`: one page."""
+        """Return up to `limit` sorted keys that start with `prefix` and follow `after`."""
 
     async def children(self, prefix: str, after: str, limit: int) -> list[str]:
-        """See `Storage.list`."""
+        """Return the sorted immediate children of `prefix`, like `Storage.list`."""
 
     async def occupied(self, prefixes: Sequence[str]) -> set[str]:
-        """See `bulk.occupied`."""
+        """Return the prefixes that contain at least one key."""
 
     async def write(self, puts: Mapping[str, bytes], deletes: Collection[str], epoch: int) -> None:
-        """All of it, or nothing; durable when it returns. Raises NoSpace and OutcomeUnknown too.
+        """Write and delete keys atomically and durably. May also raise NoSpace or OutcomeUnknown.
 
-        It was decided in `epoch`: in another one nothing is written, and TakenOver or NotLeader is raised.
+        `epoch` is the epoch in which the preconditions were checked. If it has changed, nothing is written, and
+        TakenOver or NotLeader is raised.
         """
 
 
@@ -117,33 +122,36 @@ _Group = list[_Transaction]
 
 
 def version_of(value: bytes) -> Version:
-    """Of a value: its hash. A table of OpenBao's form has no column for one; what the barrier has encrypted never comes twice."""
+    """Return the version of a value, which is its hash.
+
+    OpenBao's table has no version column. A hash works because the barrier never produces the same ciphertext twice.
+    """
     return Version(hashlib.blake2b(value, digest_size=16).digest())
 
 
 class Cache:
-    """Items by key, None for keys that are absent; the least recently used ones go first.
+    """An LRU cache of items by key, which stores None for a key that is known to be absent.
 
-    A read may be overtaken by a write. So a read begins with `reading`, and its result is kept only when no write of that key
-    was under way since.
+    A write can overtake a read. Each read therefore starts with `reading`, and its result is cached only if no write of
+    that key was in progress at any time since.
     """
 
     def __init__(self, limit: int = _CACHE) -> None:
         self._limit = limit
         self._items: OrderedDict[str, Item | None] = OrderedDict()
         self._size = 0
-        self._writing: dict[str, int] = {}  # keys whose write is under way: in how many groups
+        self._writing: dict[str, int] = {}  # key -> number of writes in progress
         self._reading: dict[str, set[object]] = {}
 
     def get(self, key: str, default: Any) -> Any:
-        """The item, None when the key is known to be absent, `default` when nothing is known."""
+        """Return the cached item, None if the key is known to be absent, or `default` if it is not cached."""
         found = self._items.get(key, default)
         if found is not default:
             self._items.move_to_end(key)
         return found
 
     def reading(self, keys: Iterable[str]) -> dict[str, object]:
-        """The database is being asked for `keys`; give the result to `read`."""
+        """Register the start of a database read of `keys`, and return the markers to pass to `read`."""
         marks: dict[str, object] = {}
         for key in keys:
             if key not in self._writing:
@@ -152,7 +160,7 @@ class Cache:
         return marks
 
     def read(self, marks: Mapping[str, object], found: Mapping[str, Item] | None) -> None:
-        """What `reading` has brought; None: it failed."""
+        """Finish a read and cache the results that no write has overtaken. `found` is None if the read failed."""
         for key, mark in marks.items():
             others = self._reading.get(key)
             if others is None or mark not in others:
@@ -164,13 +172,13 @@ class Cache:
                 self._put(key, found.get(key))
 
     def writing(self, keys: Iterable[str]) -> None:
-        """A write of `keys` begins. Reads that are under way are not kept."""
+        """Register the start of a write of `keys`. Their reads in progress will not be cached."""
         for key in keys:
             self._writing[key] = self._writing.get(key, 0) + 1
             self._reading.pop(key, None)
 
     def written(self, items: Mapping[str, Item | None], *, known: bool) -> None:
-        """The write is over; not `known`: nobody can tell whether it has taken effect."""
+        """Finish a write and cache its items. If `known` is False the outcome is unknown, so they are evicted."""
         for key, item in items.items():
             left = self._writing.pop(key) - 1
             if left:
@@ -180,7 +188,7 @@ class Cache:
                 self._put(key, item)
 
     def clear(self) -> None:
-        """Forget everything; reads that are under way are not kept."""
+        """Empty the cache. Reads in progress will not be cached."""
         self._items.clear()
         self._reading.clear()
         self._size = 0
@@ -209,7 +217,7 @@ _UNKNOWN = object()
 
 
 class Database:
-    """A `Storage` without high availability, membership and snapshots: the `Backend` of one process over `table`."""
+    """A single-process `Backend` on top of `table`, without high availability, membership or snapshots."""
 
     steady = False
     value_limit = 0
@@ -220,21 +228,21 @@ class Database:
         self.storage_type = storage_type
         self._table = table
         self._cache = Cache(cache)
-        self._epoch = table.epoch  # of what is in the cache
+        self._epoch = table.epoch  # the epoch of the cached items
         self._waiting: list[_Transaction] = []
         self._worker: asyncio.Task[None] | None = None
         self._stopped = False
         self._listeners: list[Callable[[], None]] = []
         self._times_replaced = 0
         table.on_replaced(self._replaced)
-        self.written_at = float("-inf")  # monotonic: when the table took a write last
+        self.written_at = float("-inf")  # monotonic time of the last successful write
 
     async def start(self) -> None:
         """Open the table. Raises StorageError."""
         await self._table.open()
 
     async def stop(self) -> None:
-        """Commit what is under way, refuse what waits, and close."""
+        """Finish the commit in progress, fail the queued transactions and close the table."""
         self._stopped = True
         for waiting in self._waiting:
             _fail(waiting, StorageError(_STOPPED))
@@ -244,17 +252,20 @@ class Database:
         await self._table.close()
 
     async def reserve(self, cluster_id: str) -> None:
-        """See `Backend.reserve`: nothing is shared."""
+        """Do nothing, because this storage is not shared."""
 
     async def give_back(self, cluster_id: str) -> None:
-        """See `Backend.give_back`: nothing is shared."""
+        """Do nothing, because this storage is not shared."""
 
     def on_replaced(self, listener: Callable[[], None]) -> None:
-        """See `Backend.on_replaced`."""
+        """Register `listener` to be called if the stored state is replaced without a STATE_REPLACED event."""
         self._listeners.append(listener)
 
     def _replaced(self) -> None:
-        """What waits was decided on a state that is gone, and perhaps encrypted with keys that are gone too."""
+        """Fail the queued transactions and notify the listeners, because the table reverted to an earlier state.
+
+        Those transactions are based on data that is gone, and may be encrypted with keys that are gone too.
+        """
         self._times_replaced += 1
         for waiting in self._waiting:
             _fail(waiting, Unavailable(WENT_BACK))
@@ -263,7 +274,7 @@ class Database:
             listener()
 
     def _kept(self) -> Cache | None:
-        """The cache, where it may be used."""
+        """Return the cache, or None unless this process owns the table. A stale cache is cleared first."""
         owned, epoch = self._table.owned, self._table.epoch
         if not owned or epoch != self._epoch:
             self._cache.clear()
@@ -271,7 +282,7 @@ class Database:
         return self._cache if owned else None
 
     async def get(self, key: str) -> Item | None:
-        """See `Storage.get`."""
+        """Return the item at `key`, or None. See `Storage.get`."""
         cache = self._kept()
         if cache is not None:
             found = cache.get(key, _UNKNOWN)
@@ -281,11 +292,11 @@ class Database:
         return (await self._read((key,))).get(key)
 
     async def get_many(self, keys: Sequence[str]) -> dict[str, Item]:
-        """See `bulk.get_many`."""
+        """Return the items for the keys that exist. See `bulk.get_many`."""
         return await self._read(keys) if keys else {}
 
     async def occupied(self, prefixes: Sequence[str]) -> set[str]:
-        """See `bulk.occupied`."""
+        """Return the prefixes that contain at least one key. See `bulk.occupied`."""
         return await self._table.occupied(prefixes) if prefixes else set()
 
     async def _read(self, keys: Collection[str]) -> dict[str, Item]:
@@ -297,11 +308,11 @@ class Database:
             found = {key: Item(value, version_of(value)) for key, value in values.items()}
             return found
         finally:
-            self._kept()  # forgets the marks when the table was lost meanwhile
+            self._kept()  # drops the markers if ownership was lost meanwhile
             cache.read(marks, found if self._epoch == epoch else None)
 
     async def scan(self, prefix: str, after: str = "") -> AsyncIterator[list[str]]:
-        """See `Storage.scan`."""
+        """Yield sorted pages of the keys that start with `prefix`. See `Storage.scan`."""
         full = True
         while full and (keys := await self._table.keys(prefix, after, PAGE)):
             full = len(keys) == PAGE
@@ -309,17 +320,17 @@ class Database:
             after = keys[-1]
 
     async def list(self, prefix: str, after: str = "", limit: int = 0) -> list[str]:
-        """See `Storage.list`."""
+        """Return the sorted immediate children of `prefix`. See `Storage.list`."""
         return await self._table.children(prefix, after, limit)
 
     async def read_barrier(self) -> None:
-        """See `Storage.read_barrier`; the first one makes this process the owner of the table."""
+        """Confirm that this process owns the table. The first call claims it."""
         await self._table.confirm()
 
     async def transaction(
         self, preconditions: Mapping[str, Version], puts: Mapping[str, bytes], deletes: Collection[str] = ()
     ) -> Version:
-        """See `Storage.transaction`."""
+        """Atomically store `puts` and remove `deletes` if the preconditions hold. See `Storage.transaction`."""
         if self._stopped:
             raise StorageError(_STOPPED)
         for keys, longest in ((puts, self._table.longest_key), (deletes, MAX_KEY)):
@@ -334,7 +345,7 @@ class Database:
         return await done
 
     async def try_write(self) -> None:
-        """Return when the table has taken a write, one that changes nothing. Raises as `transaction`."""
+        """Test that the table accepts writes, using an empty transaction. Raises like `transaction`."""
         await self.transaction({}, {})
 
     # -- committing
@@ -350,9 +361,9 @@ class Database:
                 raise
 
     async def _settle(self, group: _Group, *, doubtful: bool = False) -> None:
-        """Commit `group`. When it is refused for what is in it, commit its halves: only the caller at fault gets the error.
+        """Commit `group`. If its contents are rejected, retry each half, so that only the faulty transaction fails.
 
-        `doubtful`: it may have been committed before, so a precondition that fails says nothing.
+        `doubtful` means that the group may already have been committed, so a failed precondition proves nothing.
         """
         problem: StorageError
         try:
@@ -364,7 +375,7 @@ class Database:
         except StorageError as error:
             problem = error
         except Exception as error:
-            # Its text may hold keys or values.
+            # Log only the type, because the message may contain keys or values.
             log.error("a write failed in an unexpected way", extra={"fields": {"error": type(error).__name__}})
             problem, doubtful = OutcomeUnknown(_UNEXPECTED), True
         if len(group) == 1:
@@ -385,14 +396,14 @@ class Database:
             if len(group) == _GROUP_SIZE or (group and size + transaction.size > _GROUP_BYTES):
                 break
             taken += 1
-            if not transaction.done.done():  # else its caller has gone
+            if not transaction.done.done():  # otherwise its caller was cancelled
                 group.append(transaction)
                 size += transaction.size
         del self._waiting[:taken]
         return group
 
     async def _commit(self, group: _Group, *, doubtful: bool) -> None:
-        """One after the other, as if each were alone: the state that each one meets holds what those before it wrote."""
+        """Commit the transactions together, evaluating them in order so that each sees the writes before it."""
         if not self._table.owned:
             await self._table.confirm()
         epoch = self._table.epoch
@@ -420,7 +431,7 @@ class Database:
             committed.append((transaction, version))
         if committed:
             await self._store(changed, epoch)
-        for transaction, error in refused:  # not before: what has changed the key is only now written
+        for transaction, error in refused:  # only now, because the conflicting write had to be stored first
             _fail(transaction, error)
         for transaction, version in committed:
             if not transaction.done.done():

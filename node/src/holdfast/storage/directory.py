@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The data directory of a Raft server: its lock, and the node id that is kept in it."""
+"""A server's data directory: its lock, and the node ID stored in it."""
 
 from __future__ import annotations
 
@@ -16,14 +16,14 @@ _NO_TEXT = re.compile("[\x00-\x1f\x7f-\x9f\u2028\u2029\ud800-\udfff]")
 
 
 class InUse(StorageError):
-    """Another process has locked the data directory."""
+    """A data directory that another process has locked."""
 
 
 class DataLock:
-    """The lock that keeps a second process off a data directory; held until `release`."""
+    """An exclusive lock that keeps other processes out of a data directory until `release` is called."""
 
     def __init__(self, path: Path) -> None:
-        """Create `path` (0700) when it is missing and lock it. Raises InUse, and StorageError."""
+        """Create `path` with mode 0700 if it is missing, and lock it. Raises InUse or StorageError."""
         try:
             path.mkdir(mode=0o700, parents=True, exist_ok=True)
             self._descriptor = os.open(path / "holdfast.lock", os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o600)
@@ -37,7 +37,8 @@ class DataLock:
             raise InUse(f"the data directory {path} is in use by another holdfast process") from None
 
     def release(self) -> None:
-        """Give the directory free. The file stays: removing it would race with a process that waits for it."""
+        """Unlock the directory. The lock file stays, because deleting it would race with a process that is locking it.
+        """
         os.close(self._descriptor)
 
 
@@ -51,16 +52,16 @@ def sync(directory: Path) -> None:
 
 
 def checked_id(text: str) -> str:
-    """The same text when it can be the id of a server: any can, within reason. Raises ValueError."""
+    """Return `text` if it is a valid node ID: 1 to 255 bytes without control characters. Raises ValueError."""
     if not text.strip() or _NO_TEXT.search(text) or len(text.encode()) > _LONGEST:
         raise ValueError(f"the id of a server is a text of 1 to {_LONGEST} bytes without control characters")
     return text
 
 
 def node_id_of(folder: Path, configured: str) -> str:
-    """The configured node_id, else the one in `<folder>/node-id`, which is generated once (reference/api.md: Configuration).
+    """Return the configured node ID, or else the one in `<folder>/node-id` (reference/api.md: Configuration).
 
-    Raises StorageError.
+    The file is generated on first use. Raises StorageError.
     """
     if configured:
         return configured

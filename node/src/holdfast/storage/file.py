@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The `file` backend: one server, one SQLite database in a directory that belongs to it.
+"""The `file` backend: one SQLite database in a directory that belongs to one server.
 
-SQLite in WAL mode with `synchronous = FULL` syncs every commit before it returns. A connection for writes and one for reads have a
-thread each, so that no read waits for a disk's sync.
+SQLite runs in WAL mode with `synchronous = FULL`, so every commit is synced before it returns. Writes and reads have
+separate connections and threads, so reads never wait for a sync.
 """
 
 from __future__ import annotations
@@ -28,28 +28,29 @@ from holdfast.storage.types import NoSpace, OutcomeUnknown, StorageError, Unavai
 T = TypeVar("T")
 
 _FILE = "holdfast.db"
-SHARED = "shared"  # a folder of storage/shared_file.py
+SHARED = "shared"  # the subdirectory that storage/shared_file.py uses
 _APPLICATION = 0x686F6C64  # "hold", in the header of the file
-_FORM = 1  # of the table
-_LOG = 4_194_304  # bytes that SQLite's log grows to before it begins anew
-# Bytes that are kept for what makes room: as much as the log holds may still have to go to the database.
+_FORM = 1  # schema version
+_LOG = 4_194_304  # size in bytes at which SQLite's write-ahead log restarts
+# Bytes reserved for deletions. The contents of SQLite's log may still have to be copied into the database.
 LAST = 2 * _LOG
-_PLENTY = 268_435_456  # bytes of room; with less the disk is asked before each commit, else
-_ASK = 0.5  # seconds apart
-_MANY = 500  # keys in one question
-# What OpenBao and Vault keep in a directory of theirs: a file for each value, with "_" before its name.
+_PLENTY = 268_435_456  # with fewer free bytes than this, check the disk before every commit
+_ASK = 0.5  # seconds between disk checks otherwise
+_MANY = 500  # keys per query
+# Files that reveal a directory of OpenBao or Vault. Their file backend stores each value in a file whose name starts
+# with "_".
 _OTHERS = (Path("core/_keyring"), Path("core/_seal-config"), Path("core/_shamir-kek"), Path("vault.db"), Path("raft"))
 
 
 class FileStorage(Database):
-    """A `Backend` in `path`, which is locked already."""
+    """The `file` storage backend in the directory `path`, which the caller has already locked."""
 
     def __init__(self, path: Path, lock: DataLock | None = None) -> None:
         super().__init__("file", FileTable(path))
         self._lock = lock
 
     async def stop(self) -> None:
-        """See `Database.stop`; the directory is free afterwards."""
+        """Stop the database and unlock the directory."""
         try:
             await super().stop()
         finally:
@@ -72,14 +73,14 @@ class FileTable:
         self._writes = ThreadPoolExecutor(1, "storage-write")
         self._reads = ThreadPoolExecutor(1, "storage-read")
         self._left, self._asked = 0, 0.0  # bytes that may be written, and when that was so (monotonic)
-        self._broken = ""  # why nothing is written any more
+        self._broken = ""  # the reason why writes are disabled, or ""
 
     async def open(self) -> None:
-        """See `Table.open`."""
+        """Connect and create whatever is missing. See `Table.open`."""
         await self._run(self._writes, self._open)
 
     async def close(self) -> None:
-        """See `Table.close`."""
+        """Close the table. See `Table.close`."""
         for threads, connection in ((self._reads, self._reader), (self._writes, self._writer)):
             if connection is not None:
                 await self._run(threads, connection.close)
@@ -87,35 +88,35 @@ class FileTable:
         self._reader = self._writer = None
 
     def on_replaced(self, listener: Callable[[], None]) -> None:
-        """See `Table.on_replaced`: a directory does not go back."""
+        """Do nothing, because a local directory never reverts to an earlier state."""
 
     async def confirm(self) -> None:
-        """See `Table.confirm`; the lock on the directory is certain enough."""
+        """Return at once, because the directory lock already guarantees ownership."""
 
     async def room(self) -> float:
-        """See `Table.room`."""
+        """Return how many bytes of values may be written now. See `Table.room`."""
         if self._left < _PLENTY or time.monotonic() - self._asked > _ASK:
             self._left, self._asked = await self._run(self._writes, self._room), time.monotonic()
         return self._left
 
     async def read(self, keys: Collection[str]) -> dict[str, bytes]:
-        """See `Table.read`."""
+        """Return the values of the keys that exist. See `Table.read`."""
         return await self._ask(lambda connection: _read(connection, list(keys)))
 
     async def keys(self, prefix: str, after: str, limit: int) -> list[str]:
-        """See `Table.keys`."""
+        """Return up to `limit` sorted keys that start with `prefix` and follow `after`. See `Table.keys`."""
         return await self._ask(lambda connection: _keys(connection, prefix, after, limit))
 
     async def occupied(self, prefixes: Sequence[str]) -> set[str]:
-        """See `Table.occupied`."""
+        """Return the prefixes that contain at least one key. See `Table.occupied`."""
         return await self._ask(lambda connection: {prefix for prefix in prefixes if _keys(connection, prefix, "", 1)})
 
     async def children(self, prefix: str, after: str, limit: int) -> list[str]:
-        """See `Table.children`."""
+        """Return the sorted immediate children of `prefix`. See `Table.children`."""
         return await self._ask(lambda connection: _children(connection, prefix, after, limit))
 
     async def write(self, puts: Mapping[str, bytes], deletes: Collection[str], epoch: int) -> None:
-        """See `Table.write`."""
+        """Write and delete keys atomically and durably. See `Table.write`."""
         if self._broken:
             raise Unavailable(self._broken)
         await self._run(self._writes, lambda: self._write(puts, deletes))
@@ -137,7 +138,7 @@ class FileTable:
     async def _run(threads: ThreadPoolExecutor, work: Callable[[], T]) -> T:
         return await asyncio.get_running_loop().run_in_executor(threads, work)
 
-    # -- in the threads
+    # -- run in the worker threads
 
     def _open(self) -> None:
         file = self._path / _FILE
@@ -169,7 +170,10 @@ class FileTable:
         _set_up(self._reader)
 
     def _room(self) -> int:
-        """What is written takes room twice: in SQLite's log, then in free pages of the database or at its end."""
+        """Return how many bytes of values may be written.
+
+        Data takes space twice: first in SQLite's log, then in free or new pages of the database.
+        """
         connection = self._writer
         if connection is None:
             raise StorageError("the storage is not open")
@@ -196,7 +200,7 @@ class FileTable:
         try:
             self._commit(puts, deletes)
         except NoSpace:
-            self._left = 0  # the disk may say otherwise, which knows nothing of quotas
+            self._left = 0  # the file system may still report free space, because it ignores quotas
             if not give_room(self._path):
                 raise
             self._commit(puts, deletes)
@@ -218,7 +222,7 @@ class FileTable:
             failure = self._failure(error)
             self._roll_back(connection)
             if not isinstance(failure, NoSpace):
-                # A sync that has failed says nothing of what is on the disk, and one that succeeds afterwards neither.
+                # After a failed sync the contents of the disk are unknown, even if a later sync succeeds.
                 self._broken = f"the storage takes no writes since an error of the disk ({failure}); restart the server"
                 raise OutcomeUnknown(str(failure)) from None
             raise failure from None
@@ -233,7 +237,7 @@ class FileTable:
     def _failure(self, error: sqlite3.Error) -> StorageError:
         extended = getattr(error, "sqlite_errorcode", 0)
         code = extended & 0xFF
-        if code == sqlite3.SQLITE_FULL or extended == sqlite3.SQLITE_IOERR_WRITE:  # the second one for a quota
+        if code == sqlite3.SQLITE_FULL or extended == sqlite3.SQLITE_IOERR_WRITE:  # the latter is reported for a quota
             return NoSpace("the disk is full: writes are refused until there is room")
         if code == sqlite3.SQLITE_READONLY:
             return Unavailable(f"{self._path / _FILE} cannot be written: its file system is read-only")
@@ -243,7 +247,7 @@ class FileTable:
 
 
 def refuse_others(path: Path) -> None:
-    """Raises StorageError for a directory that is another program's."""
+    """Raise StorageError if the directory holds the data of another program or backend."""
     for other in _OTHERS:
         if (path / other).exists():
             raise StorageError(
@@ -253,19 +257,22 @@ def refuse_others(path: Path) -> None:
 
 
 def of_one_server(path: Path) -> Path:
-    """Where one server keeps the values of the directory `path`."""
+    """Return the path of the database file that a single server uses in directory `path`."""
     return path / _FILE
 
 
 def take_values(path: Path) -> State | None:
-    """What one server has left in `path`, None when there is nothing; its file is put aside by `set_aside`. Raises StorageError."""
+    """Return the values that a single server left in `path`, or None if it left no database.
+
+    Call `set_aside` once they are stored elsewhere. Raises StorageError.
+    """
     file = path / _FILE
     if not file.exists():
         return None
     try:
         with closing(_connect(file)) as connection:
             _check(connection, file)
-            if not _tables(connection):  # its server was killed in its first start
+            if not _tables(connection):  # the server was killed during its first start
                 return State()
             found = connection.execute("SELECT key, value FROM entries ORDER BY key")
             return State.load((key, (value, 0)) for key, value in found)
@@ -274,15 +281,16 @@ def take_values(path: Path) -> State | None:
 
 
 def set_aside(path: Path) -> None:
-    """The values of one server are somewhere else now."""
+    """Rename a single server's database out of the way, after its values have been migrated."""
     (path / _FILE).rename(path / f"{_FILE}.before-ha_storage")
     give_room(path)
     sync(path)
 
 
 def _connect(file: Path) -> sqlite3.Connection:
-    # unix-excl: for one process, which keeps the index of the log in its memory. In a mapped file beside the log a full disk that
-    # copies on write would end the process (SIGBUS). isolation_level None: transactions begin and end where the code says so.
+    # unix-excl limits access to one process, which keeps the log's index in memory. With a memory-mapped index file, a
+    # full copy-on-write disk would kill the process with SIGBUS. isolation_level=None leaves transaction control to
+    # this code.
     address = f"{file.absolute().as_uri()}?vfs=unix-excl"
     return sqlite3.connect(address, uri=True, isolation_level=None, check_same_thread=False, cached_statements=32)
 
@@ -294,7 +302,7 @@ def _set_up(connection: sqlite3.Connection) -> None:
 
 
 def _check(connection: sqlite3.Connection, file: Path) -> None:
-    """Raises StorageError for a file of another program or of a later version, and changes nothing."""
+    """Raise StorageError if the file belongs to another program or a newer version. The file is not changed."""
     application, form = (
         connection.execute(f"PRAGMA {name}").fetchone()[0] for name in ("application_id", "user_version")
     )
@@ -311,7 +319,7 @@ def _tables(connection: sqlite3.Connection) -> int:
 
 
 def _prepare(connection: sqlite3.Connection, file: Path) -> None:
-    """Make the table in a new file."""
+    """Create the table if the database is new."""
     if not _tables(connection):
         connection.execute("BEGIN IMMEDIATE")
         connection.execute("CREATE TABLE entries (key TEXT PRIMARY KEY, value BLOB NOT NULL) WITHOUT ROWID")

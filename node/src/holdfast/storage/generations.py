@@ -1,9 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Values in a directory that several servers reach, without locks: whoever becomes the leader writes files of its own.
+"""Lock-free storage in a directory that several servers share, where each new leader writes its own files.
 
-A generation is a state file with everything (`state/files.py`) and a log of what was written since; its name holds the number of
-the leadership. The highest one counts. What an earlier leader still writes, however late, goes to a generation that nobody reads.
-Blocking; one thread at a time.
+A generation consists of a full state file (`state/files.py`) and a log of the later changes. Its name contains a
+leadership number, and the highest generation is the current one. Late writes by a previous leader therefore go to a
+generation that no server reads.
+
+All calls block, and none is thread-safe.
 """
 
 from __future__ import annotations
@@ -26,7 +28,7 @@ from holdfast.state.machine import State
 from holdfast.storage.directory import sync
 from holdfast.storage.types import StorageError
 
-_HEAD = struct.Struct("<4sII")  # of a record: mark, length, crc32
+_HEAD = struct.Struct("<4sII")  # record header: marker, length, crc32
 _MARK = b"HFr1"
 _STATE = re.compile(r"(\d{16})-(\d{6,})\.state")
 _CLUSTER = "cluster"
@@ -35,18 +37,18 @@ Change = tuple[Mapping[str, bytes], Collection[str]]  # puts and deletes
 
 
 class GenerationName(NamedTuple):
-    """Of a generation: the leadership, and how often it has begun anew."""
+    """The ID of a generation: its leadership number, and how often that leader has rewritten the state."""
 
     leadership: int
     part: int
 
     def file(self, folder: Path, kind: str) -> Path:
-        """Where its "state" or its "log" is."""
+        """Return the path of the generation's file of this `kind`, such as "state" or "log"."""
         return folder / f"{self.leadership:016}-{self.part:06}.{kind}"
 
 
 class LoadedGeneration(NamedTuple):
-    """What was read of a generation: all of its state, and its log up to `end`."""
+    """A read position: the generation's whole state file, and its log up to offset `end`."""
 
     name: GenerationName | None
     end: int
@@ -56,7 +58,7 @@ NOTHING = LoadedGeneration(None, 0)
 
 
 class Generations:
-    """In `folder`, which is there."""
+    """The generations in `folder`, which must already exist."""
 
     def __init__(self, folder: Path) -> None:
         self._folder = folder
@@ -66,14 +68,14 @@ class Generations:
     # -- reading
 
     def latest(self) -> GenerationName | None:
-        """The generation that counts; None: nothing was ever written."""
+        """Return the current generation, or None if nothing has been written yet."""
         found = (_STATE.fullmatch(name) for name in os.listdir(self._folder))
         return max((GenerationName(int(match[1]), int(match[2])) for match in found if match), default=None)
 
     def read(self, known: LoadedGeneration) -> tuple[State | None, list[Change], LoadedGeneration]:
-        """What has been written since `known`: a new state (None: the same), changes to it, and what is known now.
+        """Return what was written since position `known`, as (state, changes, new position).
 
-        Raises StorageError for damaged files.
+        The state is None if the generation is unchanged. Raises StorageError for damaged files.
         """
         while True:
             name = self.latest()
@@ -86,7 +88,7 @@ class Generations:
                     state, start = State.load(files.read(name.file(self._folder, "state"))), 0
                 changes, end = _records(name.file(self._folder, "log"), start)
                 return state, changes, LoadedGeneration(name, end)
-            except FileNotFoundError:  # a new leader has put another one in its place
+            except FileNotFoundError:  # a new leader has replaced this generation
                 look_anew(self._folder)
                 if self.latest() == name:
                     raise StorageError(f"{name.file(self._folder, 'log')} is missing") from None
@@ -96,9 +98,9 @@ class Generations:
     # -- writing
 
     def begin(self, name: GenerationName, state: State) -> LoadedGeneration:
-        """Write the generation `name` with everything in `state`; once this returns it counts, and changes may be appended.
+        """Write `state` as generation `name`, which becomes current and accepts `append` once this returns.
 
-        Raises OSError; when it is ENOSPC or EDQUOT, the one before goes on.
+        Raises OSError. After ENOSPC or EDQUOT, the previous generation remains in use.
         """
         flags = os.O_WRONLY | os.O_CREAT | os.O_TRUNC | os.O_APPEND | os.O_CLOEXEC
         new = name.file(self._folder, "new")
@@ -120,7 +122,7 @@ class Generations:
         return self._own
 
     def append(self, change: Change) -> LoadedGeneration:
-        """Make one change durable. Raises OSError; when it is ENOSPC or EDQUOT, the change is not in the log."""
+        """Durably append one change. Raises OSError; after ENOSPC or EDQUOT, the change is not in the log."""
         payload = msgpack.packb([dict(change[0]), list(change[1])])
         record = memoryview(_HEAD.pack(_MARK, len(payload), zlib.crc32(payload)) + payload)
         try:
@@ -135,17 +137,18 @@ class Generations:
         return self._own
 
     def close(self) -> None:
-        """Write no more."""
+        """Close the log that this process writes."""
         if self._log >= 0:
             os.close(self._log)
             self._log = -1
 
-    # -- whose it is
+    # -- ownership
 
     def reserve(self, cluster_id: str) -> int | None:
-        """Keep the directory for a Raft cluster: after which leadership its own begin; None: another cluster has it.
+        """Reserve the directory for a Raft cluster, or return None if another cluster owns it.
 
-        Raises OSError, and StorageError when the file that says so is damaged.
+        Return the number after which this cluster's leadership numbers start. Raises OSError, or StorageError if the
+        ownership file is damaged.
         """
         look_anew(self._folder)
         path = self._folder / _CLUSTER
@@ -157,7 +160,7 @@ class Generations:
                     json.dump({"cluster_id": cluster_id, "after": latest.leadership if latest else 0}, file)
                     file.flush()
                     os.fsync(file.fileno())
-                os.link(new, path)  # of several one succeeds
+                os.link(new, path)  # atomic: only one of several servers succeeds
                 sync(self._folder)
             except FileExistsError:
                 pass
@@ -172,19 +175,22 @@ class Generations:
             ) from None
 
     def give_back(self, cluster_id: str) -> None:
-        """That cluster was not formed."""
+        """Release the reservation of a cluster that was not formed after all."""
         if self.reserve(cluster_id) is not None:
             (self._folder / _CLUSTER).unlink()
 
 
 def look_anew(folder: Path) -> None:
-    """A client of NFS lists a directory from its memory for up to a minute, unless it has just changed it itself."""
+    """Refresh the NFS client's cached listing of `folder` by creating a temporary file in it.
+
+    An NFS client caches a listing for up to a minute, unless it changes the directory itself.
+    """
     with tempfile.NamedTemporaryFile(dir=folder, prefix="look-"):
         pass
 
 
 def _certain(work: Callable[[], None]) -> None:
-    """A sync. When it fails, also for want of room, nobody knows what is on the disk."""
+    """Run a sync and report any failure as EIO, because even after ENOSPC the disk's contents are unknown."""
     try:
         work()
     except OSError as error:
@@ -192,7 +198,7 @@ def _certain(work: Callable[[], None]) -> None:
 
 
 def _payload(data: bytes, position: int) -> bytes | None:
-    """Of the record at `position`; None: there is no whole one."""
+    """Return the payload of the record at `position`, or None if there is no intact record."""
     start = position + _HEAD.size
     if not data.startswith(_MARK, position) or start > len(data):
         return None
@@ -202,7 +208,7 @@ def _payload(data: bytes, position: int) -> bytes | None:
 
 
 def _records(path: Path, start: int) -> tuple[list[Change], int]:
-    """The whole records of a log from `start` on, and where they end. Raises StorageError."""
+    """Return a log's intact records from offset `start` on, and the offset of their end. Raises StorageError."""
     with path.open("rb") as file:
         file.seek(start)
         data = file.read()
@@ -212,7 +218,7 @@ def _records(path: Path, start: int) -> tuple[list[Change], int]:
         puts, deletes = msgpack.unpackb(payload)
         changes.append((puts, deletes))
         position += _HEAD.size + len(payload)
-    # Each record is synced before the next one is written, so only the last can be half there.
+    # Each record is synced before the next one is written, so only the last can be incomplete.
     later = data.find(_MARK, position + 1)
     while later >= 0:
         if _payload(data, later) is not None:

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The `inmem` backend: development servers and unit tests. Nothing survives the process."""
+"""The `inmem` backend for development servers and unit tests. Its data is lost when the process exits."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from holdfast.storage.types import ABSENT, PAGE, Item, PreconditionFailed, Versi
 
 
 class InmemStorage:
-    """A `Storage` in one map; versions count transactions."""
+    """A `Storage` in memory. A value's version is the number of the transaction that wrote it."""
 
     storage_type = "inmem"
     steady = True
@@ -23,27 +23,27 @@ class InmemStorage:
         self._count = 0
 
     async def start(self) -> None:
-        """There is nothing to open."""
+        """Do nothing, because there is nothing to open."""
 
     async def stop(self) -> None:
-        """There is nothing to close."""
+        """Do nothing, because there is nothing to close."""
 
     async def reserve(self, cluster_id: str) -> None:
-        """See `Backend.reserve`: nothing is shared."""
+        """Do nothing, because this storage is not shared."""
 
     async def give_back(self, cluster_id: str) -> None:
-        """See `Backend.give_back`: nothing is shared."""
+        """Do nothing, because this storage is not shared."""
 
     def on_replaced(self, listener: Callable[[], None]) -> None:
-        """See `Backend.on_replaced`: nothing replaces it."""
+        """Do nothing, because this storage is never replaced."""
 
     async def get(self, key: str) -> Item | None:
-        """See `Storage.get`."""
+        """Return the item at `key`, or None. See `Storage.get`."""
         found = self._state.get(key)
         return as_item(found) if found else None
 
     async def scan(self, prefix: str, after: str = "") -> AsyncIterator[list[str]]:
-        """See `Storage.scan`."""
+        """Yield sorted pages of the keys that start with `prefix`. See `Storage.scan`."""
         full = True
         while full and (keys := self._state.keys(prefix, after, PAGE)):
             full = len(keys) == PAGE
@@ -51,13 +51,13 @@ class InmemStorage:
             after = keys[-1]
 
     async def list(self, prefix: str, after: str = "", limit: int = 0) -> list[str]:
-        """See `Storage.list`."""
+        """Return the sorted immediate children of `prefix`. See `Storage.list`."""
         return self._state.children(prefix, after, limit)
 
     async def transaction(
         self, preconditions: Mapping[str, Version], puts: Mapping[str, bytes], deletes: Collection[str] = ()
     ) -> Version:
-        """See `Storage.transaction`."""
+        """Atomically store `puts` and remove `deletes` if the preconditions hold. See `Storage.transaction`."""
         for key, version in preconditions.items():
             found = self._state.get(key)
             if (Version(found[1]) if found else ABSENT) != version:
@@ -70,4 +70,4 @@ class InmemStorage:
         return Version(self._count)
 
     async def read_barrier(self) -> None:
-        """Every read is current already."""
+        """Return at once, because every read is already up to date."""

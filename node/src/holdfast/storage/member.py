@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What a backend's `storage` block becomes, and what a backend is told when it is opened (storage/registry has the members)."""
+"""The interfaces for a backend's parsed `storage` block, and the context that a backend is opened with.
+
+The implementations are in storage/registry.
+"""
 
 from __future__ import annotations
 
@@ -18,8 +21,10 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True)
 class RetryJoin:
-    """One `retry_join` stanza: an address, an expression that finds servers, or both. PEM files are read when the
-    configuration is loaded, and stand here as text."""
+    """One `retry_join` stanza, with an address, an auto-join expression or both.
+
+    PEM files are read when the configuration is loaded, and the fields hold their contents.
+    """
 
     leader_api_addr: str = ""
     auto_join: str = field(default="", repr=False)  # may hold secrets
@@ -32,13 +37,13 @@ class RetryJoin:
 
     @property
     def asks_somebody(self) -> bool:
-        """Whether it names or finds any server."""
+        """Return whether the stanza has an address or an auto-join expression."""
         return bool(self.leader_api_addr or self.auto_join)
 
     def params(self, non_voter: bool, scheme: str = "https") -> dict[str, Any]:
-        """The body of the `join` call that this stanza stands for (reference/api.md: Joins); one attempt.
+        """Return the body of the equivalent `join` request, for a single attempt (reference/api.md: Joins).
 
-        `scheme`: of an address that has none.
+        `scheme` is used if the address has none.
         """
         body: dict[str, Any] = {"retry": False, "non_voter": non_voter}
         if self.auto_join:
@@ -48,7 +53,7 @@ class RetryJoin:
             if value := getattr(self, name):
                 body[name] = value
         if self.leader_api_addr and "://" not in self.leader_api_addr:
-            with contextlib.suppress(ValueError):  # the join says what is wrong with it
+            with contextlib.suppress(ValueError):  # the join itself reports an invalid address
                 host, port = v.host_port(self.leader_api_addr, 8200)
                 body["leader_api_addr"] = f"{scheme}://{v.join_host_port(host, port)}"
         return body
@@ -56,9 +61,10 @@ class RetryJoin:
 
 @dataclass(frozen=True, slots=True)
 class BackendContext:
-    """What the rest of the configuration and the layers above say. Addresses are host:port, `api_addr` is a URL.
+    """The settings that a backend needs from the rest of the configuration and from the layers above.
 
-    `kept` and `first_key`: see storage.raft.settings. `seals`: what others are told of this server's seals (`ServerHealth`).
+    `api_addr` is a URL, and the other addresses are host:port. For `kept` and `first_key`, see storage.raft.settings.
+    `seals` holds the names of this server's seal keys, which are advertised to its peers (`ServerHealth`).
     """
 
     cluster_listen: tuple[tuple[str, int], ...]
@@ -71,47 +77,50 @@ class BackendContext:
 
 
 class StorageConfig(Protocol):
-    """The settings of one backend, checked. A frozen dataclass."""
+    """The validated settings of one backend, implemented as a frozen dataclass."""
 
     @property
     def clustered(self) -> bool:
-        """Whether other servers connect to this one, so that it needs addresses that they can reach."""
+        """Return whether other servers connect to this one, so that it needs addresses that they can reach."""
 
     @property
     def directories(self) -> tuple[Path, ...]:
-        """Where the data lies on this machine."""
+        """Return the local directories that hold the backend's data."""
 
     @property
     def retry_join(self) -> tuple[RetryJoin, ...]:
-        """Where to ask for a cluster to join, at the start."""
+        """Return the `retry_join` stanzas, which say where to find a cluster at startup."""
 
     @property
     def retry_join_as_non_voter(self) -> bool: ...
 
     def describe(self) -> str:
-        """What a server prints of its storage when it starts."""
+        """Return the description of the storage that the server prints at startup."""
 
     def open(self, surroundings: BackendContext) -> Backend:
-        """The backend, which has still to be started. What it locks is free again after its `stop`. Raises StorageError."""
+        """Create the backend without starting it. Its `stop` releases any locks. Raises StorageError."""
 
 
 @runtime_checkable
 class ShareableConfig(Protocol):
-    """A `StorageConfig` whose values several servers can reach, so that Raft may say which of them writes (`ha_storage`)."""
+    """The settings of a backend that several servers can share, with Raft electing the writer (`ha_storage`)."""
 
     @property
     def storage_type(self) -> str:
-        """See `Storage.storage_type`."""
+        """Return the name of the storage type."""
 
     @property
     def directories(self) -> tuple[Path, ...]:
-        """See `StorageConfig.directories`."""
+        """Return the local directories that hold the backend's data. See `StorageConfig.directories`."""
 
     def describe(self) -> str:
-        """See `StorageConfig.describe`."""
+        """Return the description of the storage that the server prints at startup. See `StorageConfig.describe`."""
 
     def beside_raft(self, path: Path) -> ShareableConfig:
-        """The same without a way of its own to say who writes. Raises ValueError where `path` cannot be Raft's directory."""
+        """Return these settings with the backend's own leader election disabled.
+
+        Raises ValueError if `path` cannot be used as Raft's directory.
+        """
 
     def shared(self, raft: RaftStorage) -> FencedTable:
-        """The values, which only the leader of `raft` writes. Raises StorageError."""
+        """Return the shared table, which only the leader of `raft` may write. Raises StorageError."""

@@ -1,17 +1,17 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Ranges of keys in a database whose texts sort by code points, as Python's do. Pure."""
+"""Helpers for key ranges in a database that sorts strings by code point, as Python does."""
 
 from __future__ import annotations
 
 from collections.abc import Callable
 
 _LAST = 0x10FFFF
-_SURROGATES = range(0xD800, 0xE000)  # no text holds them
-_LEAST, _MOST = 16, 1000  # keys in one page
+_SURROGATES = range(0xD800, 0xE000)  # these never occur in a valid string
+_LEAST, _MOST = 16, 1000  # smallest and largest page size, in keys
 
 
 def end_of(prefix: str) -> str | None:
-    """The first text after everything that starts with `prefix`; None: there is none, for everything does."""
+    """Return the smallest string greater than all strings that start with `prefix`, or None if there is none."""
     while prefix and ord(prefix[-1]) == _LAST:
         prefix = prefix[:-1]
     if not prefix:
@@ -21,9 +21,9 @@ def end_of(prefix: str) -> str | None:
 
 
 def children(page: Callable[[str, int], list[str]], prefix: str, after: str, limit: int) -> list[str]:
-    """See `Storage.list`. `page(first, size)`: the first `size` keys that start with `prefix` and do not come before `first`.
+    """Return the immediate children of `prefix` like `Storage.list`, skipping the contents of each folder.
 
-    Everything below a folder that has been named is skipped.
+    `page(first, size)` returns up to `size` sorted keys that start with `prefix`, beginning at `first`.
     """
     result: list[str] = []
     first, size = prefix + after, _LEAST
@@ -41,7 +41,7 @@ def children(page: Callable[[str, int], list[str]], prefix: str, after: str, lim
                 folder = head
                 break
         if folder:
-            first, size = prefix + folder + "0", _LEAST  # "0" follows "/": after everything below this folder
+            first, size = prefix + folder + "0", _LEAST  # "0" sorts right after "/", so this skips the folder
         elif full:
             first, size = keys[-1], min(2 * size, _MOST)
         else:

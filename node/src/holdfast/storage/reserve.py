@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Room in a directory that no other program takes: it is given up when something that makes room finds none."""
+"""A reserve file that holds disk space, and is deleted when a write that frees space finds the disk full."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ _FILE = "holdfast.reserve"
 
 
 def keep_room(path: Path, size: int) -> bool:
-    """Have `size` bytes set apart in `path`; False: there is no room for that. Raises OSError."""
+    """Reserve `size` bytes in directory `path`. Return False if there is not enough space. Raises OSError."""
     file = path / _FILE
     held = file.stat().st_size if file.exists() else 0
     if held >= size:
@@ -27,14 +27,14 @@ def keep_room(path: Path, size: int) -> bool:
         os.posix_fallocate(descriptor, 0, size)
     except OSError as error:
         os.ftruncate(descriptor, held)
-        return not lacks_room(error)  # else this file system sets nothing apart
+        return not lacks_room(error)  # any other error means that the file system cannot preallocate
     finally:
         os.close(descriptor)
     return True
 
 
 def give_room(path: Path) -> bool:
-    """Use what was set apart in `path`; False: it is used already."""
+    """Delete the reserve file in `path` to free its space. Return False if it could not be deleted."""
     try:
         (path / _FILE).unlink()
     except OSError:

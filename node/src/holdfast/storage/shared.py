@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Values in a database that several servers reach, of which one serves: the leader of Raft (`ha_storage`) or of another election."""
+"""A backend whose database is shared by several servers, of which only the elected leader is active.
+
+The leader is elected by Raft (`ha_storage`) or by a lock in the database.
+"""
 
 from __future__ import annotations
 
@@ -18,28 +21,28 @@ if TYPE_CHECKING:
 
 log = logging.getLogger("holdfast.storage")
 
-_LOOK = 2.0  # seconds between two looks at the storage, and for each answer
-_KEY = "core/seal-config"  # any one
-_PATIENCE = 8.0  # seconds in which nothing could be written
+_LOOK = 2.0  # interval of the storage health check, and its timeout
+_KEY = "core/seal-config"  # any key will do for the test read
+_PATIENCE = 8.0  # how long a leader may be unable to write before it steps down
 _SILENT = "it does not answer in time"
 
 
 class FencedTable(Table, Protocol):
-    """A `Table` that only the leader writes to: it claims it in its term, and an earlier leader can write no more."""
+    """A `Table` that only the leader can write. The leader claims it for its term, which locks out earlier leaders."""
 
     async def reserve(self, cluster_id: str) -> bool:
-        """Keep it for a Raft cluster that is about to be formed; False: another one has it."""
+        """Reserve the table for a Raft cluster that is about to be formed. Return False if another cluster owns it."""
 
     async def give_back(self, cluster_id: str) -> None:
-        """That cluster was not formed."""
+        """Release the reservation of a cluster that was not formed after all."""
 
     @property
     def rewriting(self) -> float:
-        """Seconds for which it may say nothing because it writes everything anew, as a new leader may have to."""
+        """Return how many seconds the table may be unresponsive while a new leader rewrites all of its data."""
 
 
 class Elector(Protocol):
-    """Says who leads: a `RaftStorage` whose log holds the members only, or a lock."""
+    """A leader election: either a `RaftStorage` whose log holds only the membership, or a database lock."""
 
     @property
     def high_availability(self) -> HighAvailability: ...
@@ -52,11 +55,14 @@ class Elector(Protocol):
     async def stop(self) -> None: ...
 
     async def read_barrier(self) -> None:
-        """Return when this server has led after this call began, as far as the elector knows. Raises NotLeader."""
+        """Confirm that this server was the leader at some point after the call began. Raises NotLeader."""
 
 
 def leads_of(raft: RaftStorage) -> Callable[[], tuple[str, int] | None]:
-    """What a `FencedTable` has to know of Raft: the cluster's id and the term in which this server leads, None while it does not."""
+    """Return a function that tells a `FencedTable` about Raft leadership.
+
+    The function returns the cluster ID and term while this server is the leader, and None otherwise.
+    """
 
     def leads() -> tuple[str, int] | None:
         ha = raft.high_availability
@@ -66,10 +72,10 @@ def leads_of(raft: RaftStorage) -> Callable[[], tuple[str, int] | None]:
 
 
 class Shared:
-    """A `Backend`.
+    """A `Backend` that combines a shared table with a leader election.
 
-    What a server reads while it does not lead comes from the database each time. The leader claims the database's fence in its term
-    before it reads or writes anything, so an earlier leader can neither write nor answer from memory.
+    A standby always reads from the database. The leader claims the database's fence for its term before it reads or
+    writes, so a previous leader can neither write nor respond from its cache.
     """
 
     steady = False
@@ -88,13 +94,16 @@ class Shared:
         self._trial: asyncio.Task[str] | None = None
 
     async def start(self) -> None:
-        """See `Backend.start`."""
+        """Start the backend. See `Backend.start`."""
         await self._data.start()
         await self._elector.start()
         self._task = asyncio.create_task(self._tend())
 
     async def _tend(self) -> None:
-        """Who leads says nothing of the storage: a leader that cannot write there makes room for one that perhaps can."""
+        """Monitor the storage, and transfer leadership if this leader cannot write to it.
+
+        The election does not consider storage health, and another server may still have access.
+        """
         ha, good = self.high_availability, 0.0
         while True:
             await asyncio.sleep(_LOOK)
@@ -102,11 +111,11 @@ class Shared:
             now = time.monotonic()
             if not why:
                 good = now
-            elif why == _SILENT:  # it may have much to write
+            elif why == _SILENT:  # it may just be busy writing
                 good = max(good, self._data.written_at)
             if now - good < _PATIENCE + (self._table.rewriting if why == _SILENT else 0):
                 continue
-            good = now  # the next one has as long, and should it be the storage, leadership goes round at this pace
+            good = now  # if the storage itself is down, leadership rotates at this interval
             log.warning(
                 "this server leads and cannot use the storage: it hands over", extra={"fields": {"reason": why}}
             )
@@ -116,27 +125,27 @@ class Shared:
                 log.warning("no other server has taken over", extra={"fields": {"reason": str(error)}})
 
     async def _trouble(self) -> str:
-        """Why a leader cannot work on the storage, "" when it can: it has to claim it, and to write as well as to read."""
+        """Return why this leader cannot claim, write or read the storage, or "" if it can."""
         if time.monotonic() - self._data.written_at < _LOOK / 2:
             return ""
         trial = self._trial
         if trial is None or trial.done():
             trial = self._trial = asyncio.create_task(self._try())
-        await asyncio.wait({trial}, timeout=_LOOK)  # it goes on: what it has begun, such as a claim, may take long
+        await asyncio.wait({trial}, timeout=_LOOK)  # not cancelled on timeout, because a claim may take long
         return trial.result() if trial.done() else _SILENT
 
     async def _try(self) -> str:
         try:
             await self._data.try_write()
-            await self._table.read((_KEY,))  # not from memory
-        except NoSpace:  # for every server
+            await self._table.read((_KEY,))  # bypasses the cache
+        except NoSpace:  # this affects every server alike
             return ""
         except StorageError as error:
             return str(error)
         return ""
 
     async def stop(self) -> None:
-        """See `Backend.stop`."""
+        """Finish the pending work and close the backend. See `Backend.stop`."""
         for task in (self._task, self._trial):
             if task is not None:
                 task.cancel()
@@ -146,47 +155,47 @@ class Shared:
             await self._data.stop()
 
     async def reserve(self, cluster_id: str) -> None:
-        """See `Backend.reserve`: a second cluster would take the database away from the first."""
+        """Reserve the database for a new cluster, so that a second cluster cannot take it over."""
         if not await self._table.reserve(cluster_id):
             raise StorageError(
                 "cluster already has state: servers that serve from this storage form a cluster; join it"
             )
 
     async def give_back(self, cluster_id: str) -> None:
-        """See `Backend.give_back`."""
+        """Release the reservation of a cluster that was not formed after all. See `Backend.give_back`."""
         await self._table.give_back(cluster_id)
 
     def on_replaced(self, listener: Callable[[], None]) -> None:
-        """See `Backend.on_replaced`."""
+        """Register `listener` to be called if the stored state is replaced without a STATE_REPLACED event."""
         self._data.on_replaced(listener)
 
     async def get(self, key: str) -> Item | None:
-        """See `Storage.get`."""
+        """Return the item at `key`, or None. See `Storage.get`."""
         return await self._data.get(key)
 
     async def get_many(self, keys: Sequence[str]) -> dict[str, Item]:
-        """See `bulk.get_many`."""
+        """Return the items for the keys that exist. See `bulk.get_many`."""
         return await self._data.get_many(keys)
 
     async def occupied(self, prefixes: Sequence[str]) -> set[str]:
-        """See `bulk.occupied`."""
+        """Return the prefixes that contain at least one key. See `bulk.occupied`."""
         return await self._data.occupied(prefixes)
 
     def scan(self, prefix: str, after: str = "") -> AsyncIterator[list[str]]:
-        """See `Storage.scan`."""
+        """Yield sorted pages of the keys that start with `prefix`. See `Storage.scan`."""
         return self._data.scan(prefix, after)
 
     async def list(self, prefix: str, after: str = "", limit: int = 0) -> list[str]:
-        """See `Storage.list`."""
+        """Return the sorted immediate children of `prefix`. See `Storage.list`."""
         return await self._data.list(prefix, after, limit)
 
     async def transaction(
         self, preconditions: Mapping[str, Version], puts: Mapping[str, bytes], deletes: Collection[str] = ()
     ) -> Version:
-        """See `Storage.transaction`."""
+        """Atomically store `puts` and remove `deletes` if the preconditions hold. See `Storage.transaction`."""
         return await self._data.transaction(preconditions, puts, deletes)
 
     async def read_barrier(self) -> None:
-        """This server leads, and holds the fence. Raises NotLeader."""
+        """Confirm that this server is the leader and holds the fence. Raises NotLeader."""
         await self._elector.read_barrier()
         await self._data.read_barrier()

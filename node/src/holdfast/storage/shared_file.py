@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The `file` backend of several servers (`ha_storage`): a table in a directory on a file system that all of them reach.
+"""The `file` backend with `ha_storage`: a table in a directory on a file system that all servers share.
 
-Everything is in memory, as with Raft; the directory makes it durable and takes it to the next leader. No file system call tells a
-paused leader that it has been replaced, so a write is acknowledged only when Raft confirms the leadership after the write was synced:
-then whoever leads later has begun to read after that.
+All data is in memory, as with Raft. The directory makes it durable and passes it to the next leader. The file system
+cannot tell a paused leader that it was replaced. A write is therefore acknowledged only if Raft confirms leadership
+after the write was synced, which guarantees that any later leader starts reading after it.
 """
 
 from __future__ import annotations
@@ -29,16 +29,19 @@ from holdfast.storage.types import NoSpace, NotLeader, OutcomeUnknown, StorageEr
 
 T = TypeVar("T")
 
-_WAIT = 60.0  # seconds for other servers that start at the same time
+_WAIT = 60.0  # how long to wait for other servers that start at the same time
 _POLL = 0.1
-_SLOWEST = 10_000_000  # bytes that a slow file system writes in a second
-_TAKEN_OVER = GenerationName(0, 0)  # the generation of what one server has left; every leader's is higher
-_LOG = 67_108_864  # bytes of log, beside twice the size of the state, after which everything is written anew
+_SLOWEST = 10_000_000  # assumed write rate of a slow file system, in bytes per second
+_TAKEN_OVER = GenerationName(0, 0)  # the generation migrated from a single server; every leader's is higher
+_LOG = 67_108_864  # the state is rewritten once the log exceeds twice the state's size by this many bytes
 
 
 class SharedFileTable:
-    """A `FencedTable` in `path`. `leads`: the Raft cluster's id and the term in which this server leads, None while it does not;
-    `confirm_leads` returns when it has led after the call began, and raises NotLeader."""
+    """A `FencedTable` in the shared directory `path`.
+
+    `leads()` returns the Raft cluster's ID and term while this server is the leader, and None otherwise.
+    `confirm_leads()` confirms that it was the leader at some point after the call began, or raises NotLeader.
+    """
 
     longest_key = MAX_KEY
 
@@ -51,29 +54,29 @@ class SharedFileTable:
         self._files = Generations(path / SHARED)
         self._state = State()
         self._known = NOTHING
-        self._term: int | None = None  # in which it writes a generation of its own
+        self._term: int | None = None  # the term for which this server writes its own generation
         self._epoch = 0
         self._thread = ThreadPoolExecutor(1, "storage-file")
         self._alone = asyncio.Lock()
 
     @property
     def owned(self) -> bool:
-        """See `Table.owned`."""
+        """Return whether only this process can write to the table now, so that reads may be cached."""
         leads = self._leads()
         return self._term is not None and leads is not None and leads[1] == self._term
 
     @property
     def epoch(self) -> int:
-        """See `Table.epoch`."""
+        """Return a number that changes whenever this process gains or loses ownership. See `Table.epoch`."""
         return self._epoch
 
     @property
     def rewriting(self) -> float:
-        """See `FencedTable.rewriting`."""
+        """Return how many seconds the table may be unresponsive while a new leader rewrites all of its data."""
         return self._state.size / _SLOWEST
 
     async def open(self) -> None:
-        """See `Table.open`. Waits for servers that start at the same time."""
+        """Open the directory, waiting for other servers that start at the same time."""
         end = time.monotonic() + _WAIT
         while True:
             try:
@@ -85,7 +88,7 @@ class SharedFileTable:
 
     def _open(self) -> None:
         refuse_others(self._path)
-        # No single server runs here, and of several that start one takes over what it has left.
+        # The lock proves that no single server runs here, and lets only one starting server migrate its data.
         lock = DataLock(self._path)
         try:
             values = take_values(self._path)
@@ -94,7 +97,7 @@ class SharedFileTable:
                 latest = self._files.latest()
                 if latest is None:
                     self._files.begin(_TAKEN_OVER, values)
-                elif latest != _TAKEN_OVER:  # else a start was cut off between the two steps
+                elif latest != _TAKEN_OVER:  # if equal, an earlier start was interrupted between the two steps
                     raise StorageError(
                         f"{self._path} holds data of servers with ha_storage, and in {of_one_server(self._path).name} data of a "
                         "server without it; nothing was changed: move that file elsewhere if the servers with ha_storage are right"
@@ -104,12 +107,12 @@ class SharedFileTable:
             lock.release()
 
     async def close(self) -> None:
-        """See `Table.close`."""
+        """Close the table. See `Table.close`."""
         await self._run(self._files.close)
         self._thread.shutdown(wait=False)
 
     async def _run(self, work: Callable[[], T]) -> T:
-        """In the thread; for want of room once more, without what is set apart. Raises StorageError."""
+        """Run `work` in the worker thread. On a full disk, free the reserve and retry once. Raises StorageError."""
 
         def attempt() -> T:
             try:
@@ -126,13 +129,13 @@ class SharedFileTable:
                 raise NoSpace("the disk is full: writes are refused until there is room") from None
             raise Unavailable(f"{self._path} cannot be used: {error.strerror}") from None
 
-    # -- whose it is
+    # -- ownership
 
     def on_replaced(self, listener: Callable[[], None]) -> None:
-        """See `Table.on_replaced`: a directory does not go back."""
+        """Do nothing, because a directory never reverts to an earlier state."""
 
     async def confirm(self) -> None:
-        """See `Table.confirm`; that this server still leads is Raft's to say."""
+        """Claim the directory for the current term if necessary. Raft confirms the leadership itself."""
         async with self._alone:
             leads = self._leads()
             if leads is None:
@@ -156,16 +159,19 @@ class SharedFileTable:
         self._epoch += 1
 
     def _give_up(self) -> None:
-        """What is in memory may not be what is in the files: they are read again."""
+        """Give up ownership and force a reload, because memory may no longer match the files."""
         self._term, self._known = None, NOTHING
         self._epoch += 1
 
     async def reserve(self, cluster_id: str) -> bool:
-        """See `FencedTable.reserve`."""
+        """Reserve the table for a Raft cluster that is about to be formed. See `FencedTable.reserve`."""
         return await self._run(lambda: self._reserve(cluster_id)) is not None
 
     def _reserve(self, cluster_id: str) -> int | None:
-        """See `Generations.reserve`. Raises StorageError when a server without `ha_storage` has begun here since the start."""
+        """Reserve the directory like `Generations.reserve`.
+
+        Raises StorageError if a server without `ha_storage` has started using it in the meantime.
+        """
         look_anew(self._path)
         if of_one_server(self._path).exists():
             raise StorageError(
@@ -175,18 +181,18 @@ class SharedFileTable:
         return self._files.reserve(cluster_id)
 
     async def give_back(self, cluster_id: str) -> None:
-        """See `FencedTable.give_back`."""
+        """Release the reservation of a cluster that was not formed after all. See `FencedTable.give_back`."""
         await self._run(lambda: self._files.give_back(cluster_id))
 
     async def _disk(self) -> tuple[int, int]:
-        """Free bytes and all of them."""
+        """Return the free and total bytes of the file system."""
         found = await self._run(lambda: os.statvfs(self._path))
         return found.f_bavail * found.f_frsize, found.f_blocks * found.f_frsize
 
     # -- reading
 
     async def room(self) -> float:
-        """See `Table.room`: the next leader needs as much as the state takes, which is set apart."""
+        """Return how many bytes may be written, after reserving space for the next leader's copy of the state."""
         needed = (self._state.size // LAST + 2) * LAST  # grows in steps
         kept = await self._run(lambda: keep_room(self._path, needed))
         return spare(*await self._disk()) if kept else 0
@@ -213,27 +219,27 @@ class SharedFileTable:
             self._state.delete(key)
 
     async def read(self, keys: Collection[str]) -> dict[str, bytes]:
-        """See `Table.read`."""
+        """Return the values of the keys that exist. See `Table.read`."""
         state = await self._current()
         return {key: found[0] for key in keys if (found := state.get(key)) is not None}
 
     async def keys(self, prefix: str, after: str, limit: int) -> list[str]:
-        """See `Table.keys`."""
+        """Return up to `limit` sorted keys that start with `prefix` and follow `after`. See `Table.keys`."""
         return (await self._current()).keys(prefix, after, limit)
 
     async def occupied(self, prefixes: Sequence[str]) -> set[str]:
-        """See `Table.occupied`."""
+        """Return the prefixes that contain at least one key. See `Table.occupied`."""
         state = await self._current()
         return {prefix for prefix in prefixes if state.keys(prefix, "", 1)}
 
     async def children(self, prefix: str, after: str, limit: int) -> list[str]:
-        """See `Table.children`."""
+        """Return the sorted immediate children of `prefix`. See `Table.children`."""
         return (await self._current()).children(prefix, after, limit)
 
     # -- writing
 
     async def write(self, puts: Mapping[str, bytes], deletes: Collection[str], epoch: int) -> None:
-        """See `Table.write`."""
+        """Write and delete keys atomically and durably. See `Table.write`."""
         change = (puts, deletes)
         async with self._alone:
             if epoch != self._epoch or not self.owned:
@@ -252,7 +258,7 @@ class SharedFileTable:
             self._apply(change)
 
     async def _shorten(self) -> None:
-        """Write everything anew when the log has grown long, or when it takes what others could write; not on a full disk."""
+        """Compact the log into a new generation if it is long or disk space is low, provided that the new one fits."""
         name, size, end = self._known.name, self._state.size, self._known.end
         if name is None or end <= min(_LOG + 2 * size, max(_LOG // 64, size)):
             return

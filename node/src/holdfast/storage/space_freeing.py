@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What makes room may use the last of it: a storage that is nearly full refuses writes, but not deletions and revocations.
+"""A marker for writes that free space, which are allowed even when the storage is nearly full.
 
-They are marked where they are made, for the stored data do not tell: a deletion may be a few bytes more in a record that stays.
+Deletions and revocations are marked where they are made, because the stored data does not reveal them. A deletion may,
+for example, just add a few bytes to an existing record.
 """
 
 from __future__ import annotations
@@ -17,7 +18,10 @@ _marked: ContextVar[bool] = ContextVar("makes_room", default=False)
 
 
 def makes_room(action: Callable[_P, Awaitable[_R]]) -> Callable[_P, Awaitable[_R]]:
-    """A decorator: the transactions of this coroutine function are deletions, revocations, or uses of a token."""
+    """Decorate a coroutine function whose transactions may use the reserved disk space.
+
+    Use it for deletions, revocations and counting the uses of a token.
+    """
 
     @wraps(action)
     async def marked(*args: _P.args, **kwargs: _P.kwargs) -> _R:
@@ -31,5 +35,5 @@ def makes_room(action: Callable[_P, Awaitable[_R]]) -> Callable[_P, Awaitable[_R
 
 
 def making_room() -> bool:
-    """Whether the running transaction is marked so."""
+    """Return whether the caller is running inside a function decorated with `makes_room`."""
     return _marked.get()

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What the layers above see of storage: a flat, ordered map of ciphertext, and the roles of the backend behind it.
+"""The storage interfaces that the layers above use.
 
-`Storage` is what everybody needs; `HighAvailability`, `RaftMembership` and `Snapshots` are what a backend may offer beside it
-(`Backend`). Nothing here knows HTTP, tokens or plaintext.
+`Storage` is a flat, ordered map of ciphertext that every backend implements. A `Backend` may also offer
+`HighAvailability`, `RaftMembership` and `Snapshots`. Nothing here knows about HTTP, tokens or plaintext.
 """
 
 from __future__ import annotations
@@ -15,29 +15,29 @@ from pathlib import Path
 from typing import Final, NamedTuple, NewType, Protocol
 
 from holdfast.consensus.transport.streams import BufferedBody as BufferedBody  # a Body that is in memory already
-from holdfast.consensus.transport.streams import close as close  # of a Body that is not read to its end
+from holdfast.consensus.transport.streams import close as close  # closes a partly read Body
 
-PAGE = 1000  # keys in one page of a scan, at most
+PAGE = 1000  # maximum keys per page of a scan
 
 
 class StorageError(Exception):
-    """A storage call failed and nothing was changed (except for `OutcomeUnknown`). The text is fit for a user."""
+    """A failed storage call. Nothing was changed, except possibly for `OutcomeUnknown`. Users may see the message."""
 
 
 class NotLeader(StorageError):
-    """This node is not the leader (any more); nothing was written."""
+    """A call that needs the leader, made on a server that is not the leader. Nothing was written."""
 
 
 class ForwardingUnsupported(StorageError):
-    """Servers of this kind do not talk to each other: the client has to ask the leader itself. Nothing was sent."""
+    """A request that this backend cannot forward, so the client must contact the leader itself. Nothing was sent."""
 
 
 class OutcomeUnknown(StorageError):
-    """The write may or may not have been committed (leadership was lost, or a time-out). Never retry it silently."""
+    """A write that may or may not be committed, after a timeout or loss of leadership. Never retry it silently."""
 
 
 class PreconditionFailed(StorageError):
-    """A precondition did not hold when the entry was applied; nothing was written. The text is not for clients."""
+    """A transaction whose precondition did not hold. Nothing was written. Do not show the message to clients."""
 
     def __init__(self, key: str) -> None:
         super().__init__(f"the value at {key} has changed")
@@ -45,23 +45,23 @@ class PreconditionFailed(StorageError):
 
 
 class EntryTooLarge(StorageError):
-    """The batch exceeds max_entry_size, or a key exceeds 32,768 bytes."""
+    """A value, key or transaction that exceeds its size limit, such as max_entry_size or 32,768 bytes for a key."""
 
 
 class NoSpace(StorageError):
-    """The disk's free-space reserve is used up; writes are refused until there is room."""
+    """A write that was rejected because only the reserved disk space is left."""
 
 
 class Unavailable(StorageError):
-    """The data cannot be read or written for a moment: a restore or a snapshot is taking its place. Nothing was changed."""
+    """A temporary failure to read or write, for example while a restore replaces the data. Nothing was changed."""
 
 
 class TakenOver(Unavailable):
-    """Another process writes to this storage now; this one never does again. Nothing was changed."""
+    """The permanent loss of this storage to another process that now writes to it. Nothing was changed."""
 
 
 class MembershipRefused(StorageError):
-    """A configuration change is not possible or not safe now (unknown id, last voter, another change in flight)."""
+    """A membership change that is impossible or unsafe now: an unknown ID, the last voter, or a concurrent change."""
 
 
 Version = NewType("Version", object)
@@ -73,7 +73,8 @@ ABSENT: Final = Version(None)
 
 
 class Item(NamedTuple):
-    """A stored value and its version. (A tuple, for there is one for every read: a dataclass costs three times as much.)"""
+    """A stored value and its version. It is a tuple because every read creates one, and a dataclass costs 3x as much.
+    """
 
     value: bytes
     version: Version
@@ -84,68 +85,73 @@ as_item: Final[Callable[[tuple[bytes, object]], Item]] = partial(tuple.__new__, 
 
 
 class Storage(Protocol):
-    """A physical backend: an ordered map of keys (slash-separated paths without a leading slash) to ciphertext.
+    """A physical backend: an ordered map from keys to ciphertext. Keys are slash-separated, without a leading slash.
 
-    Reads show what is applied here; after `read_barrier` they show at least all that was acknowledged before it. Two reads of one
-    request see one state only where nothing suspends in between: Raft and inmem answer from memory without suspending
-    (`steady`), another backend may suspend at every call. So a decision on what was read names it in the preconditions of the
-    transaction, absent keys too, and a reader of keys that belong together checks afterwards that they still do, unless the
-    storage is steady.
+    Reads return what this server has applied. After `read_barrier`, they include every write that was acknowledged
+    before that call.
+
+    Two reads see the same state only if the task does not suspend between them. Raft and inmem read from memory without
+    suspending (`steady`), but other backends may suspend on every call. Therefore:
+    - A write that depends on a read must list that key in its preconditions, even if the key was absent.
+    - Unless the storage is steady, code that reads related keys must check afterwards that they are still consistent.
     """
 
     @property
     def storage_type(self) -> str:
-        """The name in `seal-status.storage_type`: "raft", "inmem", …"""
+        """Return the name shown in `seal-status.storage_type`, such as "raft" or "inmem"."""
 
     @property
     def steady(self) -> bool:
-        """True: `get` never suspends, so what is read by it without waiting for anything else is of one state."""
+        """Return whether `get` never suspends, so that consecutive reads see the same state."""
 
     @property
     def value_limit(self) -> int:
-        """The most bytes that a value may have, 0 where there is no limit."""
+        """Return the maximum size of a value in bytes, or 0 if there is no limit."""
 
     async def get(self, key: str) -> Item | None:
-        """The value at `key`, or None. Raises Unavailable or StorageError."""
+        """Return the item at `key`, or None. Raises Unavailable or StorageError."""
 
     def scan(self, prefix: str, after: str = "") -> AsyncIterator[list[str]]:
-        """Every key that starts with `prefix`, in full and sorted, in pages of at most PAGE keys; only those after the key `after`.
+        """Yield the full keys that start with `prefix` and follow `after`, in sorted pages of at most PAGE keys.
 
-        What is written between two pages may or may not be seen. Raises Unavailable or StorageError at any page.
+        Writes between two pages may or may not be visible. Any page can raise Unavailable or StorageError.
         """
 
     async def list(self, prefix: str, after: str = "", limit: int = 0) -> list[str]:
-        """Sorted immediate children below `prefix` (which is "" or ends in "/"); folders end in "/".
+        """Return the sorted immediate children of `prefix`, which is "" or ends in "/".
 
-        Only those after `after`, and at most `limit` of them (0: all). Of more than PAGE, what is written meanwhile may or may not
-        be seen. Raises Unavailable or StorageError.
+        Folder names end in "/". Only children that follow `after` are returned, up to `limit` (0 for all). With more
+        than PAGE children, concurrent writes may or may not be visible. Raises Unavailable or StorageError.
         """
 
     async def transaction(
         self, preconditions: Mapping[str, Version], puts: Mapping[str, bytes], deletes: Collection[str] = ()
     ) -> Version:
-        """Store `puts` and remove `deletes` (absent is fine) at once; returns the version that the key of `puts` has now.
+        """Atomically store `puts` and remove `deletes`, and return the new version of the key in `puts`.
 
-        Where `puts` has several keys the version is that of no particular one.
+        If `puts` has several keys, the result is not the version of any particular one. Deleting an absent key is
+        allowed. No key may be in both `puts` and `deletes`. `preconditions` maps keys to the versions that they must
+        have at commit time, with ABSENT for a key that must not exist.
 
-        `preconditions` maps keys to the versions that they must have at that moment (ABSENT: none). No key is in both `puts` and
-        `deletes`. Raises PreconditionFailed, NotLeader, OutcomeUnknown, EntryTooLarge, NoSpace, Unavailable or StorageError.
+        Raises PreconditionFailed, NotLeader, OutcomeUnknown, EntryTooLarge, NoSpace, Unavailable or StorageError.
         """
 
     async def read_barrier(self) -> None:
-        """Return once every write acknowledged before this call is visible here (Raft: ReadIndex). Raises NotLeader.
+        """Wait until every write acknowledged before this call is visible on this server. Raises NotLeader.
 
-        Without high availability the first call makes this process the one that writes; TakenOver is raised from the moment
-        on when another one has taken its place.
+        Raft uses ReadIndex for this. Without high availability, the first call makes this process the writer, and calls
+        raise TakenOver once another process has replaced it.
         """
 
 
 @dataclass(frozen=True, slots=True)
 class Server:
-    """One entry of the replicated configuration. `address` is the cluster address host:port.
+    """One server in the replicated cluster configuration.
 
-    `voter` is the suffrage now; `permanent_non_voter` means it is never promoted by itself (OpenBao's non-voter). `reads`: the
-    highest format of data that it reads.
+    - `address`: its cluster address, as host:port.
+    - `voter`: whether it votes now.
+    - `permanent_non_voter`: it is never promoted automatically (OpenBao's non-voter).
+    - `reads`: the highest data format that it can read.
     """
 
     node_id: str
@@ -158,7 +164,11 @@ class Server:
 
 @dataclass(frozen=True, slots=True)
 class Leader:
-    """The leader this node knows of. `api_addr` is its advertised API URL ("" while unknown); `address` "": no cluster port."""
+    """The current leader, as known to this server.
+
+    `api_addr` is its advertised API URL, or "" if unknown. `address` is its cluster address, or "" if it has no cluster
+    port.
+    """
 
     node_id: str
     address: str
@@ -167,7 +177,10 @@ class Leader:
 
 @dataclass(frozen=True, slots=True)
 class Identity:
-    """A node's credentials on the cluster port (architecture.md: cluster port). PEM; the key stays on this disk, 0600."""
+    """A server's PEM credentials for the cluster port (architecture.md: cluster port).
+
+    The private key never leaves this server's disk, where it has mode 0600.
+    """
 
     cluster_id: str
     node_id: str
@@ -178,7 +191,10 @@ class Identity:
 
 @dataclass(frozen=True, slots=True)
 class ServerHealth:
-    """What the leader knows of a server; times in seconds. `stable_since` is Unix time; `last_contact` is None for never."""
+    """The leader's view of one server's health, with times in seconds.
+
+    `stable_since` is a Unix time. `last_contact` is None if the server has never responded.
+    """
 
     node_id: str
     address: str
@@ -193,8 +209,8 @@ class ServerHealth:
     version: str
     sealed: bool
     api_addr: str = ""
-    connected: bool = False  # to the cluster port, with its certificate
-    seals: tuple[str, ...] = ()  # names of the seal keys that it has, as it said when it connected last
+    connected: bool = False  # has an authenticated connection on the cluster port
+    seals: tuple[str, ...] = ()  # names of its seal keys, as reported when it last connected
 
 
 @dataclass(frozen=True, slots=True)
@@ -220,7 +236,7 @@ class AutopilotConfig:
 
 
 class Event(Enum):
-    """What a cluster listener is told. Listeners run on the event loop, in order, and must not block."""
+    """An event for cluster listeners. Listeners run in order on the event loop and must not block."""
 
     LEADER_GAINED = "leader_gained"  # this node leads and its own term's no-op is applied
     LEADER_LOST = "leader_lost"
@@ -242,91 +258,114 @@ class SnapshotSource(Protocol):
     configuration_index: int
 
     def entries(self) -> Iterator[tuple[str, bytes]]:
-        """Every key in byte order with its stored value; may be iterated more than once and from a worker thread."""
+        """Yield every key in byte order with its stored value. This may be repeated, and may run in a worker thread."""
 
     def close(self) -> None: ...
 
 
 class HighAvailability(Protocol):
-    """Which of several nodes serves requests, and how the others reach it. Everything runs on the node's one event loop."""
+    """Leader election and request forwarding among several servers. All methods run on the server's event loop."""
 
     node_id: str
 
     def is_leader(self) -> bool:
-        """True when this node leads and its state is complete (it may serve requests)."""
+        """Return whether this server is the leader and is up to date, so that it may serve requests."""
 
     def leader(self) -> Leader | None:
-        """The leader as known here."""
+        """Return the current leader, or None if it is unknown."""
 
     @property
     def term(self) -> int:
-        """Grows with every change of leadership."""
+        """Return a number that increases with every change of leadership."""
 
     def set_eligible(self, eligible: bool) -> None:
-        """Whether this node may lead: True once it is unsealed (architecture.md: sealed servers)."""
+        """Set whether this server may lead, which it may once it is unsealed (architecture.md: sealed servers)."""
 
     async def transfer_leadership(self, to: str | None = None, timeout: float = 10.0) -> None:
-        """Hand leadership to `to`, or to the most up-to-date unsealed voter. Raises StorageError when nobody took it."""
+        """Transfer leadership to `to`, or to the most up-to-date unsealed voter. Raises StorageError on failure."""
 
     def can_elect(self) -> bool:
-        """Whether there are enough servers here for one of them to lead soon."""
+        """Return whether enough servers are reachable to elect a leader soon."""
 
     async def step_down(self) -> None:
-        """Transfer when possible, else become a follower; do not campaign again for 10 s while others may."""
+        """Give up leadership, by transfer if possible. If other servers can lead, do not campaign again for 10 s."""
 
     def subscribe(self, listener: Callable[[Event], None]) -> None:
-        """Have `listener` told of every event from now on."""
+        """Register `listener` for all future events."""
 
     async def forward(self, head: bytes, body: Body, time_left: float | None) -> tuple[bytes, Body]:
-        """Have the leader's handler answer `head` (at most 128 KiB) and `body`; head and body of its answer.
+        """Forward a request to the leader's handler, and return the head and body of the response.
 
-        The answer is of use for `time_left` seconds (None: no limit). Its body is read to its end or closed (`aclose`). Raises
-        NotLeader when there is no reachable leader or it has done nothing, OutcomeUnknown when the leader was asked but the
-        answer will not come: it has been replaced, is silent, or the time is over. Once there is a head, the body raises that.
-        What `body` raises ends the request and is raised too. Raises NotCarried where this never works.
+        `head` is limited to 128 KiB. `time_left` is the timeout in seconds, or None. Read the response body to its end
+        or call its `aclose`.
+
+        Raises:
+        - NotLeader: no leader is reachable, or it did not execute the request.
+        - OutcomeUnknown: the request was sent, but the leader was replaced, fell silent or timed out. Once the head has
+          been returned, the response body raises this.
+        - ForwardingUnsupported: this backend cannot forward requests.
+        - Any error that `body` raises, which also ends the request.
         """
 
     def on_forward(self, handler: ForwardHandler) -> None:
-        """What answers on the leader. It raises NotLeader when it has done nothing; it is cancelled when nobody waits any more."""
+        """Register the handler that serves forwarded requests on the leader.
+
+        It raises NotLeader if it has done nothing. It is cancelled when the standby stops waiting.
+        """
 
     @property
     def revision(self) -> int | None:
-        """Where this server may answer reads although it does not lead, each after a `standby_read_barrier`: a number that changes
-        whenever one of the keys is written that servers keep in memory (`BackendContext.kept`). None: only the leader answers."""
+        """Return a number that changes whenever a key that servers cache (`BackendContext.kept`) is written.
+
+        None means that only the leader may serve reads. Otherwise this standby may serve them too, each after a
+        `standby_read_barrier`.
+        """
 
     async def standby_read_barrier(self) -> float:
-        """`read_barrier` for a server that does not lead: it asks the leader, then catches up. By how many seconds the leader's wall
-        clock is ahead, as far as it says. Raises NotLeader within 1 s, and Unavailable when the state of this server is being
-        replaced for so long."""
+        """Wait until this standby has caught up with the leader, so that a read is linearizable.
+
+        Return the seconds by which the leader's wall clock is ahead, if it reports that. Within 1 s, this raises
+        NotLeader on failure, or Unavailable if this server's state is still being replaced.
+        """
 
 
 @dataclass(frozen=True, slots=True)
 class CertificateFingerprints:
-    """What a server has on the cluster port: SHA-256 (hexadecimal) of the CAs that it trusts, and of the one that has signed its
-    certificate."""
+    """One server's certificate status on the cluster port, as hexadecimal SHA-256 fingerprints.
+
+    `trusted` lists the CAs that it trusts, and `issuer` is the CA that signed its certificate.
+    """
 
     trusted: tuple[str, ...]
     issuer: str
 
 
 class PortCertificates(Protocol):
-    """The certificates with which the servers of a Raft cluster know each other (architecture.md: cluster port)."""
+    """The certificates with which the servers of a Raft cluster authenticate each other (architecture.md: cluster
+    port).
+    """
 
     def trusted(self) -> tuple[str, ...]:
-        """The CA certificates (PEM) that all servers trust, or will in a moment."""
+        """Return the CA certificates (PEM) that all servers trust, or are about to."""
 
     def holdings(self) -> Mapping[str, CertificateFingerprints]:
-        """Leader: what the servers have said of theirs, by node_id, since it leads. They do while more than one CA is trusted."""
+        """Return the certificate status that each server has reported to this leader, by node_id.
+
+        Servers report only while more than one CA is trusted.
+        """
 
     def sign_with(self, sign: Callable[[str, str], str] | None) -> None:
-        """Leader: `sign(node_id, request)` answers a server that has just said what it has, with a certificate (PEM) or ""."""
+        """Set the leader's signer, `sign(node_id, request)`.
+
+        It is called after a server reports its status, and returns a new certificate (PEM) or "".
+        """
 
     async def trust(self, ca: Sequence[str]) -> None:
-        """Leader: have all servers trust exactly these CA certificates (PEM)."""
+        """Make all servers trust exactly these CA certificates (PEM). Leader only."""
 
 
 class RaftMembership(Protocol):
-    """The servers of a Raft cluster: forming and joining one, changing it, and what is known of them."""
+    """The membership of a Raft cluster: forming or joining one, changing it, and the status of its servers."""
 
     node_id: str
     cluster_addr: str  # host:port
@@ -335,98 +374,114 @@ class RaftMembership(Protocol):
     def certificates(self) -> PortCertificates: ...
 
     def has_state(self) -> bool:
-        """True when this data directory belongs to a cluster (bootstrapped, joined, or removed from one)."""
+        """Return whether this server has ever formed or joined a cluster, even if it was removed since."""
 
     def cluster_id(self) -> str:
-        """The cluster's UUID, "" without state."""
+        """Return the cluster's UUID, or "" if this server is not in a cluster."""
 
     def removed(self) -> bool:
-        """True when this server has been removed from its cluster."""
+        """Return whether this server has been removed from its cluster."""
 
     def servers(self) -> tuple[Server, ...]:
-        """The configuration in force; () without state."""
+        """Return the servers of the configuration in effect, or () if this server is not in a cluster."""
 
     def ca_pem(self) -> str:
-        """The trusted cluster CA certificate(s), from the replicated configuration."""
+        """Return the trusted cluster CA certificates (PEM) from the replicated configuration."""
 
     @property
     def commit_index(self) -> int:
-        """Highest committed index known here."""
+        """Return the highest index that this server knows to be committed."""
 
     @property
     def applied_index(self) -> int:
-        """Highest applied index."""
+        """Return the highest applied index."""
 
     async def bootstrap(self, identity: Identity) -> None:
-        """Form a new cluster of one voter and return once this node leads. Raises StorageError when state exists."""
+        """Form a cluster of one voter and wait until this server leads it. Raises StorageError if state exists."""
 
     async def join(self, identity: Identity, servers: Sequence[Server]) -> None:
-        """Start as a learner of an existing cluster with what the leader's answer returned."""
+        """Start as a learner of an existing cluster, using the identity and servers from the leader's response."""
 
     async def flush(self) -> None:
         """Make the commit index durable now, so that a sealed restart sees everything committed so far."""
 
     @property
     def reads(self) -> int:
-        """The highest format of data that this version reads."""
+        """Return the highest data format that this version can read."""
 
     @property
     def format(self) -> int:
-        """The highest format that is written, 0 without state (docs/decisions/0014)."""
+        """Return the data format that the cluster writes, or 0 without a cluster (docs/decisions/0014)."""
 
     async def finish_upgrade(self) -> None:
-        """Leader: write the highest format that every server reads from now on; versions that do not read it are out."""
+        """Switch the cluster to the highest data format that every server can read. Leader only.
+
+        Versions that cannot read that format can no longer be members.
+        """
 
     async def add_server(
         self, node_id: str, address: str, permanent_non_voter: bool, reads: int = 0, public_key: bytes = b""
     ) -> None:
-        """Leader: add a learner; the same id with another address replaces the entry. Autopilot promotes it later.
+        """Add a learner, which autopilot promotes later, replacing any member with the same ID. Leader only.
 
-        `reads`: the highest format that it reads, 0 for the first. `public_key` (SubjectPublicKeyInfo): that of its certificate;
-        from then on another server of this name is not heard.
+        `reads` is the highest data format that it can read, or 0 for the oldest. `public_key` is its certificate's
+        SubjectPublicKeyInfo. From then on, a server with the same ID and another key is rejected.
         """
 
     async def remove_server(self, node_id: str) -> bool:
-        """Leader: remove a server (leadership moves first when it is this one). False when the id is unknown."""
+        """Remove a server, or return False if the ID is unknown. Leader only.
+
+        To remove itself, the leader first transfers leadership.
+        """
 
     async def promote(self, node_id: str) -> None:
-        """Leader: a permanent non-voter becomes a learner, and then a voter."""
+        """Turn a permanent non-voter into a learner, which later becomes a voter. Leader only."""
 
     async def demote(self, node_id: str) -> None:
-        """Leader: make a server a permanent non-voter (leadership moves first when it is this one)."""
+        """Make a server a permanent non-voter. Leader only.
+
+        To demote itself, the leader first transfers leadership.
+        """
 
     def autopilot_state(self) -> AutopilotState | None:
-        """Leader only; None while it is not known yet."""
+        """Return the cluster's health, or None unless this server is the leader and knows it."""
 
     def set_autopilot(self, config: AutopilotConfig) -> None:
-        """Use these settings from now on."""
+        """Apply these autopilot settings."""
 
 
 class Snapshots(Protocol):
-    """The whole state as a file."""
+    """The interface for saving the whole state as a snapshot, and restoring one."""
 
     @property
     def spool(self) -> Path:
-        """A directory for what is received for a restore, on the file system where it will be kept; it may not exist yet."""
+        """Return the directory for restore uploads, on the same file system as the data. It may not exist yet."""
 
     def spare(self) -> int:
-        """Bytes that may still be written there; below 0 when the disk's reserve is touched. Any thread may ask. Raises OSError."""
+        """Return how many bytes may still be written to the spool directory.
+
+        The result is negative once the disk's reserve is in use. This is thread-safe. Raises OSError.
+        """
 
     def fits(self, size: int, entries: int) -> bool:
-        """Whether a state of so many bytes and entries has room in memory, where it has to be. Any thread may ask."""
+        """Return whether a state of `size` bytes and `entries` keys fits in memory. This is thread-safe."""
 
     async def open(self) -> SnapshotSource:
-        """The state as it is now. Raises NotLeader or Unavailable."""
+        """Return a consistent copy of the current state. Raises NotLeader or Unavailable."""
 
     async def restore(self, path: Path, sha256: str, size: int, progress: Callable[[str, int, int], None]) -> int:
-        """Replace the whole state by the verified state.bin at `path` (uvarint-framed StorageEntry records) on every member.
+        """Replace the whole state on every member with the verified state.bin at `path`.
 
-        Returns the index of the RESTORE entry once it is applied here; the file is moved away. `progress(stage, done, total)`.
+        The file holds uvarint-framed StorageEntry records and is moved away. Return the index of the RESTORE entry once
+        this server has applied it. `progress(stage, done, total)` is called along the way.
         """
 
 
 class Backend(Storage, Protocol):
-    """A `Storage` and the roles that it can play beside; None: not this one. Without high availability it always leads."""
+    """A `Storage` with optional capabilities, each of which is None if unsupported.
+
+    A backend without high availability always acts as the leader.
+    """
 
     @property
     def high_availability(self) -> HighAvailability | None: ...
@@ -439,22 +494,23 @@ class Backend(Storage, Protocol):
 
     @property
     def shared(self) -> bool:
-        """Whether other servers reach the values by themselves, so that Raft carries none (`ha_storage`)."""
+        """Return whether all servers access the values directly, so that Raft does not replicate them (`ha_storage`).
+        """
 
     async def reserve(self, cluster_id: str) -> None:
-        """Where the values are shared: keep them for the Raft cluster `cluster_id`, which is about to be formed.
+        """Reserve shared storage for the Raft cluster `cluster_id`, which is about to be formed.
 
-        Raises StorageError when another one has them.
+        Raises StorageError if another cluster owns it. Storage that is not shared does nothing.
         """
 
     async def give_back(self, cluster_id: str) -> None:
-        """That cluster was not formed. Raises StorageError."""
+        """Release the reservation of a cluster that was not formed after all. Raises StorageError."""
 
     def on_replaced(self, listener: Callable[[], None]) -> None:
-        """Have `listener` told, as of STATE_REPLACED, when the stored state turns out to be another one without that event."""
+        """Register `listener` to be called if the stored state is replaced without a STATE_REPLACED event."""
 
     async def start(self) -> None:
-        """Make it ready; nothing was called before. Raises StorageError."""
+        """Start the backend. Call this before any other method. Raises StorageError."""
 
     async def stop(self) -> None:
-        """Finish and close."""
+        """Finish the pending work and close the backend."""

@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Autopilot (reference/api.md: Autopilot): what to change next in a configuration, given what the leader knows. Pure.
+"""Autopilot's choice of the next configuration change (reference/api.md: Autopilot). This module does no I/O.
 
-One change per call. Promotion first; then, when switched on, cleanup of dead servers: failed non-voters before failed voters, never
-half of the voters or more, never below `min_quorum`.
+Each call returns at most one change. Promotions come first, followed by dead server cleanup if it is enabled. Cleanup
+removes failed non-voters before failed voters. It removes no voter if half or more of them have failed, and never goes
+below `min_quorum`.
 """
 
 from __future__ import annotations
@@ -13,26 +14,26 @@ from itertools import combinations
 
 from holdfast.consensus.types import Configuration, Role
 
-_MANY = 15  # voters beyond which the choices of those that may fail are not tried one by one
+_MANY = 15  # above this many voters, failure combinations are not enumerated
 
 
 @dataclass(frozen=True, slots=True)
 class Health:
-    """One server as the leader sees it; times are the leader's monotonic seconds."""
+    """The health of one server as the leader sees it. Times are seconds on the leader's monotonic clock."""
 
-    contact_age: float  # seconds since its last answer; 0 for the leader itself
-    answered: bool  # it has answered in this term at all
+    contact_age: float  # seconds since its last response; 0 for the leader itself
+    answered: bool  # whether it has responded in this term
     last_index: int
     last_term: int
     match: int
     stable_since: float | None
-    writable: bool = True  # its disk takes entries
-    behind: float = 0.0  # seconds that its log or its state lags (replication.Progress.behind)
+    writable: bool = True  # whether its disk has space for entries
+    behind: float = 0.0  # lag of its log or state in seconds (`Progress.behind`)
 
 
 @dataclass(frozen=True, slots=True)
 class Settings:
-    """See storage.types.AutopilotConfig; durations in seconds."""
+    """Autopilot's settings, with durations in seconds. See `storage.types.AutopilotConfig`."""
 
     cleanup_dead_servers: bool
     last_contact_threshold: float
@@ -45,20 +46,20 @@ class Settings:
 
 @dataclass(frozen=True, slots=True)
 class Promote:
-    """Make this learner a voter."""
+    """A decision to promote a learner to voter."""
 
     node_id: str
 
 
 @dataclass(frozen=True, slots=True)
 class Cleanup:
-    """Remove this dead server."""
+    """A decision to remove a dead server."""
 
     node_id: str
 
 
 def healthy(health: Health, leader_last: int, term: int, settings: Settings) -> bool:
-    """Alive, with room on its disk, in the leader's term, and not too far behind."""
+    """Return whether a server is responsive, has disk space, is not in a later term and is not too far behind."""
     return (
         health.answered
         and health.writable
@@ -69,16 +70,19 @@ def healthy(health: Health, leader_last: int, term: int, settings: Settings) -> 
 
 
 def caught_up(health: Health, settings: Settings) -> bool:
-    """A learner this close does not hold commits up for longer than an election would, once it votes (dissertation §4.2.1)."""
+    """Return whether a learner is close enough to the leader to be promoted.
+
+    As a voter it must not delay commits for longer than an election would (dissertation §4.2.1).
+    """
     return health.behind <= settings.election_timeout
 
 
 def failure_tolerance(
     configuration: Configuration, well: Mapping[str, bool], linked: Callable[[str, str], bool] = lambda one, other: True
 ) -> int:
-    """How many more voters may fail, whichever they are, before nobody can lead.
+    """Return how many more voters can fail, in the worst case, while a leader can still be elected.
 
-    A server can lead when it is well and a majority of the voters are, itself counted, that it is `linked` with.
+    A server can lead if it is healthy (`well`) and forms a quorum with the healthy voters that it is `linked` to.
     """
     voters = configuration.voters
     alive = frozenset(v for v in voters if well.get(v))
@@ -102,14 +106,15 @@ def reconcile(
     leader_since: float,
     settings: Settings,
 ) -> Promote | Cleanup | None:
-    """The next change, or None. `servers` has every member but the leader."""
+    """Return the next configuration change, or None. `servers` holds every member except the leader."""
     fresh = now - leader_since < settings.server_stabilization_time
     for member in configuration.members:
         health = servers.get(member.node_id)
         if member.role is not Role.LEARNER or health is None or health.stable_since is None:
             continue
         stable = now - health.stable_since >= settings.server_stabilization_time
-        # A fresh leader does not make a new cluster wait: nobody's stability is known yet (reference/api.md: Autopilot).
+        # A new leader has no stability history yet, so it does not make a new cluster wait (reference/api.md:
+        # Autopilot).
         if (stable or fresh) and caught_up(health, settings):
             return Promote(member.node_id)
     if not settings.cleanup_dead_servers:

@@ -1,19 +1,22 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Election timing, pre-vote and stickiness (Raft §5.2, dissertation §4.2.3, §9.6): repairs faults B7 and B8. Pure.
+"""Election timing, pre-vote and leader stickiness (Raft §5.2, dissertation §4.2.3, §9.6). Fixes faults B7 and B8.
 
-Invariants: votes are a set of voter ids; a server that heard from a leader within the least election timeout grants no
-(pre-)vote, unless that leader asked for the election; a rebooted server waits as long before it grants one.
+This module does no I/O. Invariants:
+- Votes are a set of voter IDs.
+- A server that heard from a leader within the minimum election timeout grants no vote or pre-vote, unless that leader
+  requested the election.
+- A restarted server waits for the same time before it grants one.
 """
 
 from __future__ import annotations
 
 from holdfast.consensus.interfaces import Random
 
-_ROUNDS = 3  # of pre-votes, until they are a whole timeout apart
+_ROUNDS = 3  # pre-vote rounds until the backoff reaches a full election timeout
 
 
 class Election:
-    """One server's election clock and the votes it has collected."""
+    """One server's election timer and the votes that it has collected."""
 
     def __init__(self, now: float, timeout: float, random: Random) -> None:
         self.timeout = timeout
@@ -21,35 +24,40 @@ class Election:
         self.votes: set[str] = set()
         self.pre_votes: set[str] = set()
         self.pre_term = 0
-        self._rounds = 0  # of pre-votes since the last contact with a leader
-        self._heard = now  # boot counts as contact: the leader this server acknowledged may hold a lease on it
+        self._rounds = 0  # pre-vote rounds since the last contact with a leader
+        self._heard = now  # startup counts as contact, because a leader's lease may still rely on this server
         self.deadline = 0.0
         self.reset(now)
 
     def reset(self, now: float) -> None:
-        """Draw a new deadline."""
+        """Set a new randomized election deadline."""
         self.deadline = now + self.timeout * (1.0 + self._random.random())
 
     def again(self, now: float) -> None:
-        """Others were asked for a pre-vote. Ask soon again, and then less and less often.
+        """Schedule the next pre-vote round, with exponential backoff.
 
-        Whoever heard the leader a moment later than this server refuses now and grants it a moment later; far away servers need time.
+        The first retry is early, because a server that heard from the leader slightly later refuses now but agrees a
+        moment later. Later retries leave more time for distant servers.
         """
-        self._rounds = min(self._rounds + 1, _ROUNDS)  # a server may be alone for months
+        self._rounds = min(self._rounds + 1, _ROUNDS)  # capped, because a server may be isolated for months
         self.deadline = now + 2.0 ** (self._rounds - _ROUNDS) * self.timeout * (1.0 + self._random.random())
 
     def soon(self, now: float) -> None:
-        """There is probably no leader: campaign as soon as the last one can hold no lease any more, and others know that too."""
+        """Bring the election forward, because the leader is probably gone.
+
+        The new deadline is just after the leader's lease, and the other servers' stickiness, must have expired.
+        """
         self._rounds = 0
         end = max(now, self._heard + self.timeout) + self.timeout * (0.025 + 0.2 * self._random.random())
         self.deadline = min(self.deadline, end)
 
     def defer(self, now: float) -> None:
-        """Another server is about to ask for votes: two at once would share them, and nobody would win."""
+        """Postpone the election, because another server is about to campaign and two candidates would split the vote.
+        """
         self.deadline = max(self.deadline, now + self.timeout * (0.25 + 0.25 * self._random.random()))
 
     def heard(self, now: float) -> None:
-        """A current leader spoke."""
+        """Record a message from the current leader and restart the timer."""
         self._heard = now
         self._rounds = 0
         self.pre_votes.clear()
@@ -57,22 +65,22 @@ class Election:
         self.reset(now)
 
     def forget_leader(self) -> None:
-        """The leader has handed over, or this server leads no more: stickiness ends."""
+        """End stickiness, because the leader transferred leadership or this server stepped down."""
         self._heard = float("-inf")
 
     def sticky(self, now: float) -> bool:
-        """True while a leader may still be alive as far as this server knows."""
+        """Return whether a leader was heard from within the minimum election timeout."""
         return now - self._heard < self.timeout
 
     def silent(self, now: float) -> bool:
-        """True when the leader has said nothing for the longest election timeout there is."""
+        """Return whether the leader has been silent for longer than the maximum election timeout."""
         return float("-inf") < self._heard < now - 2 * self.timeout
 
     def expired(self, now: float) -> bool:
-        """True when it is time to campaign."""
+        """Return whether it is time to campaign."""
         return now >= self.deadline
 
 
 def up_to_date(last_term: int, last_index: int, own_term: int, own_index: int) -> bool:
-    """True when a candidate's log is at least as new as one's own (Raft §5.4.1)."""
+    """Return whether a candidate's log is at least as up to date as this server's (Raft §5.4.1)."""
     return (last_term, last_index) >= (own_term, own_index)

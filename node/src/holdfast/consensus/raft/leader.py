@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What a leader does during one term: replication, commit, quorum check, reads, transfer, files to other servers.
+"""The leader's work during one term: replication, commit, quorum checks, reads, leadership transfer and file transfer.
 
-One `Leadership` lives from the election to the end of the term; nothing of it survives into the next (B6).
+A `Leadership` lives from the election to the end of the term. None of its state carries over to the next term (B6).
 """
 
 from __future__ import annotations
@@ -30,31 +30,31 @@ from holdfast.consensus.types import (
 if TYPE_CHECKING:
     from holdfast.consensus.raft.state import RaftState
 
-_APPENDS = 4  # to one server in one step: more of them would hold the event loop; the answers bring the next step
+_APPENDS = 4  # per follower and step, to keep the event loop responsive; the responses trigger the next step
 
 
 class Leadership:
-    """The leader's duties. Times are the server's own clock in seconds."""
+    """The leader's state and duties for one term. Times are seconds on this server's clock."""
 
     def __init__(self, raft: RaftState, now: float) -> None:
         self.raft = raft
         self.term: int = raft.current_term
         self.since = now
         self.seq = 0
-        self.noop_index = raft.log.last + 1  # stock code appends it next
+        self.noop_index = raft.log.last + 1  # pysyncobj appends the no-op next
         self.progress: dict[str, Progress] = {}
         self._members: dict[str, Member] = {}
         self.reads = PendingReads()
-        # Who has answered the last round for reads first; with this server they are a majority, or were one.
+        # The voters that confirmed the last read round first. Together with this server they formed a quorum.
         self._quick: set[str] = set()
-        # When the round under way began; inf from when everybody is asked.
+        # When the current read round began, or inf once all followers have been asked.
         self._asked_at = float("-inf")
         self.lease = Lease(raft.timing.lease)
         self.transfer_target: str | None = None
         self._transfer_until = 0.0
         self._transfer_named = False
         self._transfer_sent = float("-inf")
-        self._made_way = float("-inf")  # when this server tried last to hand over because its disk is full
+        self._made_way = float("-inf")  # when a full disk last made this server try to transfer leadership
         self._snapshots: dict[str, tuple[Snapshot, Sender, float]] = {}
         self._restores: dict[tuple[str, str], Sender] = {}
         self.restore: RestoreFile | None = None
@@ -62,11 +62,12 @@ class Leadership:
 
     @property
     def ready(self) -> bool:
-        """True once this term's no-op is applied: the state is complete, requests may be served (Raft §8)."""
+        """Return whether this term's no-op is applied, so the state is complete and requests may be served (Raft §8).
+        """
         return bool(self.raft.applied >= self.noop_index)
 
     def sync_members(self, now: float) -> None:
-        """The configuration changed: start or stop following servers."""
+        """Start or stop tracking followers after a configuration change."""
         raft = self.raft
         wanted = {m.node_id for m in raft.history.latest.members} - {raft.node_id}
         for gone in sorted(self.progress.keys() - wanted):
@@ -84,7 +85,10 @@ class Leadership:
                 self.restart(peer, now)
 
     def restart(self, peer: str, now: float) -> None:
-        """`peer` joined again under its old id: nothing that its earlier self said counts, also what is still under way."""
+        """Reset the progress of a peer that rejoined under its old ID.
+
+        Its earlier responses no longer count, including those still in flight.
+        """
         self._next_seq(now)
         self.progress[peer] = Progress(self.raft.log.last, now)
         self.progress[peer].from_seq = self.seq
@@ -97,16 +101,20 @@ class Leadership:
     # --- every step ---
 
     def has_quorum(self, now: float) -> bool:
-        """True while a majority has answered recently (check quorum, dissertation §6.2)."""
+        """Return whether a quorum has responded recently (check quorum, dissertation §6.2)."""
         limit = self.raft.timing.quorum
         alive = {peer for peer, p in self.progress.items() if now - p.acked_at < limit}
         return quorum.reached(self.raft.history.latest.voters, alive | {self.raft.node_id})
 
     def change_refusal(self, voters: frozenset[str], now: float) -> str | None:
-        """Why a change to these voters could not be committed, or None: a majority of them must have answered lately.
+        """Return the reason why a change to these voters could not be committed, or None.
 
-        Once it is appended such a change is in force: the leader steps down, and nobody can lead until a server is back (etcd's
-        strict reconfiguration check). Nor may it take away a majority whose disks have room; where there is none, it may bring one.
+        A quorum of the new voters must have responded recently (etcd's strict reconfiguration check). A change takes
+        effect as soon as it is appended, so otherwise the leader would step down and no leader could be elected until a
+        server returns.
+
+        The change also must not break up a quorum of voters with free disk space. If there is no such quorum now, the
+        change is allowed, because it may help to create one.
         """
         raft, limit = self.raft, self.raft.timing.heartbeat * 3
         here = {peer for peer, p in self.progress.items() if p.reachable(now, limit)} | {raft.node_id}
@@ -122,7 +130,7 @@ class Leadership:
         return f"{room}: make some on {', '.join(sorted(voters - able))}, or remove it first"
 
     def advance_commit(self) -> None:
-        """Raise the commit index as far as a majority is durable."""
+        """Advance the commit index to the highest entry that is durable on a quorum."""
         raft = self.raft
         matched = {peer: p.match for peer, p in self.progress.items()}
         matched[raft.node_id] = raft.log.durable_index
@@ -170,7 +178,7 @@ class Leadership:
         self.raft.network.send(peer, Heartbeat(self.term, self.seq))
 
     def read(self, done: Done, now: float) -> None:
-        """One more read: `done(True)` once it is linearizable, `done(False)` when leadership is lost before."""
+        """Call `done(True)` once a read is linearizable, or `done(False)` if leadership is lost first."""
         if self.may_read(now):
             self.reads.covered(self.raft.commit, done)
             self.reads.release(self.raft.applied)
@@ -179,8 +187,11 @@ class Leadership:
             self._begin_round(now)
 
     def _begin_round(self, now: float) -> None:
-        """Ask for confirmation, if reads wait for it and no round is under way: first those that were quickest the last time, and
-        everybody (`replicate`) when that takes too long."""
+        """Start a heartbeat round if reads are waiting and no round is in flight.
+
+        The round first asks the voters that were fastest last time. `replicate` asks all followers if that takes too
+        long.
+        """
         if not self.reads.wants_round or self.raft.commit < self.noop_index:
             return
         self._next_seq(now)
@@ -198,12 +209,15 @@ class Leadership:
         self.lease.sent(self.seq, now)
 
     def may_read(self, now: float) -> bool:
-        """True while reads need no round, because of the lease or because there is nobody else: everything that may have been
-        acknowledged is in the commit index."""
+        """Return whether reads can skip the heartbeat round.
+
+        They can if the lease holds or there are no other members, provided that the commit index covers every write
+        that may have been acknowledged.
+        """
         return (not self.progress or self.lease.valid(now)) and self.raft.commit >= self.noop_index
 
     def confirm_reads(self) -> None:
-        """Release reads whose round a majority has confirmed, and prolong the lease."""
+        """Release the reads whose round a quorum has confirmed, and extend the lease."""
         if self.lease.duration:
             answered = {peer: p.acked_seq for peer, p in self.progress.items()}
             answered[self.raft.node_id] = self.seq
@@ -252,7 +266,7 @@ class Leadership:
             self._snapshots[peer] = (snapshot, sender, float("-inf"))
 
     def offer_snapshot(self, peer: str) -> None:
-        """`peer` cannot go on without the snapshot, whatever its log says."""
+        """Start sending the snapshot to `peer`, which needs it regardless of its log position."""
         progress = self.progress.get(peer)
         if progress is not None and self.raft.snapshot is not None and progress.mode is not Mode.SNAPSHOT:
             self._start_snapshot(peer, progress)
@@ -260,7 +274,7 @@ class Leadership:
     def _send_snapshot(self, peer: str, progress: Progress, now: float) -> None:
         raft = self.raft
         if raft.snapshot is not self._snapshots[peer][0] and not self._snapshots[peer][1].begun:
-            self._start_snapshot(peer, progress)  # it was away, and a newer one has been made since
+            self._start_snapshot(peer, progress)  # the peer was offline, and there is a newer snapshot now
         snapshot, sender, asked = self._snapshots[peer]
         if sender.acked == 0 and snapshot is not raft.snapshot:  # nothing is lost by sending a newer one
             self._start_snapshot(peer, progress)
@@ -274,13 +288,13 @@ class Leadership:
             raft.network.send(peer, chunk)
 
     def distribute(self, restore: RestoreFile) -> None:
-        """Copy a restore file, which this server holds, to every member."""
+        """Start copying a local restore file to every member."""
         self.restore = restore
         for peer in self.progress:
             self._restores[(peer, restore.file)] = Sender(restore.file, restore.size, restore.sha256)
 
     def restore_held(self) -> bool:
-        """True when a majority of voters holds the restore file, verified and durable."""
+        """Return whether a quorum of voters holds a verified, durable copy of the restore file."""
         if self.restore is None:
             return False
         name = self.restore.file
@@ -288,13 +302,13 @@ class Leadership:
         return quorum.reached(self.raft.history.latest.voters, holders | {self.raft.node_id})
 
     def without_room(self) -> list[str]:
-        """The voters whose disks have no room for the restore file, when the others are no majority; else []."""
+        """Return the voters without disk space for the restore file, or [] if the others form a quorum."""
         voters = self.raft.history.latest.voters
         full = {peer for (peer, _), sender in self._restores.items() if sender.full} & voters
         return [] if quorum.reached(voters, voters - full) else sorted(full)
 
     def restore_progress(self) -> int:
-        """Bytes that the slowest member of the fastest majority holds."""
+        """Return how many bytes of the restore file the slowest member of the fastest quorum holds."""
         acked = sorted((max(0, s.acked) for s in self._restores.values()), reverse=True)
         needed = quorum.majority(self.raft.history.latest.voters) - 1
         if needed == 0 or len(acked) < needed:
@@ -302,24 +316,27 @@ class Leadership:
         return acked[needed - 1]
 
     def end_restore(self) -> None:
-        """The restore is over, one way or the other; a server that still lacks the file gets the next snapshot."""
+        """Stop distributing the restore file, whether or not the restore succeeded.
+
+        A server that still lacks the file receives the next snapshot instead.
+        """
         self.restore = None
         self._restores.clear()
 
     def installing(self, now: float) -> bool:
-        """True while a server that is there is being sent a snapshot: it will need what was logged since."""
+        """Return whether a responsive follower is receiving a snapshot. It will need the entries logged since."""
         limit = self.raft.timing.quorum
         return any(now - self.progress[peer].acked_at < limit for peer in self._snapshots if peer in self.progress)
 
     def files_in_use(self) -> set[str]:
-        """Names of files that are being sent."""
+        """Return the names of the files that are being sent."""
         names = {file for _, file in self._restores}
         return names | {snapshot.file for snapshot, _, _ in self._snapshots.values()}
 
-    # --- answers ---
+    # --- responses ---
 
     def on_ack(self, peer: str, ack: Ack, now: float) -> None:
-        """An answer of this term to an Append or Install."""
+        """Handle a response from this term to an Append or Install message."""
         progress = self.progress.get(peer)
         if progress is None or ack.seq < progress.from_seq:
             return
@@ -331,11 +348,11 @@ class Leadership:
                     return
                 del self._snapshots[peer]
             progress.on_match(min(ack.index, self.raft.log.last), now)
-        elif ack.prev <= self.raft.log.last:  # nothing beyond was ever sent
+        elif ack.prev <= self.raft.log.last:  # no later index was ever sent
             progress.on_reject(ack.prev, ack.index)
 
     def on_heartbeat_ack(self, peer: str, ack: HeartbeatAck, now: float) -> None:
-        """An answer of this term to a Heartbeat."""
+        """Handle a response from this term to a Heartbeat."""
         progress = self.progress.get(peer)
         if progress is None or ack.seq < progress.from_seq:
             return
@@ -343,17 +360,17 @@ class Leadership:
         progress.last_index, progress.last_term = ack.last_index, ack.last_term
         progress.eligible, progress.writable = ack.eligible, ack.writable
         progress.on_applied(ack.applied, self.raft.commit, now)
-        progress.commit_sent = min(progress.commit_sent, ack.applied)  # what told it the commit index may be lost
+        progress.commit_sent = min(progress.commit_sent, ack.applied)  # the message with the commit index may be lost
         if self.reads.round_seq is not None:
             self.confirm_reads()
             self._begin_round(now)
 
     def on_chunk_ack(self, peer: str, ack: ChunkAck, now: float) -> None:
-        """A server said how far it is with a file."""
+        """Handle a server's report of its progress in a file transfer."""
         current = self._snapshots.get(peer)
         if current is not None and current[1].file == ack.file:
             if ack.offset == 0 and current[1].acked > 0 and current[1].sent >= current[1].size:
-                self.raft.request_snapshot()  # all of it was sent and thrown away: the file here may be damaged
+                self.raft.request_snapshot()  # the receiver discarded the whole file, so this copy may be damaged
             current[1].on_ack(ack, now)
             if not ack.complete and current[1].complete:
                 current[1].complete = False  # it lost the file again
@@ -362,7 +379,7 @@ class Leadership:
             sender.on_ack(ack, now)
 
     def lost_connection(self, peer: str, now: float) -> None:
-        """The connection to `peer` broke."""
+        """Treat everything in flight to `peer` as lost, because its connection broke."""
         progress = self.progress.get(peer)
         if progress is not None:
             progress.lost(now)
@@ -375,9 +392,10 @@ class Leadership:
     # --- transfer ---
 
     def begin_transfer(self, target: str | None, now: float, timeout: float) -> str | None:
-        """Stop taking proposals and hand over once the target has everything. Returns the target, None if nobody can lead.
+        """Stop accepting proposals, and transfer leadership once the target has caught up.
 
-        A target that falls silent is given up (dissertation §3.10), for another one unless it was asked for by name.
+        Return the target, or None if no server can take over. A target that stops responding is abandoned (dissertation
+        §3.10). Another one is then chosen, unless the caller named the target.
         """
         self._transfer_until = now + timeout
         self._transfer_named = target is not None
@@ -385,18 +403,21 @@ class Leadership:
         return self.transfer_target
 
     def has_room(self, now: float, own: bool = True) -> bool:
-        """Whether the disks of a majority take what clients write. `own`: whether this server's does."""
+        """Return whether a quorum has disk space for client writes. `own` says whether this server has."""
         limit = self.raft.timing.quorum
         roomy = {peer for peer, p in self.progress.items() if p.writable and now - p.acked_at < limit}
         return quorum.reached(self.raft.history.latest.voters, roomy | ({self.raft.node_id} if own else set()))
 
     def lacks_room(self, now: float) -> bool:
-        """Whether full disks keep a majority from taking what clients write. Who is only silent has not said that his disk is full:
-        after a pause of all hosts nobody has been heard, and there is room."""
+        """Return whether full disks prevent a quorum from accepting client writes.
+
+        Silence alone does not count as a full disk. After all hosts were paused, for example, no follower has responded
+        recently although all have space.
+        """
         return self.has_quorum(now) and not self.has_room(now)
 
     def _make_way(self, now: float) -> None:
-        """This server's disk is full: hand over to a voter with room, if a majority has some."""
+        """Transfer leadership because this server's disk is full, provided that a quorum has free space."""
         if self.transfer_target is not None or now - self._made_way < self.raft.timing.quorum * 10:
             return
         if (
@@ -444,5 +465,5 @@ class Leadership:
             raft.transfer_to(target)
 
     def end(self) -> None:
-        """The term is over for this leader."""
+        """Fail the pending reads, because this server is no longer the leader."""
         self.reads.fail()

@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Raft's view of the log: entries in memory, every change recorded in the write-ahead log, and how far it is durable.
+"""The Raft log: entries in memory, with every change recorded in the write-ahead log (WAL).
 
-Implements pysyncobj's Journal interface (its camelCase methods) over `wal.Wal`. Position 0 is a sentinel: the last entry that a
-snapshot covers (or index 1 of a new cluster). Nothing here waits for the disk: `RaftLog.wal.take()` hands a batch to whoever
-flushes, and `durable(lsn)` is told when it is on disk.
+`RaftLog` implements pysyncobj's Journal interface (the camelCase methods) on top of `Wal`. Position 0 holds a sentinel:
+the last entry that a snapshot covers, or index 1 in a new cluster. Nothing here waits for the disk. `take` returns a
+batch to flush, and the caller reports with `durable(lsn)` when that batch is on disk.
 """
 
 from __future__ import annotations
@@ -31,7 +31,7 @@ class RaftLog(JournalBase):
         self.bytes_since_snapshot = self.bytes
         self.durable_index = self._entries[-1].index
         self.durable_lsn = wal.lsn
-        self._flushes: deque[list[int]] = deque()  # [lsn, last index] of each batch under way
+        self._flushes: deque[list[int]] = deque()  # [lsn, last index] of each batch in flight
 
     # --- pysyncobj's interface ---
 
@@ -44,11 +44,11 @@ class RaftLog(JournalBase):
         self.bytes_since_snapshot += len(command)
 
     def clear(self) -> None:
-        """Not used: the log is replaced by `reset` only."""
+        """Raise AssertionError, because only `reset` may replace the log."""
         raise AssertionError("the log is never cleared")
 
     def deleteEntriesFrom(self, entryFrom: int) -> None:
-        """Cut the log from position `entryFrom` on."""
+        """Truncate the log from position `entryFrom` on."""
         gone = self._entries[entryFrom:]
         if not gone:
             return
@@ -80,11 +80,11 @@ class RaftLog(JournalBase):
         return self._entries[item]
 
     def setRaftCommitIndex(self, raftCommitIndex: int) -> None:
-        """Note the commit index; it reaches the disk with the next flush or `log_commit`."""
+        """Set the commit index. It is written to disk with the next flush."""
         self._commit = raftCommitIndex
 
     def getRaftCommitIndex(self) -> int:
-        """The commit index as recovered or noted last."""
+        """Return the commit index that was last set or recovered."""
         return self._commit
 
     def setCurrentTerm(self, term: int, votedForNodeId: str | None) -> None:
@@ -94,41 +94,41 @@ class RaftLog(JournalBase):
             self.wal.meta(term, votedForNodeId)
 
     def getCurrentTerm(self) -> int:
-        """The recorded term."""
+        """Return the recorded term."""
         return self._term
 
     def getVotedForNodeId(self) -> str | None:
-        """The recorded vote in the current term."""
+        """Return the recorded vote in the current term."""
         return self._voted_for
 
     def onOneSecondTimer(self) -> None:
-        """Nothing: time plays no part here."""
+        """Do nothing, because this log needs no timer."""
 
     def _destroy(self) -> None:
-        """Nothing: files belong to the disk port."""
+        """Do nothing, because the `Disk` owns the files."""
 
-    # --- ours ---
+    # --- holdfast's additions ---
 
     @property
     def first(self) -> int:
-        """Index of the sentinel."""
+        """Return the index of the sentinel."""
         return self._entries[0].index
 
     @property
     def last(self) -> int:
-        """Index of the newest entry."""
+        """Return the index of the newest entry."""
         return self._entries[-1].index
 
     def term_at(self, index: int) -> int:
-        """Term of the entry at `index`, first <= index <= last."""
+        """Return the term of the entry at `index`, where first <= index <= last."""
         return self._entries[index - self._entries[0].index].term
 
     def get(self, index: int) -> Entry:
-        """The entry at `index`, first <= index <= last."""
+        """Return the entry at `index`, where first <= index <= last."""
         return self._entries[index - self._entries[0].index]
 
     def slice(self, start: int, max_bytes: int) -> list[Entry]:
-        """Entries from `start` on, at least one, until `max_bytes` are reached."""
+        """Return the entries from `start` on that fit in `max_bytes`, but at least one."""
         position = start - self._entries[0].index
         taken, size = position, 0
         while taken < len(self._entries):
@@ -139,7 +139,7 @@ class RaftLog(JournalBase):
         return self._entries[position:taken]
 
     def reset(self, snapshot: Snapshot) -> None:
-        """Replace the whole log by a snapshot that was installed."""
+        """Replace the whole log with an installed snapshot."""
         self._entries = [Entry(b"\x01", snapshot.index, snapshot.term)]
         self.bytes = self.bytes_since_snapshot = 0
         self.durable_index = snapshot.index
@@ -149,7 +149,7 @@ class RaftLog(JournalBase):
         self.wal.reset(snapshot)
 
     def snapshot_saved(self, snapshot: Snapshot, keep_bytes: int) -> None:
-        """A snapshot is durable: forget entries it covers, but for a tail of `keep_bytes` for servers that lag."""
+        """Discard the entries that a durable snapshot covers, but keep the last `keep_bytes` for lagging servers."""
         position = snapshot.index - self.first
         kept = 0
         while position > 0 and kept + len(self._entries[position].command) <= keep_bytes:
@@ -162,17 +162,17 @@ class RaftLog(JournalBase):
 
     @property
     def commit_unlogged(self) -> bool:
-        """True when the commit index moved since it was last recorded."""
+        """Return whether the commit index has advanced since it was last written to the WAL."""
         return self._commit > self._commit_logged
 
     def take(self) -> Batch:
-        """Everything to flush now."""
+        """Return a batch of everything that needs to be flushed."""
         if self.commit_unlogged:
             self._commit_logged = self._commit
             self.wal.commit(self._commit)
         if self.leader_commit > max(
             self.last, self._leader_commit_logged
-        ):  # what the log says by itself needs no record
+        ):  # only a commit index beyond the end of this log needs a record
             self._leader_commit_logged = self.leader_commit
             self.wal.leader_commit(self.leader_commit)
         batch = self.wal.take()
@@ -180,7 +180,7 @@ class RaftLog(JournalBase):
         return batch
 
     def durable(self, lsn: int) -> None:
-        """Everything up to `lsn` is on disk."""
+        """Record that everything up to `lsn` is on disk."""
         while self._flushes and self._flushes[0][0] <= lsn:
             self.durable_index = max(self.durable_index, self._flushes.popleft()[1])
         self.durable_lsn = max(self.durable_lsn, lsn)

@@ -1,8 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The follower's half of log matching (Raft §5.3): repairs faults B1, B2 and B3 of stock pysyncobj. Pure.
+"""The follower's side of log matching (Raft §5.3). Fixes faults B1, B2 and B3 of upstream pysyncobj.
 
-Invariant: a log is cut only from the first entry that really conflicts (same index, other term), never below the commit
-index, and an acknowledgement names exactly what was compared with the leader's log, nothing beyond it.
+This module does no I/O. Invariants:
+- The log is truncated only from the first entry that really conflicts (same index, different term), and a committed
+  entry is never removed.
+- An acknowledgement covers exactly what was compared with the leader's log, and nothing beyond it.
 """
 
 from __future__ import annotations
@@ -15,7 +17,10 @@ from holdfast.consensus.types import Entry
 
 @dataclass(frozen=True, slots=True)
 class Accept:
-    """Cut the log from `cut` on (None: nothing), append `new`; the log then matches the leader's up to `verified`."""
+    """An accepted append: truncate the log from `cut` (unless it is None), then append `new`.
+
+    The log then matches the leader's up to index `verified`.
+    """
 
     cut: int | None
     new: Sequence[Entry]
@@ -24,7 +29,7 @@ class Accept:
 
 @dataclass(frozen=True, slots=True)
 class Reject:
-    """No match at prev; the leader should try again with prev at or below `hint`."""
+    """A rejected append: the logs differ at its previous index. The leader should retry at or below `hint`."""
 
     hint: int
 
@@ -38,10 +43,12 @@ def reconcile(
     prev_term: int,
     entries: Sequence[Entry],
 ) -> Accept | Reject:
-    """Compare an append with a log that holds [first, last]; `first` is the sentinel (committed, in the snapshot).
+    """Compare an append request with the local log, which holds the indexes `first` to `last`.
 
-    `term_at(i)` gives the term for first <= i <= last. Entries at or below `first` are committed and therefore equal.
-    Raises AssertionError if the leader asks to cut a committed entry: the caller must stop the server.
+    `first` is the sentinel, which is committed and covered by the snapshot. Entries at or below it are therefore equal
+    to the leader's. `term_at(i)` returns the term for first <= i <= last.
+
+    Raises AssertionError if the append would remove a committed entry. The caller must then stop the server.
     """
     if prev_index > last:
         return Reject(last)

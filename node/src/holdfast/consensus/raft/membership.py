@@ -1,8 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Configurations over time (dissertation §4.1-4.2): repairs fault B5. Pure.
+"""Cluster configurations and changes to them (dissertation §4.1-4.2). Fixes fault B5.
 
-Invariants: a configuration is in force from the moment it is appended, not when it commits; cutting the log brings the
-previous one back; at most one uncommitted configuration exists; two successive ones differ in one voter.
+This module does no I/O. Invariants:
+- A configuration takes effect when it is appended, not when it is committed.
+- Truncating its entry restores the previous configuration.
+- At most one configuration is uncommitted.
+- Two successive configurations differ in at most one voter.
 """
 
 from __future__ import annotations
@@ -14,48 +17,48 @@ from holdfast.consensus.types import Configuration, Member, RefusedError, Role
 
 
 class ConfigurationHistory:
-    """The configurations of a log, newest last; the oldest is the snapshot's (or the bootstrap's)."""
+    """The configurations in a log, oldest first. The oldest comes from the snapshot or from bootstrapping."""
 
     def __init__(self, index: int, configuration: Configuration) -> None:
         self._items: list[tuple[int, Configuration]] = [(index, configuration)]
 
     @property
     def latest(self) -> Configuration:
-        """The configuration in force."""
+        """Return the configuration in effect."""
         return self._items[-1][1]
 
     @property
     def latest_index(self) -> int:
-        """The log index of the configuration in force."""
+        """Return the log index of the configuration in effect."""
         return self._items[-1][0]
 
     def append(self, index: int, configuration: Configuration) -> None:
-        """A configuration entry was appended at `index`."""
+        """Record a configuration entry that was appended at `index`."""
         if index > self._items[-1][0]:
             self._items.append((index, configuration))
 
     def cut(self, index: int) -> bool:
-        """Entries from `index` on were cut. True when the configuration in force changed."""
+        """Drop the configurations from `index` on. Return whether the configuration in effect changed."""
         kept = [item for item in self._items if item[0] < index] or self._items[:1]
         changed = len(kept) != len(self._items)
         self._items = kept
         return changed
 
     def at(self, index: int) -> tuple[int, Configuration]:
-        """(index, configuration) in force as of log `index`."""
+        """Return the (index, configuration) pair that was in effect at log position `index`."""
         newest = self._items[-1]
-        if newest[0] <= index:  # nearly always; it is asked for every message
+        if newest[0] <= index:  # fast path; this is called for every message
             return newest
         return max((item for item in self._items if item[0] <= index), key=lambda item: item[0], default=self._items[0])
 
     def compact(self, index: int) -> None:
-        """Forget what a snapshot at `index` covers."""
+        """Drop the configurations that a snapshot at `index` makes obsolete."""
         base = self.at(index)
         self._items = [base, *(item for item in self._items if item[0] > base[0])]
 
 
 def change_error(old: Configuration, new: Configuration, leader: str) -> str | None:
-    """Why `new` must not follow `old` under `leader`, or None when it may."""
+    """Return the reason why `leader` must not change the configuration from `old` to `new`, or None."""
     if not new.voters:
         return "the last voter cannot be removed: a cluster needs at least one voter"
     if len(old.voters ^ new.voters) > 1:
@@ -76,19 +79,23 @@ def change_error(old: Configuration, new: Configuration, leader: str) -> str | N
 
 
 def finished(old: Configuration) -> Configuration:
-    """`old` with the highest format that all members read: from now on it may be written, and earlier versions are out."""
+    """Return `old` with its data format raised to the highest that all members can read.
+
+    From then on that format may be written, and older versions can no longer be members.
+    """
     return replace(old, format=max(old.format, min(m.format for m in old.members)))
 
 
 def with_format(old: Configuration, node_id: str, reads: int) -> Configuration:
-    """`old` with the highest format that `node_id` reads: it runs another version now. Raises RefusedError for an unknown id."""
+    """Return `old` with `reads` as the highest format that `node_id` can read. Raises RefusedError for an unknown ID.
+    """
     return _with(old, node_id, format=reads)
 
 
 def add(old: Configuration, member: Member) -> Configuration:
-    """`old` with a new learner or non-voter. The same id at a new address replaces the entry and starts as a learner.
+    """Return `old` with a new learner or non-voter, which replaces any member with the same ID.
 
-    Raises RefusedError when another server uses the address.
+    Raises RefusedError if another server uses the address.
     """
     taken = next((m for m in old.members if m.address == member.address and m.node_id != member.node_id), None)
     if taken is not None:
@@ -100,21 +107,22 @@ def add(old: Configuration, member: Member) -> Configuration:
 
 
 def with_address(old: Configuration, node_id: str, address: str) -> Configuration:
-    """`old` with `node_id` at another address, at which it has been found. Raises RefusedError for an unknown id.
+    """Return `old` with the address at which `node_id` was found. Raises RefusedError for an unknown ID.
 
-    Another member may still be committed with that address (two that swap theirs, or one that is dead): it is not there.
+    Duplicate addresses are allowed here. Another member may still be listed with this address, for example if it is
+    dead or the two swapped addresses, but it is no longer there.
     """
     return _with(old, node_id, address=address)
 
 
 def remove(old: Configuration, node_id: str) -> Configuration:
-    """`old` without `node_id`, which from now on counts as removed."""
+    """Return `old` with `node_id` moved from the members to the list of removed servers."""
     removed = (*(r for r in old.removed if r != node_id), node_id)
     return replace(old, members=tuple(m for m in old.members if m.node_id != node_id), removed=removed[-256:])
 
 
 def with_role(old: Configuration, node_id: str, role: Role) -> Configuration:
-    """`old` with another suffrage for `node_id`. Raises RefusedError for an unknown id."""
+    """Return `old` with a new role for `node_id`. Raises RefusedError for an unknown ID."""
     return _with(old, node_id, role=role)
 
 

@@ -1,8 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What the leader knows of one other server: repairs faults B1, B6 and B10. Pure.
+"""The leader's record of one follower's replication progress. Fixes faults B1, B6 and B10.
 
-Invariants: `match` never shrinks within a term; an acknowledgement never moves `next` back while appends are under way; a
-rejection counts only for the probe it answers, so that late or repeated ones cannot rewind.
+This module does no I/O. Invariants:
+- `match` never decreases within a term.
+- An acknowledgement never moves `next` back while appends are in flight.
+- A rejection counts only for the probe that it responds to, so late or duplicate rejections cannot rewind progress.
 """
 
 from __future__ import annotations
@@ -14,7 +16,12 @@ from holdfast.consensus.types import STALE, Timing
 
 
 class Mode(Enum):
-    """PROBE: one append at a time until logs match. REPLICATE: pipelined. SNAPSHOT: waits for a state file."""
+    """The way in which the leader replicates to a follower.
+
+    - PROBE: send one append at a time until the logs match.
+    - REPLICATE: pipeline the appends.
+    - SNAPSHOT: wait until the follower has installed a state file.
+    """
 
     PROBE = "probe"
     REPLICATE = "replicate"
@@ -22,71 +29,79 @@ class Mode(Enum):
 
 
 class Progress:
-    """What the leader knows about a server, and what is due to it. Times are the leader's clock in seconds."""
+    """The replication state of one follower, which determines what to send next.
+
+    Times are seconds on the leader's clock.
+    """
 
     def __init__(self, last_index: int, now: float) -> None:
-        # SNAPSHOT: no append goes out until the server has installed a state file that the leader sends.
+        # In SNAPSHOT mode, no append is sent until the follower has installed the leader's state file.
         self.mode = Mode.PROBE
-        # Index of the next entry to send; always above `match`. PROBE: the entry before it is what is compared.
+        # Index of the next entry to send; always above `match`. A probe compares the entry before it.
         self.next = last_index + 1
-        # Up to here the server's log is durable and equal to the leader's; never shrinks. What commit counts.
+        # The follower's log is durable and equal to the leader's up to this index. It never decreases, and the commit
+        # index is computed from it.
         self.match = 0
-        # Last index of each append under way, ascending, all above `match`; means something in REPLICATE only.
+        # Last index of each append in flight, in ascending order and all above `match`. Only meaningful in REPLICATE
+        # mode.
         self.inflight: deque[int] = deque()
-        # When entries or a probe were sent last; -inf: send now.
+        # When entries or a probe were last sent; -inf means send now.
         self.sent_at = float("-inf")
-        # When `match` advanced last, or `inflight` began to fill; no progress for long means that appends were lost.
+        # When `match` last advanced, or `inflight` became non-empty. A long stall means that appends were lost.
         self.moved_at = now
-        # The last answer of this term. A new leader gives everybody the benefit of the doubt, so it begins as now.
+        # Time of the last response in this term. A new leader assumes that all followers are alive, so this starts at
+        # the current time.
         self.acked_at = now
-        # Whether any answer of this term has come, which `acked_at` does not tell.
+        # Whether any response has arrived in this term. `acked_at` cannot show that.
         self.answered = False
-        # When the connection broke last, or appends under way were given up.
+        # When the connection last broke, or the appends in flight were considered lost.
         self.lost_at = float("-inf")
-        # The highest sequence number that was answered, never above the leader's own; confirms reads and lease.
+        # The highest acknowledged sequence number, never above the leader's own. It confirms reads and the lease.
         self.acked_seq = 0
         # When the last heartbeat was sent.
         self.heartbeat_at = float("-inf")
-        # The commit index that the server has been told; lowered to what it has applied, for that message may be lost.
+        # The commit index last sent to the follower. It is lowered to the follower's applied index, because that
+        # message may have been lost.
         self.commit_sent = 0
-        # The last append of any kind, those that only carry the commit index too.
+        # When any append was last sent, including one that only carries the commit index.
         self.appended_at = float("-inf")
-        # The end of its log as its last heartbeat answer said: perhaps not durable, perhaps not the leader's.
-        # For health only, never for commit.
+        # The end of the follower's log, from its last heartbeat response. It may not be durable or match the leader's
+        # log, so use it only for health checks and never to commit.
         self.last_index = 0
         self.last_term = 0
-        # What it has applied, by the same answer.
+        # The follower's applied index, from the same response.
         self.applied = 0
-        # Whether it may lead: it is unsealed.
+        # Whether the follower is unsealed and so may become leader.
         self.eligible = False
-        # Whether its disk has room for entries.
+        # Whether the follower's disk has space for entries.
         self.writable = True
-        # Since when it has been healthy, None while it is not; kept by autopilot (storage/raft/autopilot.py).
+        # When the follower became healthy, or None while it is unhealthy. Maintained by storage/raft/autopilot.py.
         self.stable_since: float | None = None
-        # Answers to messages with lower sequence numbers are those of an earlier life of the server, or types.STALE: ignored.
+        # Responses with lower sequence numbers are ignored. They are types.STALE, or come from before the follower
+        # rejoined.
         self.from_seq = STALE + 1
-        # Catching up goes in rounds (dissertation §4.2.1): a round ends when what was sent as it began is matched.
-        # The index that ends the round; 0: none is under way.
+        # Catch-up is measured in rounds (dissertation §4.2.1). A round ends when the follower matches everything that
+        # had been sent when it began. This is the index that ends the round, or 0 between rounds.
         self._round_end = last_index
         self._round_began = now
-        # Seconds that the last round took; inf before the first has ended.
+        # Duration of the last round in seconds; inf until the first one ends.
         self._round_took = float("inf")
-        # The commit index at `_apply_began`; once that is applied, the next mark is set.
+        # The commit index at time `_apply_began`. Both are reset once the follower has applied it.
         self._apply_end = last_index
         self._apply_began = float("-inf")
 
     def seen(self, now: float, seq: int) -> None:
-        """Any answer of this term came."""
+        """Record that a response arrived in this term."""
         self.acked_at = now
         self.answered = True
         self.acked_seq = max(self.acked_seq, seq)
 
     def reachable(self, now: float, limit: float) -> bool:
-        """True when the server has answered within `limit` seconds, and the connection has not broken since."""
+        """Return whether the follower responded within `limit` seconds and the connection has not broken since."""
         return self.answered and now - self.acked_at < limit and self.acked_at > self.lost_at
 
     def on_match(self, index: int, now: float) -> None:
-        """The server's log is durable and equal to the leader's up to `index`."""
+        """Record that the follower's log is durable and equal to the leader's up to `index`."""
         if index > self.match:
             self.match = index
             self.moved_at = now
@@ -103,13 +118,14 @@ class Progress:
             self.moved_at = now
 
     def on_applied(self, applied: int, commit: int, now: float) -> None:
-        """The server has applied everything up to `applied`; the leader has committed `commit`."""
+        """Record that the follower has applied up to `applied` while the leader's commit index is `commit`."""
         self.applied = applied
         if applied >= self._apply_end:
             self._apply_end, self._apply_began = commit, now
 
     def on_reject(self, prev: int, hint: int) -> None:
-        """The server does not have `prev`. A rejection below `match` is an old one and means nothing."""
+        """Rewind after the follower rejected an append at `prev`. A rejection at or below `match` is stale and ignored.
+        """
         if prev <= self.match:
             return
         if self.mode is Mode.PROBE and prev != self.next - 1:
@@ -120,7 +136,10 @@ class Progress:
         self.sent_at = float("-inf")
 
     def behind(self, last_index: int, commit: int, now: float) -> float:
-        """How many seconds the server lags: its log, or its state if that lags more (it may have to load a file first)."""
+        """Return the follower's lag in seconds: that of its log or of its applied state, whichever is greater.
+
+        The state can lag more because the follower may have to load a file first.
+        """
         state = now - self._apply_began if self.applied < commit else 0.0
         if self.match >= last_index:
             return state
@@ -128,7 +147,7 @@ class Progress:
         return max(log, state)
 
     def lost(self, now: float) -> None:
-        """The connection broke: what was under way may be gone."""
+        """Treat the appends in flight as lost, for example after the connection broke."""
         self.lost_at = now
         self.inflight.clear()
         if self.mode is Mode.REPLICATE:
@@ -137,7 +156,7 @@ class Progress:
         self.sent_at = float("-inf")
 
     def due(self, last_index: int, now: float, timing: Timing) -> bool:
-        """True when an append should go out now."""
+        """Return whether an append should be sent now."""
         if self.mode is Mode.SNAPSHOT:
             return False
         if self.mode is Mode.PROBE:
@@ -148,7 +167,7 @@ class Progress:
         return self.next <= last_index and len(self.inflight) < timing.max_inflight
 
     def commit_due(self, commit: int, last_index: int, now: float, timing: Timing) -> bool:
-        """True when the server should be told the commit index by itself: no append has carried it for a while."""
+        """Return whether to send the commit index in an empty append, because no recent append has carried it."""
         return (
             self.mode is Mode.REPLICATE
             and self.commit_sent < commit
@@ -157,7 +176,7 @@ class Progress:
         )
 
     def sent(self, last: int, now: float) -> None:
-        """An append whose last entry is `last` went out (`last` = next - 1: an empty one)."""
+        """Record that an append ending at index `last` was sent. For an empty append, `last` is `next` - 1."""
         self.sent_at = now
         if self.mode is Mode.REPLICATE and last >= self.next:
             if not self.inflight:

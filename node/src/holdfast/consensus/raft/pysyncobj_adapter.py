@@ -1,15 +1,18 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The only importer of pysyncobj, which gives its private names clean ones. No Raft logic here.
+"""The adapter for pysyncobj, and the only module that imports it. It contains no Raft logic.
 
-pysyncobj 0.3.17 keeps its Raft state in name-mangled privates and offers no injection of journal, clock or poller; stock, it
-loses acknowledged writes and unpickles what the network sends (docs/consensus.md has the faults B1-B12). So:
+pysyncobj 0.3.17 keeps its Raft state in name-mangled private attributes and has no way to inject a log, clock or
+poller. Unmodified, it loses acknowledged writes and unpickles data from the network (docs/consensus.md lists the faults
+B1-B12). Therefore:
 
-* the package's source is compared with known hashes before it is used: any other source is refused;
-* its module-level names for pickle, poller, journal creation and clock are replaced (every pickle name by one that raises);
-* `SyncObjAdapter` gives its private state clean names (`NAMES`) and turns its private callbacks into hooks (`HOOKS`).
+- Its source is compared with known hashes before use, and any other source is rejected.
+- Its module-level names for pickle, the poller, log creation and the clock are replaced. Every pickle function raises.
+- `SyncObjAdapter` gives its private state readable names (`NAMES`) and turns its private callbacks into hooks
+  (`HOOKS`).
 
-What stock code decides is in docs/decisions/0005. Its subclasses still call `_applyCommand`, exchange its two vote messages as
-dictionaries (voting.py) and implement its journal interface (journal.py).
+In identifiers, "stock" means upstream pysyncobj. docs/decisions/0005 lists the decisions that it still makes.
+Subclasses still call `_applyCommand`, exchange its two vote messages as dictionaries (voting.py) and implement its
+journal interface (log.py).
 """
 
 from __future__ import annotations
@@ -64,7 +67,7 @@ _clock: list[Callable[[], float]] = [_default_clock]
 
 
 class _NoPickle:
-    """Stands where pysyncobj expects the pickle module."""
+    """A replacement for the pickle module whose functions all raise RuntimeError."""
 
     @staticmethod
     def _refuse(*_args: object, **_kwargs: object) -> Any:
@@ -74,10 +77,10 @@ class _NoPickle:
 
 
 class _NullPoller:
-    """All input arrives through `Raft.receive`."""
+    """A poller that does nothing, because all input arrives through `Raft.receive`."""
 
     def poll(self, timeout: float) -> None:
-        """Nothing to wait for."""
+        """Return at once."""
 
 
 def _disarm() -> None:
@@ -104,12 +107,12 @@ _disarm()
 
 
 def use_clock(clock: Callable[[], float]) -> None:
-    """Stock code that asks for the time gets it from `clock` from now on (each server in a simulation has its own)."""
+    """Make pysyncobj read the time from `clock`. In a simulation, each server has its own clock."""
     _clock[0] = clock
 
 
 class _Outbox(transport.Transport):
-    """pysyncobj's transport: hands the few messages that stock code still sends to the seam."""
+    """A pysyncobj transport that passes the few messages that pysyncobj still sends to the adapter."""
 
     def __init__(self) -> None:
         super().__init__(None, None, [])
@@ -125,13 +128,13 @@ class _Outbox(transport.Transport):
         return True
 
     def addNode(self, peer: Any) -> None:
-        """Connections follow the configuration elsewhere."""
+        """Do nothing, because `Transport` manages the connections."""
 
     def dropNode(self, peer: Any) -> None:
-        """Connections follow the configuration elsewhere."""
+        """Do nothing, because `Transport` manages the connections."""
 
     def destroy(self) -> None:
-        """Nothing is open."""
+        """Do nothing, because there is nothing to close."""
 
 
 NAMES = {
@@ -166,20 +169,20 @@ HOOKS = {
 
 
 class SyncObjAdapter(syncobj.SyncObj):
-    """SyncObj with clean names. Subclasses implement the hooks; the state's clean names are in `NAMES`."""
+    """A SyncObj whose private state has the readable names listed in `NAMES`. Subclasses implement the hooks."""
 
     state: int  # FOLLOWER, CANDIDATE or LEADER
-    current_term: int  # never shrinks; journalled with `voted_for`, and nothing is promised in it before
-    voted_for: str | None  # in the current term; once set it stays for that term
-    votes_count: int  # stock's own count; `Election.votes` decides
-    stock_leader: Any  # the leader as stock code knows it: `leader_id`
-    commit: int  # see Server
-    applied: int  # see Server
-    stock_match: dict[Any, int]  # stock's progress; only a transfer reads it, `Progress.match` is what counts
-    other_voters: set[Any]  # of the configuration in force, without this server
+    current_term: int  # never decreases; logged with `voted_for` before anything is promised in the term
+    voted_for: str | None  # the vote in the current term; once set, it is fixed for that term
+    votes_count: int  # pysyncobj's own count; `Election.votes` is authoritative
+    stock_leader: Any  # pysyncobj's copy of `leader_id`
+    commit: int  # see RaftState
+    applied: int  # see RaftState
+    stock_match: dict[Any, int]  # read only for a leadership transfer; `Progress.match` is authoritative
+    other_voters: set[Any]  # voters of the current configuration, except this server
     other_non_voters: set[Any]
     connected: set[Any]
-    callbacks: dict[int, list[tuple[int, Callable[[Any, int], None]]]]  # index to (term, callback); each is called once
+    callbacks: dict[int, list[tuple[int, Callable[[Any, int], None]]]]  # index -> (term, callback); each is called once
     queue: Any  # proposals that have no index yet; empty unless this server leads
     set_term: Callable[[int, str | None], None]
     set_state: Callable[[int], None]
@@ -199,32 +202,35 @@ class SyncObjAdapter(syncobj.SyncObj):
         super().__init__(Peer(node_id), [], conf, transport=outbox)
         outbox.owner = self
 
-    # Hooks: what stock code calls.
+    # Hooks that pysyncobj calls.
 
     def on_stock_send(self, peer: str, message: dict[str, Any]) -> None:
-        """Stock code sends a message."""
+        """Handle a message that pysyncobj wants to send."""
         raise AssertionError("no handler for stock messages")
 
     def on_stock_replicate(self) -> None:
-        """Stock code wants entries to be replicated."""
+        """Handle pysyncobj's request to replicate entries."""
 
     def on_parse_configuration(self, command: bytes) -> Any:
-        """Stock code asks whether a command is a configuration; anything but None is one."""
+        """Return None unless `command` is a configuration change."""
 
     def on_configuration_proposed(self, request: Any) -> bool:
-        """Stock code is about to append a configuration; False refuses it."""
+        """Return whether pysyncobj may append the proposed configuration."""
         return False
 
     def on_never(self, *_args: object) -> None:
-        """A stock path that must not run: snapshots, dumps and application are ours."""
+        """Raise AssertionError, because pysyncobj's own code to snapshot, load and apply must never run."""
         raise AssertionError("a stock path of pysyncobj was used")
 
     def drain_commands(self) -> None:
-        """Append what `_applyCommand` queued (stock: indexes, terms, callbacks, configuration check)."""
+        """Append the commands that `_applyCommand` queued.
+
+        pysyncobj assigns their indexes and terms, registers their callbacks and checks configuration changes.
+        """
         self._checkCommandsToApply()
 
     def transfer_to(self, peer: str) -> None:
-        """Stock transferLeadership: refuses unless the target is a voter and fully caught up, then sends TimeoutNow."""
+        """Have pysyncobj send TimeoutNow to `peer`. It refuses unless `peer` is a voter and fully caught up."""
         self.transferLeadership(Peer(peer))
 
 
@@ -234,8 +240,8 @@ def _alias(private: str) -> property:
     def write(self: SyncObjAdapter, value: Any) -> None:
         self.__dict__[mangled] = value
 
-    setattr(SyncObjAdapter, mangled, None)  # until stock code has set it
-    return property(attrgetter(mangled), write)  # some are read several times for each request: no call into Python
+    setattr(SyncObjAdapter, mangled, None)  # default until pysyncobj sets it
+    return property(attrgetter(mangled), write)  # attrgetter avoids a Python call on the request path
 
 
 def _call(private: str) -> Any:

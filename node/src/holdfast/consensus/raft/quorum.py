@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Counting majorities (Raft §5.3, §5.4.2). Pure."""
+"""Quorum arithmetic (Raft §5.3, §5.4.2)."""
 
 from __future__ import annotations
 
@@ -7,17 +7,20 @@ from collections.abc import Callable, Collection, Mapping
 
 
 def majority(voters: Collection[str]) -> int:
-    """How many of `voters` are a majority."""
+    """Return the number of voters that form a majority."""
     return len(voters) // 2 + 1
 
 
 def reached(voters: Collection[str], who: Collection[str]) -> bool:
-    """True when `who` holds a majority of `voters`; ids that do not vote do not count."""
+    """Return whether `who` contains a majority of `voters`. IDs of non-voters are ignored."""
     return sum(1 for voter in voters if voter in who) >= majority(voters)
 
 
 def nth(voters: Collection[str], numbers: Mapping[str, int]) -> int:
-    """The highest number that a majority of `voters` has reached; a voter that is not in `numbers` has 0. No voters: 0."""
+    """Return the highest number that a majority of `voters` has reached, or 0 if there are no voters.
+
+    A voter that is missing from `numbers` counts as 0.
+    """
     ranked = sorted((numbers.get(voter, 0) for voter in voters), reverse=True)
     return ranked[majority(voters) - 1] if ranked else 0
 
@@ -25,10 +28,10 @@ def nth(voters: Collection[str], numbers: Mapping[str, int]) -> int:
 def commit_index(
     matched: Mapping[str, int], voters: Collection[str], commit: int, term: int, term_at: Callable[[int], int]
 ) -> int:
-    """The highest index that a majority of voters holds durably and that is of the leader's own `term`, else `commit`.
+    """Return the highest index that a quorum holds durably if it is from the leader's `term`, otherwise `commit`.
 
-    `matched` has each voter's durable index, the leader's own included (never beyond its own fdatasync, B12).
-    Entries of earlier terms are committed only together with one of this term (Raft §5.4.2).
+    `matched` maps each voter to its durable index. It includes the leader, whose index never exceeds what it has synced
+    (B12). Entries from earlier terms are committed only together with an entry from this term (Raft §5.4.2).
     """
     candidate = nth(voters, matched)
     if candidate > commit and term_at(candidate) == term:

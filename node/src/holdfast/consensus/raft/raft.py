@@ -1,11 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
-"""One server's Raft: takes steps and messages, asks the policies, sends what they return.
+"""The Raft state machine of one server, which processes steps and messages and sends the responses.
 
-Five calls drive it, in production (driver.py) and in the simulator alike: `step`, `receive`, `propose`/`propose_change`,
-`read_index`/`ask_index`, `durable`. It never waits, opens nothing and knows no time but its clock.
+Production (driver.py) and the simulator drive it through the same calls: `step`, `receive`, `propose` or
+`propose_change`, `read_index` or `ask_index`, and `durable`. It never blocks, opens nothing, and reads the time only
+from its injected clock.
 
-Kept here: nothing that promises durability (an acknowledgement, a vote, a vote request, one's own vote or one's own copy of an
-entry) leaves before the journal has reported the record durable (`_when_durable`, B12).
+Invariant: nothing that implies durability is sent or counted until the write-ahead log (WAL) reports the record as
+durable (`_when_durable`, B12). This covers acknowledgements, votes, vote requests, the server's own vote and its own
+copy of an entry.
 """
 
 from __future__ import annotations
@@ -23,20 +25,20 @@ from holdfast.consensus.raft.state import Callback
 from holdfast.consensus.types import Configuration, Message, NotLeaderError
 from holdfast.consensus.wal.writer import ENTRY_EXTRA
 
-MAX_TERM_JUMP = 1 << 32  # no election ever gets that far; following one would use up the terms there are
-_APPLIED = 4 * 1024 * 1024  # bytes of entries that one step applies: others want the event loop, too
-_ENTRY = 4096  # what the smallest one counts
+MAX_TERM_JUMP = 1 << 32  # elections never advance this far; accepting such a jump could exhaust the term numbers
+_APPLIED = 4 * 1024 * 1024  # bytes of entries applied per step, so that the event loop stays responsive
+_ENTRY = 4096  # bytes charged per entry in addition to its size
 
 
 class Raft(StateFiles):
-    """A Raft server: `RaftState` ← `Voting` ← `StateFiles` ← this."""
+    """A Raft server. It is built in layers: `RaftState`, `Voting`, `StateFiles` and this class."""
 
-    # Kind of entry to the format that introduced it: what this version can apply.
+    # The entry types that this version can apply, each mapped to the format that introduced it.
     kinds: Mapping[int, int] = t.KINDS
 
     def __init__(self, *args: Any, **ports: Any) -> None:
         super().__init__(*args, **ports)
-        # What takes each kind of message; every kind that wire.py reads is here.
+        # The handler for each message type. Every type that codec.py decodes has one.
         self._handlers: dict[type[Any], Callable[[str, Any, float], None]] = {
             t.Append: self._on_append,
             t.Heartbeat: self._on_heartbeat,
@@ -88,7 +90,10 @@ class Raft(StateFiles):
         self._compact()
 
     def _leave_office(self, now: float) -> None:
-        """Hand over, or resign, once the change is committed that took this leader's vote (dissertation §4.2.2)."""
+        """Transfer leadership or resign once the change that removed this leader's vote is committed.
+
+        See dissertation §4.2.2.
+        """
         leading, history = self.leadership, self.history
         if leading is None or self.node_id in history.latest.voters or history.latest_index > self.commit:
             return
@@ -96,7 +101,7 @@ class Raft(StateFiles):
             self.resign()
 
     def receive(self, peer: str, message: Message) -> None:
-        """Take one message of an authenticated server."""
+        """Handle one message from an authenticated server."""
         if self.stopped or self.removed:
             return
         use_clock(self.clock)
@@ -104,7 +109,7 @@ class Raft(StateFiles):
         if removal is not None:
             if not isinstance(
                 message, t.Removed
-            ):  # two that hold each other for removed would answer each other for ever
+            ):  # two servers that each consider the other removed would otherwise reply forever
                 self.network.send(peer, removal)
             return
         if getattr(message, "term", 0) > self.current_term + MAX_TERM_JUMP:
@@ -112,10 +117,11 @@ class Raft(StateFiles):
         self._handlers[type(message)](peer, message, self.clock())
 
     def propose(self, command: bytes, callback: Callback) -> None:
-        """Append a command (type byte and payload). `callback(result, reason)` once it is applied or surely lost.
+        """Append a command, which is a type byte followed by a payload.
 
-        Raises NotLeaderError when this server does not lead, or is handing leadership over, and RefusedError when this kind of
-        entry may not be written yet.
+        `callback(result, reason)` is called once the command is applied, is discarded, or its outcome can no longer be
+        known. Raises NotLeaderError if this server is not the leader or is transferring leadership, and RefusedError if
+        the cluster's data format does not allow this entry type yet.
         """
         if self.leadership is None or self.stopped or self.leadership.transfer_target is not None:
             raise NotLeaderError("this server is not the leader")
@@ -127,15 +133,16 @@ class Raft(StateFiles):
         self._applyCommand(command, callback)
 
     def propose_change(self, change: Callable[[Configuration], Configuration], callback: Callback) -> bool:
-        """Append the configuration `change(latest)`; False when it is the one in force already, and committed.
+        """Append the configuration `change(latest)`. Return False if it is already in effect and committed.
 
-        Raises NotLeaderError, or RefusedError when another change is under way or the change is not allowed.
+        Raises NotLeaderError, or RefusedError if another change is in progress or this change is not allowed.
         """
         if self.leadership is None:
             raise NotLeaderError("this server is not the leader")
         latest = self.history.latest
         new = change(latest)
-        # Even if the change that waits is this one: a caller told "it is so already" may wipe or start a server because of it.
+        # Refuse even if the pending change is the same one. A caller that is told "already done" may wipe or start a
+        # server on that basis.
         if self._change_waits():
             raise t.RefusedError("another configuration change is under way: try again in a moment", passing=True)
         if new == latest:
@@ -150,21 +157,22 @@ class Raft(StateFiles):
         return True
 
     def read_index(self, done: Callable[[bool], None]) -> None:
-        """`done(True)` once a read of the local state is linearizable, `done(False)` when leadership is lost."""
+        """Call `done(True)` once a read of the local state is linearizable, or `done(False)` if leadership is lost."""
         if self.leadership is None:
             done(False)
         else:
             self.leadership.read(done, self.clock())
 
     def ask_index(self, done: Callable[[bool], None]) -> None:
-        """As `read_index` on a server that follows; `done(False)` when its leader does not say how far it is."""
+        """Act like `read_index` on a follower. Call `done(False)` if the leader does not supply a read index."""
         self.questions.add(done)
         self._ask(self.clock())
 
     def _ask(self, now: float) -> None:
-        """Release reads whose index is applied, and ask the leader for those that wait.
+        """Release the reads whose index is applied, and request a read index from the leader for the waiting ones.
 
-        The question is a vote of confidence: who asks has voted for nobody since its leader was elected (`_on_read_index`).
+        The request also confirms the leader: the sender has not voted for another server since that leader was elected
+        (`_on_read_index`).
         """
         questions, leader = self.questions, self.leader_id
         if leader is None or leader == self.node_id or self._replacing or self.removed or self.election.silent(now):
@@ -176,7 +184,7 @@ class Raft(StateFiles):
             self.network.send(leader, t.ReadIndex(questions.ask(now)))
 
     def durable(self, lsn: int) -> None:
-        """The journal has everything up to `lsn` on disk."""
+        """Record that the WAL is on disk up to `lsn`, and send the messages that were waiting for it."""
         if self.stopped:
             return
         use_clock(self.clock)
@@ -192,29 +200,29 @@ class Raft(StateFiles):
                 self._garbage.remove(item)
 
     def removal_of(self, peer: str) -> t.Removed | None:
-        """What to tell `peer` when a committed configuration has removed it, else None."""
+        """Return the `Removed` message for `peer` if a committed configuration removed it, otherwise None."""
         index, committed = self.history.at(self.commit)
         if peer in committed.removed and committed.member(peer) is None and self.history.latest.member(peer) is None:
             return t.Removed(index, self.log.term_at(self.commit))
         return None
 
     def disconnected(self, peer: str) -> None:
-        """The connection to `peer` broke; messages under way may be lost."""
+        """Handle a broken connection to `peer`. Messages in flight may be lost."""
         now = self.clock()
         if self.leadership is not None:
             self.leadership.lost_connection(peer, now)
-        elif peer == self.leader_id:  # its process may have ended; if not, it is heard again soon
+        elif peer == self.leader_id:  # the leader may have died; if not, its next heartbeat resets the timer
             self.election.soon(now)
         for (other, _), sender in self._serving.items():
             if other == peer:
                 sender.lost()
 
     def on_parse_configuration(self, command: bytes) -> Configuration | None:
-        """The configuration in a command, if it is one."""
+        """Return the configuration in `command`, or None for any other type of command."""
         return Configuration.unpack(command[1:]) if command[0] == t.MEMBERSHIP else None
 
     def on_configuration_proposed(self, request: Configuration) -> bool:
-        """In force from now on; stock code appends it next."""
+        """Put a proposed configuration into effect just before pysyncobj appends it. Return False to reject it."""
         if self._change_waits() or membership.change_error(self.history.latest, request, self.node_id):
             return False
         self.history.append(self.log.last + 1, request)
@@ -222,7 +230,11 @@ class Raft(StateFiles):
         return True
 
     def _change_waits(self) -> bool:
-        """True until this term's no-op and the configuration before are committed (B5; the 2015 correction to §4.1)."""
+        """Return whether a configuration change must wait.
+
+        It must wait until this term's no-op and the previous configuration are committed (B5; the 2015 correction to
+        §4.1).
+        """
         leading = self.leadership
         return leading is None or self.commit < leading.noop_index or self.history.latest_index > self.commit
 
@@ -244,7 +256,7 @@ class Raft(StateFiles):
         if isinstance(found, log_match.Reject):
             self.network.send(peer, t.Ack(self.current_term, m.seq, False, found.hint, m.prev_index))
             return
-        configurations = {  # read first: one that cannot be read must leave the log as it was
+        configurations = {  # parse first, so that an unreadable configuration leaves the log unchanged
             e.index: Configuration.unpack(e.command[1:]) for e in found.new if e.command[0] == t.MEMBERSHIP
         }
         if any(not self.can_read(configuration) for configuration in configurations.values()):
@@ -273,7 +285,11 @@ class Raft(StateFiles):
         self.network.send(peer, ack)
 
     def _on_read_index(self, peer: str, m: t.ReadIndex, now: float) -> None:
-        """A leader that has a majority with the one that asks needs no round: no other leader was elected before the question."""
+        """Respond to a follower's request for a read index.
+
+        If the leader and that follower form a quorum, no heartbeat round is needed: no other leader can have been
+        elected before the request was sent.
+        """
 
         def answer(ok: bool) -> None:
             index, now = self.commit if ok else 0, int(self.wall_clock() * 1000)
@@ -296,7 +312,8 @@ class Raft(StateFiles):
             self.questions.fail()
             return
         self.leader_time = m.time / 1000
-        # Logs that have one entry in common are equal up to there, so this is as good as an append that brings the commit index.
+        # Logs that share an entry are equal up to that entry, so this is as safe as receiving the commit index in an
+        # append.
         if self.commit < m.index <= self.log.last and self.log.term_at(m.index) == m.index_term:
             self.raise_commit(m.index)
         self.questions.confirm(m.index)
@@ -315,7 +332,7 @@ class Raft(StateFiles):
             self.leadership.on_heartbeat_ack(peer, m, now)
 
     def unapplied(self) -> bool:
-        """Whether the last step has left committed entries to the next one."""
+        """Return whether committed entries are waiting to be applied by the next step."""
         return bool(self.applied < self.commit) and not self._replacing
 
     def _apply(self) -> None:
@@ -327,7 +344,7 @@ class Raft(StateFiles):
             if kind == t.REGULAR:
                 try:
                     result = self.machine.apply(entry.index, entry.term, entry.command[1:])
-                except Exception as error:  # an entry that cannot be applied must never be skipped: stop
+                except Exception as error:  # an entry must never be skipped, so stop the server
                     self.fail(f"entry {entry.index} cannot be applied: {type(error).__name__}")
                     return
             elif kind == t.RESTORE:
@@ -346,8 +363,9 @@ class Raft(StateFiles):
     def _on_removed(self, peer: str, m: t.Removed, now: float) -> None:
         leading = self.leadership
         if leading is not None:
-            # A member that lags so far that it does not know of this server's addition takes nothing from it, for removal is
-            # revocation. It must be brought up to date by another leader: any one, and should it trust none of them, without haste.
+            # A member that lags too far to know that this leader was added again rejects it, because removal revokes
+            # access. Another leader must bring that member up to date. Any will do, but transfer slowly in case it
+            # rejects them all.
             lags = self.history.latest.member(peer) is not None and m.index <= self.commit
             if lags and leading.transfer_target is None and now - leading.since >= self.timing.quorum:
                 leading.begin_transfer(None, now, self.timing.quorum)
@@ -356,19 +374,20 @@ class Raft(StateFiles):
         self._believe_removal(peer == self.leader_id or not self.election.sticky(now))
 
     def _believe_removal(self, trusted: bool) -> None:
-        """Take a server's word that this one was removed, unless a leader knows better.
+        """Accept a peer's claim that this server was removed, unless a leader's information contradicts it.
 
-        Only a server that was a member can have been removed. While a leader may still speak to this server, another member's word
-        may be an old one, from before this id was wiped and added again: it waits. A leader whose commit index covers the removal
-        and that replicates to this server all the same has added it again since.
+        Only a former member can have been removed. While a leader is in contact, the claim of another member is
+        deferred, because it may date from before this ID was wiped and added again. If a leader's commit index covers
+        the removal and it still replicates to this server, then it has added this server again.
         """
         (index, term), latest = self._removal_said, self.history.latest
         if index == 0 or not trusted or self.leadership is not None:
             return
         self._removal_said = (0, 0)
-        # In `removed`: its addition, after the removal, is still to come.
+        # If this server is listed in `removed`, the entry that adds it again has not arrived yet.
         member = latest.member(self.node_id) is not None or self.node_id in latest.removed
-        # A later configuration here is that addition, or the uncommitted tail of a leader from before the removal.
+        # A later configuration in this log is either that entry, or an uncommitted entry from a leader before the
+        # removal.
         own = self.history.latest_index
         added_since = own >= index and self.log.term_at(max(own, self.log.first)) >= term
         if member and index > self.log.leader_commit and not added_since:

@@ -1,12 +1,16 @@
 # SPDX-License-Identifier: Apache-2.0
-"""ReadIndex (dissertation §6.4), batched: one round of heartbeats serves every read that waited when it began. Pure.
+"""Linearizable reads with batched ReadIndex (dissertation §6.4). This module does no I/O.
 
-Invariant: a read is released only after a majority has confirmed a heartbeat that was sent after the read arrived, and
-after everything committed at that time has been applied. One round is under way at a time.
+One round of heartbeats serves every read that was waiting when the round began. On a follower, a round is one request
+to the leader (`ReadIndexRequests`).
 
-On a server that follows, a round is one question to its leader (`ReadIndexRequests`).
+Invariants:
+- A read is released only after a quorum has confirmed a heartbeat that was sent after the read arrived, and after
+  everything committed at that time has been applied.
+- Only one round is in flight at a time.
 
-A lease (§6.4.1) spares the round, at a price: it trusts clocks. It is off unless `lease_reads` is set (consensus.md).
+A leader lease (§6.4.1) avoids the round but depends on clocks. It is disabled unless `lease_reads` is set
+(consensus.md).
 """
 
 from __future__ import annotations
@@ -16,13 +20,13 @@ from collections.abc import Callable
 
 from holdfast.consensus.interfaces import Random
 
-_NUMBERS = 1 << 53  # as many as a random number of the port can tell apart
+_NUMBERS = 1 << 53  # the number of distinct values that `Random.random` can return
 
-Done = Callable[[bool], None]  # True: read now; False: not the leader any more
+Done = Callable[[bool], None]  # called with True when the read may proceed, or False when leadership is lost
 
 
 class PendingReads:
-    """Reads that wait on one server."""
+    """The reads that are waiting for confirmation on one server."""
 
     def __init__(self) -> None:
         self._waiting: list[Done] = []
@@ -30,37 +34,37 @@ class PendingReads:
         self._confirmed: list[tuple[int, Done]] = []
 
     def add(self, done: Done) -> None:
-        """One more read."""
+        """Queue a read for the next round."""
         self._waiting.append(done)
 
     @property
     def wants_round(self) -> bool:
-        """True when a new round should be started."""
+        """Return whether reads are waiting and no round is in flight."""
         return bool(self._waiting) and self._round is None
 
     @property
     def round_seq(self) -> int | None:
-        """The sequence number that a majority must confirm, or None."""
+        """Return the sequence number that a quorum must confirm, or None if no round is in flight."""
         return self._round[0] if self._round else None
 
     def covered(self, index: int, done: Done) -> None:
-        """One more read that the lease covers: released when `index` is applied."""
+        """Add a read that the lease covers. It is released once `index` is applied."""
         self._confirmed.append((index, done))
 
     def start(self, seq: int, commit: int) -> None:
-        """A round begins: heartbeats with `seq` go out now; `commit` is the read index."""
+        """Start a round for the waiting reads, with heartbeat number `seq` and read index `commit`."""
         self._round = (seq, commit, self._waiting)
         self._waiting = []
 
     def confirm(self, index: int = 0) -> None:
-        """The round is answered. `index`: the read index, where it comes with the answer."""
+        """Mark the current round as confirmed. Pass `index` if the response supplies the read index."""
         if self._round is not None:
             _, commit, reads = self._round
             self._confirmed.extend((index or commit, done) for done in reads)
             self._round = None
 
     def release(self, applied: int) -> None:
-        """Answer confirmed reads whose index is applied."""
+        """Release the confirmed reads whose read index has been applied."""
         if not self._confirmed:
             return
         ready = [done for index, done in self._confirmed if index <= applied]
@@ -69,7 +73,7 @@ class PendingReads:
             done(True)
 
     def fail(self) -> None:
-        """Nobody may read: leadership is lost, or the state will not be there for a while."""
+        """Fail all pending reads, because leadership is lost or the state is temporarily unavailable."""
         reads = self._waiting + (self._round[2] if self._round else []) + [done for _, done in self._confirmed]
         self._waiting, self._round, self._confirmed = [], None, []
         for done in reads:
@@ -77,43 +81,47 @@ class PendingReads:
 
 
 class ReadIndexRequests(PendingReads):
-    """Reads on a server that follows: each question to the leader serves all of them that waited when it was sent.
+    """The pending reads of a follower. One request to the leader serves all reads that were waiting when it was sent.
 
-    Invariant: only the answer to the last question counts, so no read is older than the question that releases it. A process begins
-    with a number of its own, for answers to an earlier one may still be under way.
+    Invariant: only the response to the latest request counts, so a read is never released by a request that was sent
+    before it arrived. Each process starts at a random request number, because responses to a previous process may still
+    be in flight.
     """
 
     def __init__(self, random: Random) -> None:
         super().__init__()
         self._random = random
-        self._number = 0  # of the last question; 0: none was asked
+        self._number = 0  # number of the latest request, or 0 before the first
         self._asked_at = 0.0
 
     @property
     def idle(self) -> bool:
-        """True when nobody waits."""
+        """Return whether no reads are pending."""
         return not (self._waiting or self._round or self._confirmed)
 
     def ask(self, now: float) -> int:
-        """The number of the question that goes out now."""
+        """Start a round and return the number of the request to send."""
         self._number = (self._number or int(self._random.random() * _NUMBERS)) + 1
         self._asked_at = now
         self.start(self._number, 0)
         return self._number
 
     def repeat(self, now: float, after: float) -> None:
-        """Have another question sent when the last one was not answered within `after` seconds: it may be lost."""
+        """Requeue the round's reads if its request is unanswered after `after` seconds, because it may be lost."""
         if self._round is not None and now - self._asked_at >= after:
             self._waiting = self._round[2] + self._waiting
             self._round = None
 
 
 class Lease:
-    """Until when nobody else can have been elected. Times are the leader's clock in seconds; `duration` 0: there is none.
+    """A leader lease: the period during which no other server can have been elected.
 
-    Invariant: `until` is `duration` after the sending of a message that a majority has answered, the leader included. A server that
-    answered it grants no vote for a least election timeout of its own clock (stickiness), which is longer than `duration`, however
-    much the clocks' rates differ within reason. Handing leadership over asks for votes in spite of that: the lease ends for good.
+    Times are seconds on the leader's clock. A `duration` of 0 disables the lease.
+
+    Invariant: `until` is `duration` after the send time of a message that a quorum, including the leader, has
+    acknowledged. A server that acknowledged it grants no vote for one minimum election timeout on its own clock
+    (stickiness). That is longer than `duration` for any reasonable clock drift. A leadership transfer bypasses
+    stickiness, so it ends the lease permanently.
     """
 
     def __init__(self, duration: float) -> None:
@@ -121,24 +129,24 @@ class Lease:
         self.until = float("-inf")
         self._sent: deque[tuple[int, float]] = (
             deque()
-        )  # (seq, when messages with it began to go out), not yet confirmed
+        )  # (seq, time when it was first sent) for each unconfirmed sequence number
 
     def sent(self, seq: int, now: float) -> None:
-        """Messages with `seq` go out from now on."""
+        """Record the time at which messages with `seq` start to be sent."""
         if self.duration:
             self._sent.append((seq, now))
 
     def confirm(self, seq: int) -> None:
-        """A majority has answered messages with `seq` or later ones."""
+        """Extend the lease, because a quorum has acknowledged `seq` or a later number."""
         sent = self._sent
         while sent and sent[0][0] <= seq:
             self.until = sent.popleft()[1] + self.duration
 
     def end(self) -> None:
-        """No lease in this term any more."""
+        """Disable the lease for the rest of this term."""
         self.duration, self.until = 0.0, float("-inf")
         self._sent.clear()
 
     def valid(self, now: float) -> bool:
-        """True while reads need no round."""
+        """Return whether the lease holds, so that reads need no heartbeat round."""
         return now < self.until

@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
-"""State files between servers, for snapshots and restores: repairs fault B9.
+"""Transfer of state files between servers, for snapshots and restores. Fixes fault B9.
 
-Chunks carry offset and CRC, the receiver's answers say how far it is (so a broken connection resumes), at most a window of
-them is under way, and a file counts only when its sha256 is right and it is durable. Both sides hold one chunk at a time.
+Each chunk carries its offset and a CRC. The receiver acknowledges its offset, so a transfer resumes after a broken
+connection, and only a limited window of chunks is in flight. A file is complete only when its SHA-256 matches and it is
+durable. Both sides work chunk by chunk and never hold the whole file in memory.
 """
 
 from __future__ import annotations
@@ -14,33 +15,33 @@ from holdfast.consensus.interfaces import Disk
 from holdfast.consensus.types import Chunk, ChunkAck, Timing
 from holdfast.consensus.wal.resource_errors import is_shortage
 
-_REREAD = 4 * 1024 * 1024  # bytes of an earlier part file that are hashed in one step
+_REREAD = 4 * 1024 * 1024  # bytes of an existing partial file to hash per step
 
 
 class Sender:
-    """One file on its way to one server."""
+    """The sending side of one file transfer to one server."""
 
     def __init__(self, file: str, size: int, sha256: str) -> None:
         self.file = file
         self.size = size
         self.sha256 = sha256
-        self.acked = -1  # -1: the receiver has not said yet how far it is
+        self.acked = -1  # -1 until the receiver reports its offset
         self.sent = 0
         self.complete = False
-        self.begun = False  # the receiver holds some of it
-        self.full = False  # it says that its disk has no room
+        self.begun = False  # the receiver has part of the file
+        self.full = False  # the receiver reports a full disk
         self._sent_at = float("-inf")
-        self._fallen: int | None = None  # it said less than before: it started again, or an old answer came late
+        self._fallen: int | None = None  # a lower offset than before: the receiver restarted, or the ack is stale
 
     def due(self, disk: Disk, now: float, timing: Timing) -> list[Chunk]:
-        """The chunks to send now."""
+        """Return the chunks to send now."""
         if self.complete:
             return []
         stalled = now - self._sent_at >= timing.resend * 2
         if stalled and self._fallen is not None:
             self.acked, self._fallen = self._fallen, None
         if self.acked < 0 or self.acked >= self.size:
-            # Ask how far the receiver is, or whether it has verified the whole file meanwhile.
+            # Ask for the receiver's offset, or whether it has verified the whole file by now.
             if not stalled:
                 return []
             self._sent_at = now
@@ -54,7 +55,7 @@ class Sender:
             except OSError as error:
                 if not is_shortage(error):
                     raise
-                break  # no descriptor for it now
+                break  # no file descriptor is available; retry later
             if not data:
                 break
             chunks.append(Chunk(self.file, self.size, self.sha256, self.sent, data, zlib.crc32(data)))
@@ -64,35 +65,36 @@ class Sender:
         return chunks
 
     def on_ack(self, ack: ChunkAck, now: float) -> None:
-        """The receiver said how far it is."""
+        """Update the transfer from the offset that the receiver reported."""
         self.full = ack.full
-        if ack.full:  # it is asked again and again: there may be room later
+        if ack.full:  # keep asking, because space may become free
             return
         if ack.complete:
             self.complete = True
         self.begun = self.begun or ack.offset > 0
         if 0 <= ack.offset < self.acked:
-            # Believed when nothing else comes: going back at once makes a flood of answers that come out of order.
+            # Rewind only if the transfer then stalls. Rewinding at once would turn reordered acknowledgements into a
+            # flood of retransmissions.
             self._fallen = ack.offset
             return
         self._fallen = None
         if ack.offset != self.acked:
             if self.acked < 0 or ack.offset > self.sent:
-                self.sent = ack.offset  # the receiver knows more
+                self.sent = ack.offset  # the receiver already has more than was sent
             self.acked = ack.offset
             self._sent_at = now
 
     def lost(self) -> None:
-        """The connection broke: ask again."""
+        """Forget the receiver's offset after a broken connection, so that it is requested again."""
         self.acked, self._fallen = -1, None
         self._sent_at = float("-inf")
 
 
 class Receiver:
-    """One file on its way in. The part file is renamed only when it is verified and durable.
+    """The receiving side of one file transfer. The partial file is renamed only once it is verified and durable.
 
-    A part file that an earlier process left is gone on with: `resume` hashes it again, a piece at a time. What it holds beyond the
-    last sync is not trusted, and should the rest be wrong the hash of the whole says so.
+    A partial file left by a previous process is reused: `resume` hashes it again, piece by piece. Data after its last
+    sync is not trusted, and the hash of the whole file detects any damage in the rest.
     """
 
     def __init__(self, file: str, size: int, sha256: str, sync_bytes: int) -> None:
@@ -104,29 +106,29 @@ class Receiver:
         self._hash = hashlib.sha256()
         self._created = False
         self._synced = 0
-        self._left = 0  # bytes of an earlier part file that are to be hashed again
+        self._left = 0  # bytes of an existing partial file that still have to be hashed
 
     @property
     def part(self) -> str:
-        """The name while it is incomplete."""
+        """Return the name that the file has while it is incomplete."""
         return f"part-{self.file}"
 
     @property
     def resuming(self) -> bool:
-        """True while it is not known yet how much of the file is here."""
+        """Return whether an existing partial file is still being hashed."""
         return self._left > 0
 
     def find(self, disk: Disk) -> None:
-        """Look for a part file to go on with. The last sync was before the newest `sync_bytes` began."""
+        """Look for a partial file to resume. Only whole blocks of `sync_bytes` before the last one are trusted."""
         held = disk.size(self.part) if disk.exists(self.part) else 0
         if 0 < held <= self.size:
             self._left = (held - 1) // self._sync_bytes * self._sync_bytes
             self._created = self._left > 0
 
     def resume(self, disk: Disk) -> None:
-        """Hash the next piece of what was found."""
+        """Hash the next piece of the existing partial file."""
         data = disk.read(self.part, self.offset, min(self._left, _REREAD))
-        if not data:  # the file has become shorter
+        if not data:  # the file is shorter than expected
             self._left = 0
             return
         self._hash.update(data)
@@ -135,10 +137,13 @@ class Receiver:
         self._synced = self.offset
 
     def take(self, disk: Disk, chunk: Chunk) -> bool:
-        """Write a chunk that fits exactly; others change nothing. True when the file is whole (not yet verified)."""
+        """Write the chunk if it is intact and starts at the current offset, otherwise ignore it.
+
+        Return whether the whole file has arrived. It is not verified yet.
+        """
         if not self._created:
             disk.create(self.part, 0)
-            disk.sync_dir()  # else a power cut takes the name, and with it all that was synced
+            disk.sync_dir()  # otherwise a power loss could lose the name, and with it the synced data
             self._created = True
         fits = chunk.offset == self.offset and self.offset + len(chunk.data) <= self.size
         if chunk.data and fits and zlib.crc32(chunk.data) == chunk.crc:
@@ -151,7 +156,7 @@ class Receiver:
         return self.offset == self.size
 
     def finish(self, disk: Disk) -> bool:
-        """Verify, sync, rename. False: the file was wrong and is gone; start again from 0."""
+        """Verify, sync and rename the file. If its hash is wrong, delete it, restart at offset 0 and return False."""
         if self._hash.hexdigest() != self.sha256:
             disk.remove(self.part)
             self.offset, self._synced, self._hash, self._created = 0, 0, hashlib.sha256(), False

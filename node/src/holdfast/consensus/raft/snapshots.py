@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Snapshots and state files of a server: compaction, installing what the leader sends, restores (architecture.md: restores;
-consensus.md: B4, B9).
+"""Management of a server's state files: log compaction, snapshot installation and restores.
 
-A file is removed only when the record that makes it superfluous is durable and nobody is being sent it.
+Invariant: a file is deleted only after the record that makes it obsolete is durable, and never while it is being sent
+(architecture.md: restores; consensus.md: B4, B9).
 """
 
 from __future__ import annotations
@@ -21,21 +21,22 @@ from holdfast.consensus.wal.resource_errors import is_shortage
 
 logger = logging.getLogger("holdfast.raft")
 
-_UNCLAIMED = 600.0  # seconds that a restore file is kept while no entry names it: the leader counts on it and is about to log one
-_STATE_SHARE = 8  # the log may grow to this part of the state until the next snapshot
-_RETRY = 10.0  # seconds until a snapshot that could not be written is tried again
+_UNCLAIMED = 600.0  # how long to keep a restore file that no entry refers to; the leader may be about to log one
+_STATE_SHARE = 8  # the log may grow to the state's size divided by this before the next snapshot
+_RETRY = 10.0  # delay before retrying a failed snapshot
 _FILE = re.compile(r"(snap|restore)-[0-9a-z-]{1,100}\.state")
 
 
 class StateFiles(Voting):
-    """The state files of a server."""
+    """The layer of a Raft server that manages snapshot and restore files."""
 
     def _compact(self) -> None:
         if self.saving or self._replacing or self.applied <= (self.snapshot.index if self.snapshot else self.log.first):
             return
         if self.clock() < self._snapshot_after:
             return
-        # A large state is written less often: else a snapshot costs a multiple of what was logged since the last one.
+        # Snapshot a large state less often. Otherwise each snapshot would write many times more data than was logged
+        # since the last one.
         enough = max(self.timing.compact_bytes, self.snapshot.size // _STATE_SHARE if self.snapshot else 0)
         if not self._snapshot_wanted and self.log.bytes_since_snapshot < enough:
             return
@@ -44,7 +45,10 @@ class StateFiles(Voting):
         self.machine.begin_snapshot(self.applied, self.log.term_at(self.applied), configuration, index)
 
     def snapshot_saved(self, snapshot: Snapshot | None) -> None:
-        """The machine has written a durable snapshot (None: it could not; the log stays as it is)."""
+        """Compact the log after the state machine wrote a durable snapshot.
+
+        If `snapshot` is None, the write failed and the log is kept.
+        """
         self.saving = False
         if snapshot is None:
             self._snapshot_after = self.clock() + _RETRY
@@ -52,10 +56,11 @@ class StateFiles(Voting):
         if snapshot.index < self.log.first or (self.snapshot and snapshot.index <= self.snapshot.index):
             self._drop_file(snapshot.file)
             return
-        # A large snapshot takes so long that under load the log would go past the server that receives it, again and again.
+        # Keep more of the log while a follower receives a snapshot. A large transfer takes so long that, under load,
+        # the follower would otherwise need another snapshot each time it finishes.
         installing = self.leadership is not None and self.leadership.installing(self.clock())
         keep = self.timing.keep_bytes * (4 if installing else 1)
-        self.log.snapshot_saved(snapshot, keep)  # logged before the old file may go
+        self.log.snapshot_saved(snapshot, keep)  # must be logged before the old file is deleted
         self._replace_snapshot(snapshot)
         self.history.compact(min(snapshot.index, self.log.first))
         self._drop_old_files()
@@ -82,18 +87,18 @@ class StateFiles(Voting):
         self._drop_parts(self._receiver.part if self._receiver else "")
 
     def abandon_restore(self, name: str) -> None:
-        """A restore file that no entry names, nor ever will."""
+        """Delete a restore file that no log entry will ever refer to."""
         if self._has(name):
             self._drop_file(name)
 
     def _drop_parts(self, kept: str) -> None:
-        """Remove what has come of files that nobody sends any more (a restart may have left it)."""
+        """Delete all partially received files except `kept`. A restart may have left them behind."""
         for name in self._names():
             if name.startswith("part-") and name != kept:
                 self._remove(name)
 
     def _names(self) -> list[str]:
-        """What there is; nothing when there is no descriptor to look with: what has to go goes another time."""
+        """Return the directory's file names, or [] during a resource shortage, which postpones the cleanup."""
         try:
             return self.disk.list()
         except OSError as error:
@@ -102,7 +107,7 @@ class StateFiles(Voting):
             return []
 
     def _remove(self, name: str) -> bool:
-        """Remove a file if it is there; False: not now, for some file systems need room for that."""
+        """Delete a file if it exists. Return False to retry later, because some file systems need space to delete."""
         try:
             if self._has(name):
                 self.disk.remove(name)
@@ -113,14 +118,14 @@ class StateFiles(Voting):
         return True
 
     def _drop_file(self, name: str) -> None:
-        """Remove a file once everything logged so far is durable and nobody is being sent it."""
-        self._garbage = [g for g in self._garbage if g[1] != name]  # an older note would let it go too early
+        """Delete a file once everything logged so far is durable and the file is not being sent."""
+        self._garbage = [g for g in self._garbage if g[1] != name]  # an older item would delete it too early
         self._garbage.append((self.log.wal.lsn, name))
 
     def _files_in_use(self) -> set[str]:
         names = {file for (_, file), sender in self._serving.items() if not sender.complete}
         if self.snapshot is not None:
-            names.add(self.snapshot.file)  # equal states have equal names: a received copy may be the current one
+            names.add(self.snapshot.file)  # equal states have equal names, so a received copy may be the current file
         if self._restoring is not None:
             names.add(self._restoring[2].file)
         return names | (self.leadership.files_in_use() if self.leadership else set())
@@ -134,11 +139,11 @@ class StateFiles(Voting):
             self.machine.begin_restore(*self._restoring)
 
     def loading(self) -> bool:
-        """True while the state is being replaced by a file that this server holds."""
+        """Return whether the state is being replaced from a file that this server already holds."""
         return self._replacing and (self._restoring is None or self._has(self._restoring[2].file))
 
     def restored(self, index: int) -> None:
-        """The machine's state is that of the restore file."""
+        """Finish a restore after the state machine has loaded the restore file."""
         assert self._restoring is not None
         self._restored_files.add(self._restoring[2].file)
         self._restoring, self._replacing = None, False
@@ -156,7 +161,8 @@ class StateFiles(Voting):
         self._pulls = self._pulls + 1 if held == self._pulled else 0
         self._pulled = held
         if self.leadership is not None and self._pulls > FRUITLESS_PULLS and self.leadership.transfer_target is None:
-            # Nobody has it any more: they have applied it, and dropped it. One of them can lead, and has a snapshot to offer.
+            # The other servers have applied and deleted the file. Let one of them lead, so that it can offer a
+            # snapshot.
             self.leadership.begin_transfer(None, now, self.timing.quorum)
         for member in self.history.latest.members:
             if member.node_id != self.node_id:
@@ -174,7 +180,7 @@ class StateFiles(Voting):
         if not _FILE.fullmatch(m.file):
             return
         if self._has(m.file):
-            self._garbage = [g for g in self._garbage if g[1] != m.file]  # somebody counts on it again
+            self._garbage = [g for g in self._garbage if g[1] != m.file]  # the sender relies on this copy again
             self._restored_files.discard(m.file)
             self.network.send(peer, t.ChunkAck(m.file, m.size, True))
             return
@@ -184,9 +190,9 @@ class StateFiles(Voting):
             if peer != self.leader_id and not wanted:
                 return
             if receiver is not None and now - self._received_at < self.timing.quorum:
-                return  # one file after the other: two that push each other out never come to their end
+                return  # receive one file at a time; two transfers that displace each other would never finish
             receiver = Receiver(m.file, m.size, m.sha256, self.timing.sync_bytes)
-            self._receiver = None  # what it has received goes now
+            self._receiver = None  # its partial file is deleted next
             self._drop_parts(receiver.part)
             receiver.find(self.disk)
             held = self.disk.size(receiver.part) if receiver.resuming else 0
@@ -200,10 +206,10 @@ class StateFiles(Voting):
         before = receiver.offset
         try:
             whole = receiver.take(self.disk, m) and receiver.finish(self.disk)
-        except OSError as error:  # a full disk: give the space back, the sender asks again
+        except OSError as error:  # probably a full disk: free the space and let the sender retry
             logger.error("state file not received", extra={"fields": {"file": m.file, "error": error.strerror}})
             self._receiver = None
-            for name in (receiver.part, receiver.file):  # renamed, but not known to be durable under its name
+            for name in (receiver.part, receiver.file):  # the file may be renamed without the rename being durable
                 self._remove(name)
             return
         if whole:
@@ -217,7 +223,7 @@ class StateFiles(Voting):
         self.network.send(peer, t.ChunkAck(m.file, receiver.offset, False))
 
     def _resume_part(self) -> None:
-        """Read a piece of what an earlier process received of the file that is being sent; then say how far it is."""
+        """Hash the next piece of a partial file from a previous process. When done, report the offset to the sender."""
         receiver = self._receiver
         if receiver is None or not receiver.resuming:
             return
@@ -263,7 +269,7 @@ class StateFiles(Voting):
         known = snapshot.index <= self.commit or (
             log.first <= snapshot.index <= log.last and log.term_at(snapshot.index) == snapshot.term
         )
-        if known:  # the leader's log and ours agree up to there
+        if known:  # this log already matches the leader's up to the snapshot
             if snapshot.index > self.commit:
                 self.raise_commit(snapshot.index)
             self._drop_file(snapshot.file)
@@ -273,7 +279,7 @@ class StateFiles(Voting):
         else:
             self._replacing, self._restoring = True, None
             self._forget_callbacks(max(log.last, snapshot.index))
-            log.reset(snapshot)  # logged before the old file may go
+            log.reset(snapshot)  # must be logged before the old file is deleted
             self._replace_snapshot(snapshot)
             self.commit = snapshot.index
             self.history = membership.ConfigurationHistory(snapshot.configuration_index, snapshot.configuration)
@@ -282,7 +288,7 @@ class StateFiles(Voting):
         self._when_durable(peer, t.Ack(self.current_term, m.seq, True, snapshot.index, snapshot.index))
 
     def _adopt(self, peer: str, snapshot: Snapshot) -> None:
-        """Take the state of a snapshot that covers a RESTORE whose file nobody has any more; the log stays as it is."""
+        """Load a snapshot that covers a RESTORE entry whose file no server has any more. Later log entries are kept."""
         log = self.log
         if not (self.applied < snapshot.index <= log.last and log.term_at(snapshot.index) == snapshot.term):
             return
@@ -298,7 +304,7 @@ class StateFiles(Voting):
         self.machine.begin_install(snapshot)
 
     def installed(self, snapshot: Snapshot) -> None:
-        """The machine's state is that of the snapshot."""
+        """Finish an installation after the state machine has loaded the snapshot."""
         self.applied = max(self.applied, snapshot.index)
         self._replacing = False
         self.observer.state_changed()

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The state every part of a Raft server shares, and the few moves they all make: follow, fail, raise commit, apply."""
+"""The state that all layers of a Raft server share, and their common transitions: follow, fail, commit and apply."""
 
 from __future__ import annotations
 
@@ -33,10 +33,14 @@ Callback = Callable[[Any, int], None]
 
 
 class RaftState(SyncObjAdapter):
-    """Base of `Raft`. `eligible` False (sealed): it replicates and votes but never campaigns (architecture.md: sealed servers)."""
+    """The base class of `Raft`.
+
+    While `eligible` is False, the server is sealed. It replicates and votes but never campaigns (architecture.md:
+    sealed servers).
+    """
 
     log: RaftLog
-    reads: int = FORMAT  # the highest format that this version reads
+    reads: int = FORMAT  # the highest data format that this version can read
 
     def __init__(
         self,
@@ -52,117 +56,120 @@ class RaftState(SyncObjAdapter):
         observer: Observer,
         timing: Timing,
     ) -> None:
-        # There exactly while this server leads; one object per term.
+        # Set exactly while this server is the leader. Each term has its own object.
         self.leadership: Leadership | None = None
-        # Told what happens, in the middle of a move: it only takes notes.
+        # Notified in the middle of a transition, so it must only record the event.
         self.observer = observer
-        # Seconds, never going back; the only time there is.
+        # Monotonic seconds. This is Raft's only source of time.
         self.clock = clock
         use_clock(clock)
         super().__init__(node_id, log, self._on_state)
         self.node_id = node_id
-        # Where messages go; sending may lose them, delay them and repeat them.
+        # Messages may be lost, delayed or duplicated.
         self.network = network
-        # The state: applies entries in order, writes and loads its files in the background.
+        # The state machine. It applies entries in order, and writes and loads its files in the background.
         self.machine = machine
-        # Where state files are. The journal has its own way to the disk.
+        # The directory of the state files. The write-ahead log (WAL) accesses the disk separately.
         self.disk = disk
         self.timing = timing
-        # True: nothing may be promised any more. Never False again; steps and messages do nothing then.
+        # Once True, it stays True. Nothing more may be acknowledged, and steps and messages are ignored.
         self.stopped = False
-        # Whether it may campaign: it is unsealed (set by the layers above).
+        # Whether this server is unsealed and so may campaign. The layers above set it.
         self.eligible = False
-        # This server was removed from its cluster. Never False again; kept in the journal.
+        # Whether this server was removed from its cluster. Once True, it stays True, and it is stored in the WAL.
         self.removed = recovered.removed
-        # The newest durable snapshot, which the journal names; its index only grows, and its file is here. None: none yet.
+        # The newest durable snapshot named in the WAL, or None. Its index only increases, and its file exists.
         self.snapshot = recovered.snapshot
-        # Whether that many bytes more may be logged.
+        # Returns whether that many more bytes may be logged.
         self.has_space: Callable[[int], bool] = lambda _size: True
-        # Whether the disk has room for what clients write; below that the last of it is left for deletions.
+        # Returns whether the disk has space for client writes. The last free bytes are kept for deletions.
         self.roomy: Callable[[], bool] = lambda: True
-        # Unix seconds, told to servers that follow: what ends at some time has to end everywhere.
+        # Unix time. The leader sends it to followers, so that anything that expires does so on all servers.
         self.wall_clock: Callable[[], float] = lambda: 0.0
-        # ... and what the leader has told last.
+        # The Unix time last received from the leader.
         self.leader_time = 0.0
-        # Not to campaign before, while others may (after `step_down`).
+        # After `step_down`, this server does not campaign until this time, so that another one can win.
         self.hold_off_until = float("-inf")
-        # The leader of the current term as far as known, this server too; None: nobody is known.
+        # The known leader of the current term, which may be this server, or None.
         self.leader_id: str | None = None
         snapshot = recovered.snapshot
         base = snapshot.configuration if snapshot else Configuration(recovered.cluster_id, ())
-        # The configurations of the log, the latest of which is in force, committed or not; at most one is uncommitted.
+        # The configurations in the log. The latest is in effect whether or not it is committed. At most one is
+        # uncommitted.
         self.history = membership.ConfigurationHistory(snapshot.configuration_index if snapshot else 0, base)
         for entry in recovered.entries[1:]:
             if entry.command[0] == t.MEMBERSHIP:
                 self.history.append(entry.index, Configuration.unpack(entry.command[1:]))
-        # The last entry that the state shows; at most `commit`, and never shrinks.
+        # Index of the last applied entry. It never exceeds `commit` and never decreases.
         self.applied = snapshot.index if snapshot else 1
-        # Everything up to here is committed; never shrinks, and no entry up to here is ever cut.
+        # Everything up to this index is committed and is never truncated. It never decreases.
         self.commit = max(recovered.commit, self.applied)
         self.random = random
-        # The election clock and the votes of this candidacy.
+        # The election timer and the votes of the current campaign.
         self.election = Election(clock(), timing.election, random)
-        # Reads of this server while it follows.
+        # Pending reads while this server is a follower.
         self.questions = ReadIndexRequests(random)
-        # (index, term) of the last `Removed`, until it is believed or refuted; (0, 0): none.
+        # (index, term) of the last `Removed` message until it is accepted or refuted, otherwise (0, 0).
         self._removal_said = (0, 0)
-        # The state is being replaced: nothing is applied and no snapshot begins until `restored` or `installed`.
+        # While the state is being replaced, nothing is applied and no snapshot starts. `restored` or `installed` clears
+        # this.
         self._replacing = False
-        # A snapshot is being written; one at a time, until `snapshot_saved`.
+        # True while a snapshot is being written, until `snapshot_saved`. Only one is written at a time.
         self.saving = False
-        # Write one at the next opportunity, whatever the size of the log.
+        # Write a snapshot at the next opportunity, regardless of the log's size.
         self._snapshot_wanted = False
-        # Not before: the last one could not be written.
+        # Earliest time to retry after a failed snapshot.
         self._snapshot_after = float("-inf")
-        # Index, term and file of the RESTORE entry that is next to be applied. Where it is there, `_replacing` is True.
+        # Index, term and file of the RESTORE entry that is applied next. While this is set, `_replacing` is True.
         self._restoring: tuple[int, int, t.RestoreFile] | None = None
-        # When the other servers were asked for that file last.
+        # When that file was last requested from the other servers.
         self._pull_sent = float("-inf")
-        # How often, since some of it came last.
+        # How many requests were sent since its transfer last made progress.
         self._pulls = 0
-        # Bytes of it that were here at that time.
+        # How many bytes of it had arrived at the last request.
         self._pulled = 0
-        # Restore files that no entry names, and since when that is known.
+        # Restore files that no entry refers to, and when that was first noticed.
         self._unclaimed: dict[str, float] = {}
-        # Restore files that have been applied: they go with the next snapshot.
+        # Restore files that have been applied. They are deleted with the next snapshot.
         self._restored_files: set[str] = set()
-        # The one file that is being received, and when some of it came last.
+        # The single file being received, and when its transfer last made progress.
         self._receiver: Receiver | None = None
         self._received_at = float("-inf")
-        # The server to tell how much of that file an earlier process had received.
+        # The server to tell how much of that file a previous process had received.
         self._resume_for = ""
-        # (server, file) to what is sent of restore files that were asked for, by a leader or not.
+        # (server, file) -> transfer of a restore file that a server requested. Followers serve these too.
         self._serving: dict[tuple[str, str], Sender] = {}
-        # (lsn, server, message, term) in the order of lsn: sent once the journal is durable up to it. No message: one's own vote.
+        # (lsn, server, message, term), ordered by lsn. Each message is sent once the WAL is durable up to its lsn. A
+        # message of None stands for this server's own vote.
         self._outbox: deque[tuple[int, str, Message | None, int]] = deque()
-        # (lsn, file), one per file: removed once the journal is durable up to lsn and nobody uses the file.
+        # (lsn, file), one per file. The file is deleted once the WAL is durable up to lsn and the file is unused.
         self._garbage: list[tuple[int, str]] = []
-        # Whether stock code has granted the vote request that is being handled.
+        # Whether pysyncobj granted the vote request that is being handled.
         self._vote_given = False
 
     @staticmethod
     def peer(node_id: str) -> Any:
-        """pysyncobj's object for a server."""
+        """Return pysyncobj's object for a server."""
         return Peer(node_id)
 
     @property
     def is_leader(self) -> bool:
-        """True while this server leads (it may still be catching up, see `Leadership.ready`)."""
+        """Return whether this server is the leader. It may still be catching up; see `Leadership.ready`."""
         return self.leadership is not None
 
     def fail(self, reason: str) -> None:
-        """Stop for good: something happened after which no promise can be kept."""
+        """Stop permanently, because this server can no longer keep Raft's guarantees."""
         self.stopped = True
         self.observer.fatal(reason)
 
     def can_read(self, configuration: Configuration) -> bool:
-        """False, and this server stops, when the cluster writes a format that this version does not read."""
+        """Return whether this version can read the configuration's data format. If not, stop the server."""
         if configuration.format > self.reads:
             self.fail(str(NewerFormatError(configuration.format, self.reads)))
         return configuration.format <= self.reads
 
     def raise_commit(self, index: int) -> None:
-        """Everything up to `index` is committed."""
+        """Mark everything up to `index` as committed."""
         self.commit = index
         self.log.setRaftCommitIndex(index)
 
@@ -171,7 +178,7 @@ class RaftState(SyncObjAdapter):
         self._snapshot_wanted = True
 
     def resign(self) -> None:
-        """Follow from now on, without a leader."""
+        """Become a follower with no known leader."""
         self._follow(self.current_term, None)
         self.election.forget_leader()
         self.election.reset(self.clock())
@@ -199,7 +206,8 @@ class RaftState(SyncObjAdapter):
             self.leader_id = None
             ended.end()
             self._drop_queue()
-            # Its own deadline ran out long ago. The next leader may still be waiting for its disk before it asks for votes.
+            # The election deadline passed long ago. Reset it, because the next leader may still be waiting for its disk
+            # before it requests votes.
             self.election.reset(self.clock())
         if new == LEADER:
             self.leader_id = self.node_id
@@ -237,8 +245,8 @@ class RaftState(SyncObjAdapter):
             self.observer.state_changed()
 
     def _mark_removed(self) -> None:
-        # Never because of an entry of one's own log: a leader sends nothing to a server that its configuration lacks, so a server
-        # that applies its own removal has been added again since and is catching up.
+        # Never call this because of an entry in the server's own log. A leader sends nothing to a server outside its
+        # configuration, so a server that applies its own removal has since been added again and is catching up.
         if not self.removed:
             self.removed = True
             self.log.wal.mark_removed()
@@ -247,13 +255,16 @@ class RaftState(SyncObjAdapter):
             self.observer.was_removed()
 
     def _abandon_callbacks(self, start: int) -> None:
-        """Proposals from `start` on were cut here. Another server may still hold them, win an election and commit them."""
+        """Report an unknown outcome for the proposals from index `start` on, which are being truncated.
+
+        Another server may still hold them, win an election and commit them.
+        """
         for index in [i for i in self.callbacks if i >= start]:
             for _, callback in self.callbacks.pop(index):
                 callback(None, UNKNOWN)
 
     def _forget_callbacks(self, index: int) -> None:
-        """Whether proposals up to `index` took effect is not known here: a snapshot covers them."""
+        """Report an unknown outcome for the proposals up to `index`, because a snapshot replaced their entries."""
         for position in [i for i in self.callbacks if i <= index]:
             for _, callback in self.callbacks.pop(position):
                 callback(None, UNKNOWN)

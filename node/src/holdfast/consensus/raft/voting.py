@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Elections: campaigning, granting and counting votes, taking over from a leader that hands over (Raft §5.2, §5.4).
+"""Elections: campaigning, granting and counting votes, and accepting a leadership transfer (Raft §5.2, §5.4).
 
-Votes are granted and counted by pysyncobj's own code; what reaches it is filtered here (B8): stickiness, pre-vote, one vote a
-voter. A vote request, a vote and one's own vote count only when the term is durable.
+Upstream pysyncobj grants and counts the votes. This module filters what reaches it, to enforce leader stickiness,
+pre-vote and one vote per voter (B8). A vote request, a vote and the candidate's own vote take effect only once the term
+is durable.
 """
 
 from __future__ import annotations
@@ -15,14 +16,14 @@ from holdfast.consensus.raft.election import up_to_date
 from holdfast.consensus.raft.pysyncobj_adapter import CANDIDATE, FOLLOWER, Peer
 from holdfast.consensus.raft.state import RaftState
 
-FRUITLESS_PULLS = 2  # asking all servers for a restore file more often than this brings nothing: they have dropped it
+FRUITLESS_PULLS = 2  # after this many requests for a restore file without progress, assume that no server has it
 
 
 class Voting(RaftState):
-    """The elections of a server."""
+    """The layer of a Raft server that runs elections."""
 
     def on_stock_send(self, peer: str, message: dict[str, Any]) -> None:
-        """Stock code grants a vote or hands leadership over."""
+        """Send a granted vote or a leadership transfer on behalf of pysyncobj."""
         if message["type"] == "response_vote":
             self._vote_given = True
             self._when_durable(peer, t.VoteReply(self.current_term, True))
@@ -32,7 +33,7 @@ class Voting(RaftState):
             raise AssertionError(f"stock code sends {message['type']}")
 
     def campaign_now(self) -> None:
-        """Do not wait for the election timeout (a new single-server cluster)."""
+        """Campaign without waiting for the election timeout. A new single-server cluster uses this."""
         self.election.deadline = float("-inf")
 
     def _accept_leader(self, peer: str, term: int, now: float) -> bool:
@@ -41,7 +42,7 @@ class Voting(RaftState):
         if self.leadership is not None and term == self.current_term:
             if (
                 peer not in self.history.latest.voters
-            ):  # nobody can have elected it: no reason for a good leader to stop
+            ):  # a non-voter cannot have been elected, so its claim must not stop a valid leader
                 raise ValueError(f"{peer} claims to lead term {term} without being a voter")
             self.fail(f"two leaders in term {term}: {self.node_id} and {peer}")
             return False
@@ -54,8 +55,8 @@ class Voting(RaftState):
         self.election.reset(now)
         if not self.eligible or self.removed or not self._may_lead() or now < self.hold_off_until:
             return
-        # A server that waits for a restore file which no server has any more may be the only one with the last entries: it has
-        # to lead until the others have those, for one of them then offers it a snapshot (`_pull`).
+        # A server that waits for a restore file that no server has any more may be the only one with the latest
+        # entries. It must lead until the others have them, so that one of those can then offer it a snapshot (`_pull`).
         if self._replacing and (self._restoring is None or self._pulls <= FRUITLESS_PULLS):
             return
         if self.state != FOLLOWER:
@@ -74,9 +75,10 @@ class Voting(RaftState):
             self.network.send(voter, t.PreVote(self.election.pre_term, self.log.last, self.log.term_at(self.log.last)))
 
     def _may_lead(self) -> bool:
-        """Whether this server is a voter, or was one before a change that is not known to be committed.
+        """Return whether this server is a voter, or was one before a change that is not known to be committed.
 
-        Such a server may be the only one that can commit the change: no other server may have it (dissertation §4.2.2).
+        A former voter may be the only server that has the change, and so the only one that can commit it (dissertation
+        §4.2.2).
         """
         history = self.history
         return self.node_id in history.latest.voters or (
@@ -104,11 +106,14 @@ class Voting(RaftState):
             self.stock_receive(Peer(voter), {"type": "response_vote", "term": self.current_term})
             return
         while self.state == CANDIDATE and quorum.reached(voters, self.election.votes):
-            # Stock code takes the candidate for one of the voters, and asks for one vote too many.
+            # pysyncobj assumes that the candidate is a voter, so it requires one vote too many.
             self.stock_receive(Peer(voter), {"type": "response_vote", "term": self.current_term})
 
     def _stranger_to_all(self) -> bool:
-        """True while this server knows of no member: a joiner, or one that was wiped, and may have promised something before."""
+        """Return whether this server knows of no members.
+
+        It is then either joining or was wiped, and a wiped server may have forgotten a vote or an acknowledgement.
+        """
         return not self.history.latest.members
 
     def _on_pre_vote(self, peer: str, m: t.PreVote, now: float) -> None:
@@ -133,7 +138,7 @@ class Voting(RaftState):
                 self._elect(now, False)
 
     def _on_vote(self, peer: str, m: t.Vote, now: float) -> None:
-        # A leader hands over to voters only, whose configuration is never older than its own.
+        # A leader transfers leadership only to voters, whose configuration is never older than its own.
         stranger = self.leadership is not None and peer not in self.history.latest.voters
         if (
             self._stranger_to_all()

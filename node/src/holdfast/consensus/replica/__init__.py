@@ -1,2 +1,2 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Runs the Raft state machine on the event loop, with a write-ahead log and a transport."""
+"""The runtime that connects the Raft state machine to the event loop, the write-ahead log and the transport."""

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Who is heard on the cluster port, of those whose certificate is good."""
+"""Admission rules for peers that present a valid certificate on the cluster port."""
 
 from __future__ import annotations
 
@@ -9,28 +9,31 @@ from holdfast.consensus.transport.transport import Refusal
 
 
 def refusal(raft: Raft, peer: str, key: str, since: int) -> Refusal | None:
-    """Why `peer` is not heard, None when it is. Removal is revocation, also when the name is used again.
+    """Return the reason to reject `peer`, or None to accept it.
 
-    `key`: the mark of its certificate's key, "" while unknown; `since`: the index at which it says that it was added, 0 for none.
+    Removal from the cluster revokes access, even if the node ID is reused later. `key` is the fingerprint of the peer's
+    certificate key, or "" if it is not known yet. `since` is the log index at which the peer claims to have been added,
+    or 0.
     """
     removal = raft.removal_of(peer)
     if removal is not None:
         return "it was removed from the cluster", removal
     latest = raft.history.latest
-    # A server that lags must hear a leader that it does not know yet, but not while it hears another one.
+    # A lagging server must accept a leader that it does not know yet, but not while it is in contact with another
+    # leader.
     informed = raft.is_leader or (raft.leader_id is not None and raft.election.sticky(raft.clock()))
     known = latest.member(peer)
     if known is not None and known.key and key and key != known.key and (informed or since <= known.since):
         return _replaced(raft, known, since)
     if known is not None or peer in latest.removed or peer == raft.leader_id:
-        return None  # of those whose removal is not committed yet the next look decides
+        return None  # if its removal is not committed yet, a later check decides
     if informed and latest.member(raft.node_id) is not None:
         return "it is not a member of the cluster", None
     return None
 
 
 def _replaced(raft: Raft, known: t.Member, since: int) -> Refusal:
-    """To who has the name of a member and another key. One that was a member before is told that it was removed."""
+    """Reject a peer that uses a member's ID with a different key. A former member is also told of its removal."""
     index, committed = raft.history.at(raft.commit)
     told = 0 < since < known.since and committed.member(known.node_id) == known
     removal = t.Removed(index, raft.log.term_at(raft.commit)) if told else None

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What a server's Raft directory holds before it runs for the first time."""
+"""The initial contents of a new server's Raft directory."""
 
 from __future__ import annotations
 
@@ -13,11 +13,14 @@ from holdfast.consensus.types import Configuration, Member, Role
 from holdfast.consensus.wal import writer
 from holdfast.consensus.wal.disk import FileDisk
 
-SEGMENT = 16 * 1024 * 1024  # bytes of one file of the journal
+SEGMENT = 16 * 1024 * 1024  # size of a write-ahead log segment in bytes
 
 
 def create(path: Path, node_id: str, cluster_id: str, configuration: Configuration | None) -> None:
-    """Make the journal of a new cluster (`configuration` given) or of a joiner (None). Raises OSError."""
+    """Create the write-ahead log for a new cluster, or for a joining server if `configuration` is None.
+
+    Raises OSError.
+    """
     disk = FileDisk(path / "raft")
     entries = []
     if configuration is not None:
@@ -27,7 +30,7 @@ def create(path: Path, node_id: str, cluster_id: str, configuration: Configurati
 
 
 def new_configuration(cluster_id: str, node_id: str, address: str, ca_pem: str, cert_pem: str) -> Configuration:
-    """A cluster of one voter, which has no earlier version to wait for."""
+    """Return the configuration of a new cluster with one voter, in the newest data format."""
     key = mark_of(x509.load_pem_x509_certificate(cert_pem.encode()))
     first = Member(node_id, address, Role.VOTER, t.FORMAT, key=key, since=1)
     return Configuration(cluster_id, (first,), (ca_pem,), format=t.FORMAT)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Futures with a time limit that all share one timer: asyncio.timeout for each of them cost a tenth of a read."""
+"""Futures with a timeout that share one timer. A separate asyncio.timeout would take a tenth of a read's time."""
 
 from __future__ import annotations
 
@@ -10,21 +10,21 @@ from typing import Any
 
 
 class Deadlines:
-    """Makes futures that fail with `error()` unless they are done within `limit` seconds. Needs a running loop."""
+    """A factory for futures that fail with `error()` after `limit` seconds. It needs a running event loop."""
 
     def __init__(self, limit: float, error: Callable[[], Exception]) -> None:
         self._limit = limit
         self._error = error
         self._loop = asyncio.get_running_loop()
-        self._waiting: deque[tuple[float, asyncio.Future[Any]]] = deque()  # the limit is the same: oldest first
+        self._waiting: deque[tuple[float, asyncio.Future[Any]]] = deque()  # oldest first, which is deadline order
         self._timer: asyncio.TimerHandle | None = None
 
     def __len__(self) -> int:
-        """How many futures are remembered."""
+        """Return the number of tracked futures."""
         return len(self._waiting)
 
     def future(self) -> asyncio.Future[Any]:
-        """A new one, whose time begins now."""
+        """Return a new future whose timeout starts now."""
         waiting = self._waiting
         while waiting and waiting[0][1].done():
             waiting.popleft()

@@ -1,9 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Drives one `Raft` on the event loop: coalesced steps, a timer, and the journal's thread (architecture.md: WAL thread).
+"""The driver that runs `Raft` on the event loop, with coalesced steps, a timer and a writer thread.
 
-The journal is written and synced in a thread of its own, one batch at a time, so that a slow disk stops neither heartbeats nor
-HTTP; what gathers meanwhile is the next batch (group commit). A failed write or sync stops the server for good; for want of room
-or of a descriptor the batch waits, as on a slow disk.
+The write-ahead log (WAL) is written and synced in its own thread, one batch at a time, so that a slow disk blocks
+neither heartbeats nor HTTP (architecture.md: WAL thread). Records that accumulate meanwhile form the next batch (group
+commit).
+
+A failed write or sync stops the server permanently. If disk space or file descriptors run out, the batch waits instead,
+as it would on a slow disk.
 """
 
 from __future__ import annotations
@@ -21,18 +24,18 @@ from holdfast.consensus.wal.resource_errors import ResourceExhaustedError
 from holdfast.consensus.wal.writer import Batch
 
 TICK = 0.01  # seconds
-_COMMIT_IDLE = 0.05  # seconds until a commit index that nothing else flushes is flushed by itself
+_COMMIT_IDLE = 0.05  # delay before the commit index is flushed alone, if there is nothing else to flush
 
-# What is answered as it comes; if anything is left to do, it waits for the next step.
+# Messages that are handled completely on arrival, so they need not trigger a step.
 _ANSWERED = (Heartbeat, HeartbeatAck, ReadIndex, ReadIndexReply)
-_QUIET = 1.0  # seconds without a flush after which it is noted how far the journal goes
-_AGAIN = 0.1  # seconds until a batch is written again for which something was lacking
+_QUIET = 1.0  # idle time before the tail marker is updated
+_AGAIN = 0.1  # delay before retrying a batch after a resource shortage
 
 log = logging.getLogger("holdfast.raft")
 
 
 class Driver:
-    """Owns the steps of a Raft server. `after_step` runs after every step."""
+    """The scheduler of a Raft server's steps and flushes. It calls `after_step` after every step."""
 
     def __init__(self, raft: Raft, after_step: Callable[[], None]) -> None:
         self.raft = raft
@@ -44,19 +47,19 @@ class Driver:
         self._commit_noted = 0.0
         self._queue: queue.SimpleQueue[Batch | None] = queue.SimpleQueue()
         self._thread = threading.Thread(target=self._write, name="raft-journal", daemon=True)
-        self._waits = False  # the batch that is on its way, for want of room or of a descriptor
-        self._ending = threading.Event()  # it need not wait any longer: nothing of it was promised
+        self._waits = False  # the batch in flight is waiting for disk space or a file descriptor
+        self._ending = threading.Event()  # set at shutdown to abandon a waiting batch, which was never acknowledged
         self._idle = asyncio.Event()
         self._idle.set()
         self._timer: asyncio.TimerHandle | None = None
 
     def start(self) -> None:
-        """Begin to step."""
+        """Start the WAL thread and the step timer."""
         self._thread.start()
         self._tick()
 
     def receive(self, peer: str, message: Message) -> None:
-        """A message from an authenticated server. One that makes no sense is dropped, with a line in the log."""
+        """Pass a message from an authenticated server to Raft. An invalid message is logged and dropped."""
         try:
             self.raft.receive(peer, message)
         except ValueError as error:
@@ -66,7 +69,7 @@ class Driver:
             self.post()
 
     def post(self) -> None:
-        """Step soon."""
+        """Schedule a step, unless one is already scheduled."""
         if not self._scheduled and not self._stopped:
             self._scheduled = True
             self._loop.call_soon(self._step)
@@ -82,7 +85,8 @@ class Driver:
             return
         try:
             self.raft.step()
-        except Exception as error:  # half a step was done; repeating it for ever would be a leader that leads nobody
+        # the step is half done; retrying forever would leave a leader that makes no progress
+        except Exception as error:
             self.raft.fail(f"a step failed: {type(error).__name__}: {error}")
             return
         self._flush()
@@ -106,7 +110,7 @@ class Driver:
         self.flush_now()
 
     def flush_now(self) -> None:
-        """Give everything buffered to the journal's thread, unless a batch is on its way already."""
+        """Pass all buffered records to the WAL thread, unless a batch is already in flight."""
         if not self._flushing:
             self._commit_noted = 0.0
             self._flushing = True
@@ -114,7 +118,7 @@ class Driver:
             self._queue.put(self.raft.log.take())
 
     async def flushed(self) -> None:
-        """Return once everything known now, the commit index included, is on disk."""
+        """Wait until everything logged so far, including the commit index, is on disk."""
         await self._idle.wait()
         if self.raft.log.wal.pending or self.raft.log.commit_unlogged:
             self.flush_now()
@@ -143,7 +147,7 @@ class Driver:
             _failure(journal.note_end)
 
     def _persist(self, batch: Batch) -> None:
-        """Write a batch, however long it has to wait; not when the server ends meanwhile."""
+        """Write a batch, retrying during a resource shortage until it succeeds or the server shuts down."""
         journal = self.raft.log.wal
         while not journal.try_write(batch):
             if not self._waits:
@@ -156,7 +160,8 @@ class Driver:
             log.warning("the Raft journal goes on")
 
     def _tell(self, lsn: int, error: str) -> bool:
-        """To the event loop. False when that is closed: the process is ending."""
+        """Report a flush result to the event loop. Return False if the loop is closed because the process is exiting.
+        """
         try:
             self._loop.call_soon_threadsafe(self._written, lsn, error)
         except RuntimeError:
@@ -171,13 +176,13 @@ class Driver:
             return
         try:
             self.raft.durable(lsn)
-        except Exception as failure:  # half of what waited for the disk was done: as in `_step`
+        except Exception as failure:  # the work that waited for the flush is half done; see `_step`
             self.raft.fail(f"a flush could not be followed up: {type(failure).__name__}: {failure}")
             return
         self.post()
 
     async def stop(self) -> None:
-        """Flush what is buffered, unless that has to wait for room, and end the thread."""
+        """Flush the buffered records, unless a resource shortage blocks that, and stop the WAL thread."""
         if not self.raft.stopped:
             flushing = asyncio.ensure_future(self.flushed())
             while not flushing.done() and not self._waits:
@@ -192,10 +197,10 @@ class Driver:
 
 
 def _failure(action: Callable[..., None], *arguments: Batch) -> str:
-    """Why it failed, "" when it did not. Whatever the reason is, nothing more may be acknowledged."""
+    """Run `action` and return its error message, or "" on success. After any error, nothing may be acknowledged."""
     try:
         action(*arguments)
-    except ResourceExhaustedError:  # of `note_end`, which comes again
+    except ResourceExhaustedError:  # raised by `note_end`, which is retried later
         return ""
     except Exception as failure:
         return getattr(failure, "strerror", None) or str(failure) or type(failure).__name__

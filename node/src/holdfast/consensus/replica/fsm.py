@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The Machine port in production: the state in memory, its files written and read in worker threads.
+"""The production `Machine`: an in-memory state whose files are written and read in worker threads.
 
-Two states never are in memory together: once the file that replaces the state is verified and durable, the old state is released,
-then the file is loaded. A load that fails after that is fatal anyway. Meanwhile reads are refused (`state.machine.Replacing`).
+Two states are never in memory at once. When a replacement file is verified and durable, the old state is released and
+then the file is loaded. A load failure at that point would be fatal in any case. During the load, reads fail with
+ReplacingError.
 """
 
 from __future__ import annotations
@@ -32,26 +33,27 @@ from holdfast.state.records import decode_entries
 
 log = logging.getLogger("holdfast.raft")
 
-_PATIENCE = 1.0  # seconds that a request waits for a state that is being replaced: a small one is in a moment
-_WITHOUT = 60.0  # seconds that a new state waits for a descriptor: the old one is gone
+_PATIENCE = 1.0  # how long a request waits while the state is replaced; a small state loads within this time
+_WITHOUT = 60.0  # how long a load is retried during a resource shortage, since the old state is already gone
 _M_ARENA_MAX = -8
 _Load = Callable[[Callable[[], None]], Iterator[tuple[str, Value]]]
 
 
 def _one_arena() -> None:
-    """Have glibc serve all threads from one heap: what one thread frees of a state, another must be able to load into."""
+    """Make glibc use one heap for all threads, so that memory freed by one thread can be reused by another."""
     mallopt = getattr(ctypes.CDLL(None), "mallopt", None)  # absent in other C libraries, which have no such arenas
     if mallopt is not None:
         mallopt(_M_ARENA_MAX, 1)
 
 
-_one_arena()  # at import: a thread keeps the arena it had first
+_one_arena()  # at import time, because a thread keeps its first arena
 
 
 class StateMachine:
-    """Holds `state`. `replaced()` is called when a snapshot or a restore has taken its place.
+    """The owner of the in-memory `state`.
 
-    Keys that begin with one of `kept` can be read all the time: what a server must know of itself.
+    `replaced()` is called after a snapshot or a restore replaces the state. Keys with a prefix in `kept` stay readable
+    during a replacement, because the server needs them to operate.
     """
 
     def __init__(
@@ -59,7 +61,7 @@ class StateMachine:
     ) -> None:
         self.state = State(watched=kept)
         self.raft: Any = None
-        self.outgrown = False  # the last snapshot found no room: only what is deleted makes the next one fit
+        self.outgrown = False  # the last snapshot did not fit on disk; only deletions can make the next one fit
         self.post: Callable[[], None] = lambda: None
         self._disk = disk
         self._fatal = fatal
@@ -72,26 +74,26 @@ class StateMachine:
         self._whole.set()
 
     def load(self, snapshot: Snapshot) -> None:
-        """Take the state of a snapshot, at start-up. Raises StateFileError or OSError."""
+        """Load the state from a snapshot at startup. Raises StateFileError or OSError."""
         self.state = State.load(files.read(self._disk.path / snapshot.file), self._kept)
 
     def apply(self, index: int, term: int, payload: bytes) -> object:
-        """Apply one entry; the results of its proposals."""
+        """Apply one entry and return the results of its proposals."""
         return self.state.apply(index, payload)
 
     def freeze(self) -> Frozen:
-        """The state as it is now; give it to `release` afterwards. Raises ReplacingError."""
+        """Return a point-in-time view of the state. Pass it to `release` afterwards. Raises ReplacingError."""
         frozen = self.state.freeze()
         self._views.add(frozen)
         return frozen
 
     @property
     def replacing(self) -> bool:
-        """True while there is no whole state to read."""
+        """Return whether the state is being replaced and so cannot be read."""
         return not self._whole.is_set()
 
     async def whole(self) -> None:
-        """Wait a bounded time until there is a whole state. Raises ReplacingError when there is none by then."""
+        """Wait briefly for a replacement of the state to finish. Raises ReplacingError on timeout."""
         try:
             async with asyncio.timeout(_PATIENCE):
                 await self._whole.wait()
@@ -104,15 +106,15 @@ class StateMachine:
         task.add_done_callback(self._tasks.discard)
 
     async def stop(self) -> None:
-        """Give up snapshots that are being written (the log is kept), and wait for what else is under way."""
+        """Abort the snapshots being written, keeping the log, and wait for the other background work."""
         for view in list(self._views):
-            _discard(view, lambda: None)  # nothing is freed: the state holds it all
+            _discard(view, lambda: None)  # this frees nothing, because the state still holds the data
         await asyncio.gather(*self._tasks, return_exceptions=True)
 
     # --- snapshots ---
 
     def begin_snapshot(self, index: int, term: int, configuration: Configuration, configuration_index: int) -> None:
-        """Write the state as it is now to a file."""
+        """Start writing the current state to a snapshot file."""
         frozen = self.freeze()
         name = f"snap-{index}-{term}-{secrets.token_hex(4)}.state"
         path = self._disk.path / name
@@ -136,7 +138,7 @@ class StateMachine:
             started = time.monotonic()
             try:
                 size, sha256 = await asyncio.to_thread(write)
-            except Exception as error:  # whatever it is, Raft must hear of it: it would never make another one
+            except Exception as error:  # report every failure, or Raft would never start another snapshot
                 level = logging.INFO if isinstance(error, DiscardedError) else logging.ERROR
                 text = str(error) or type(error).__name__
                 log.log(level, "snapshot not written, the log is kept", extra={"fields": {"error": text}})
@@ -170,7 +172,7 @@ class StateMachine:
         self._whole.clear()
         self._loop.call_later(_PATIENCE, self._refuse_reads)
         self.state, old = self.state.end(self._kept)
-        views = [old, *self._views]  # a snapshot or a download under way would keep the old state in memory
+        views = [old, *self._views]  # a running snapshot or download would keep the old state in memory
         started = time.monotonic()
 
         def exchange() -> State:
@@ -187,10 +189,10 @@ class StateMachine:
 
         try:
             state = await asyncio.to_thread(exchange)
-        except Exception as error:  # whatever it is, there is no state any more
+        except Exception as error:  # any failure is fatal, because the old state is gone
             self._fatal(f"the state file {name} cannot be loaded: {error or type(error).__name__}")
             return
-        gc.freeze()  # the collector need not walk over the new state, which would stop the event loop; nothing in it makes cycles
+        gc.freeze()  # the state has no cycles, and scanning it would block the event loop
         self.state, self.outgrown = state, False
         self._whole.set()
         fields = {"file": name, "keys": len(state), "seconds": round(time.monotonic() - started, 3)}

@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""How large the state may grow: it is in memory. A server that was killed for want of memory would be killed again while it loads."""
+"""The limit on the size of the in-memory state.
+
+Without it, a server that was killed for running out of memory would be killed again while loading its state.
+"""
 
 from __future__ import annotations
 
@@ -7,20 +10,20 @@ import os
 from collections.abc import Iterator
 from pathlib import Path, PurePosixPath
 
-_ENTRY = 400  # bytes of an entry beside its key and value, about
+_ENTRY = 400  # approximate bytes per entry in addition to its key and value
 _REST = 160 * 1024 * 1024  # bytes for the program, the log since the last snapshot, and requests
 _GROUPS = Path("/proc/self/cgroup")
 _TREE = Path("/sys/fs/cgroup")
 
 
 def fits(size: int, entries: int) -> bool:
-    """Whether a state of so many bytes and entries leaves this process the memory that it needs besides."""
+    """Return whether a state of `size` bytes and `entries` keys leaves enough memory for the rest of the process."""
     most = limit()
     return size + _ENTRY * entries < max(most // 4, most * 4 // 5 - _REST)
 
 
 def limit() -> int:
-    """Bytes that this process may have: those of the machine, or the least that a control group around it allows."""
+    """Return this process's memory limit in bytes: physical memory or the lowest cgroup limit, if that is less."""
     return min((os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE"), *_allowed()))
 
 
@@ -40,5 +43,5 @@ def _allowed() -> Iterator[int]:
             except (
                 OSError,
                 ValueError,
-            ):  # no such file in the root, nor for another container's path; "max" is no limit
+            ):  # the file is absent in the root cgroup and for another container's path; "max" means no limit
                 continue

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What a leader knows of the other servers, for autopilot (storage/raft/autopilot.py)."""
+"""The leader's view of the other servers' health, for autopilot (storage/raft/autopilot.py)."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from holdfast.eventloop import clock
 
 
 class PeerHealth:
-    """A part of `Replica`. On a server that does not lead nothing is known of the others."""
+    """The part of `Replica` that reports on the other servers. Replication data is available only on the leader."""
 
     def __init__(self, raft: Raft, transport: Transport) -> None:
         self._raft = raft
@@ -22,31 +22,31 @@ class PeerHealth:
 
     @property
     def leading(self) -> bool:
-        """Whether anything is known."""
+        """Return whether this server is the leader, and so has health data."""
         return self._raft.leadership is not None
 
     @property
     def configuration(self) -> Configuration:
-        """The configuration in force."""
+        """Return the cluster configuration in effect."""
         return self._raft.history.latest
 
     @property
     def last_index(self) -> int:
-        """Index of the last entry in this server's log."""
+        """Return the index of the last entry in this server's log."""
         return self._raft.log.last
 
     @property
     def term(self) -> int:
-        """Current term."""
+        """Return the current term."""
         return self._raft.current_term
 
     @property
     def election_timeout(self) -> float:
-        """Seconds."""
+        """Return the minimum election timeout in seconds."""
         return self._raft.timing.election
 
     def health(self) -> Mapping[str, Health]:
-        """Every other member, as the leader sees it; {} elsewhere."""
+        """Return the health of every other member, or {} if this server is not the leader."""
         leading = self._raft.leadership
         if leading is None:
             return {}
@@ -67,7 +67,7 @@ class PeerHealth:
         }
 
     def note(self, peer: str, well: bool) -> None:
-        """Remember since when a server is well."""
+        """Record whether `peer` is healthy, keeping the time at which it became so."""
         leading = self._raft.leadership
         if leading is not None and peer in leading.progress:
             progress = leading.progress[peer]
@@ -77,29 +77,29 @@ class PeerHealth:
                 progress.stable_since = clock.now()
 
     def unsealed(self, node_id: str) -> bool:
-        """Whether a server may lead, as far as known."""
+        """Return whether a server is known to be unsealed, and so may become leader."""
         if node_id == self._transport.hello.node_id:
             return self._raft.eligible
         leading = self._raft.leadership
         return leading is not None and node_id in leading.progress and leading.progress[node_id].eligible
 
     def said(self, node_id: str) -> Hello | None:
-        """What a server told of itself when it connected; what this one tells."""
+        """Return the hello that a server last sent, or this server's own. Return None if there is none."""
         hello = self._transport.hello
         return hello if node_id == hello.node_id else self._transport.peers.get(node_id)
 
     def announced(self, node_id: str) -> str:
-        """The address that a server says it has, "" while unknown."""
+        """Return the cluster address that a server advertises, or "" if it is unknown."""
         return self._transport.announced(node_id)
 
     def connected(self, node_id: str) -> bool:
-        """Whether there is a connection."""
+        """Return whether there is a connection to the server."""
         return self._transport.connected(node_id)
 
     def linked(self, one: str, other: str) -> bool:
-        """Whether two servers have a connection, as far as known."""
+        """Return whether two servers are known to be connected to each other."""
         return self._transport.linked(one, other)
 
     async def unreachable(self, node_id: str, address: str) -> str:
-        """Why a server does not answer at `address`; "" when it does."""
+        """Return why a server cannot be reached at `address`, or "" if it can."""
         return await self._transport.unreachable(node_id, address)

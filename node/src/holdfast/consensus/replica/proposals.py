@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""From a proposal to its outcome. Proposals made in the same turn of the event loop travel in one entry (group commit).
+"""Submission of proposals to Raft, and delivery of their results.
 
-Every wait has its own time-out: stock callbacks may never fire (consensus.md).
+Proposals made in the same iteration of the event loop share one log entry (group commit). Every wait has its own
+timeout, because pysyncobj's callbacks may never fire (consensus.md).
 """
 
 from __future__ import annotations
@@ -19,13 +20,13 @@ from holdfast.consensus.types import Configuration, NotLeaderError, UnknownOutco
 from holdfast.state import machine as state_machine
 
 WRITE_TIMEOUT = 10.0
-_BATCH_BYTES = 1024 * 1024  # of proposals in one entry
+_BATCH_BYTES = 1024 * 1024  # maximum size of the proposals in one entry
 _BATCH_COUNT = 2000
-_RETRY = 0.02  # seconds until a change is tried again while another one is under way
+_RETRY = 0.02  # delay before retrying a configuration change while another is in progress
 
 
 class Proposals:
-    """`post()` has Raft take the next step soon."""
+    """The asyncio interface for proposing writes and configuration changes. `post()` schedules the next Raft step."""
 
     def __init__(self, raft: Raft, post: Callable[[], None]) -> None:
         self._raft = raft
@@ -36,7 +37,10 @@ class Proposals:
         self._writes = Deadlines(WRITE_TIMEOUT, _unconfirmed)
 
     def write(self, proposal: Any, size: int) -> asyncio.Future[int | str]:
-        """Commit one proposal (state.machine); its result. Raises NotLeaderError, and the future that or UnknownOutcomeError."""
+        """Submit one proposal (state.machine) and return a future for its result.
+
+        Raises NotLeaderError. The future can fail with NotLeaderError or UnknownOutcomeError.
+        """
         if self._raft.leadership is None:
             raise NotLeaderError("this server is not the leader")
         future: asyncio.Future[int | str] = self._writes.future()
@@ -73,16 +77,16 @@ class Proposals:
         self._post()
 
     async def command(self, command: bytes, timeout: float) -> Any:
-        """Commit an entry of its own; its result. Raises NotLeaderError, UnknownOutcomeError."""
+        """Commit `command` as its own entry and return the result. Raises NotLeaderError or UnknownOutcomeError."""
         future, done = _outcome()
         self._raft.propose(command, done)
         self._post()
         return await _within(future, timeout)
 
     async def change(self, change: Callable[[Configuration], Configuration], timeout: float = WRITE_TIMEOUT) -> bool:
-        """Commit a configuration change, waiting for one that is under way. False: it was so already.
+        """Commit a configuration change, after waiting for any change in progress. Return False if nothing changed.
 
-        Raises RefusedError, NotLeaderError, UnknownOutcomeError.
+        Raises RefusedError, NotLeaderError or UnknownOutcomeError.
         """
         deadline = time.monotonic() + timeout
         while True:
@@ -93,14 +97,14 @@ class Proposals:
                 self._post()
                 await _within(future, timeout)
                 return True
-            except t.RefusedError as error:  # at once, or when it was about to be logged
+            except t.RefusedError as error:  # raised immediately, or when the change was about to be logged
                 if not error.passing or time.monotonic() >= deadline:
                     raise
             await asyncio.sleep(_RETRY)
 
 
 def _outcome() -> tuple[asyncio.Future[Any], Callable[[Any, int], None]]:
-    """A future, and the callback that settles it."""
+    """Return a future and the Raft callback that completes it."""
     future: asyncio.Future[Any] = asyncio.get_running_loop().create_future()
     return future, lambda result, reason: _settle(future, result, reason)
 

@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The face of the Raft layer: an asyncio server with proposals, linearizable reads, membership, transfer and restore.
+"""The asyncio interface of the Raft layer: proposals, linearizable reads, membership, leadership transfer and restore.
 
-Its parts do what can be done apart: proposals.py, disk_space.py, watch.py. What waits for a callback of stock code has its own
-time-out, for such a callback may never come; loading at start takes as long as it takes, the copying of a restore as long as it
-goes on.
+Self-contained parts are in proposals.py, peer_health.py and wal/disk_space.py. Every wait for a pysyncobj callback has
+its own timeout, because the callback may never fire. Loading at startup has no timeout, and copying a restore file
+continues for as long as it makes progress.
 """
 
 from __future__ import annotations
@@ -50,14 +50,17 @@ from holdfast.state.leaves import Frozen
 log = logging.getLogger("holdfast.raft")
 
 _READ_TIMEOUT = 10.0
-_ANSWER_TIMEOUT = 1.0  # until a server that follows has applied what its leader had committed
-_RECORD = 16  # bytes of a record in a state file beside key and value, about
-_WORTH = 4 * 1024 * 1024  # bytes that a snapshot must give back to be written early
+_ANSWER_TIMEOUT = 1.0  # time for a follower to get a read index and apply up to it
+_RECORD = 16  # approximate bytes per record in a state file in addition to its key and value
+_WORTH = 4 * 1024 * 1024  # bytes that a snapshot must free to be written early
 
 
 @dataclass(frozen=True, slots=True)
 class Addresses:
-    """What this server tells others of itself. `advertise` is host:port, `seals`: see `ServerHealth`."""
+    """The details that this server advertises to its peers.
+
+    `advertise` is its cluster address as host:port. For `seals`, see `ServerHealth`.
+    """
 
     advertise: str
     api_addr: str
@@ -66,7 +69,10 @@ class Addresses:
 
 
 class Replica:
-    """One running Raft server on a data directory. `changed()` is called when leadership or membership may have changed."""
+    """A running Raft server and its data directory.
+
+    It calls `changed()` when leadership or membership may have changed.
+    """
 
     def __init__(
         self,
@@ -77,7 +83,10 @@ class Replica:
         fatal: Callable[[str], None],
         kept: tuple[str, ...] = (),
     ) -> None:
-        """`kept`: beginnings of the keys that can be read while the state is being replaced. Raises JournalError."""
+        """Open the data directory, raising WalError if it is unusable.
+
+        `kept` holds the prefixes of the keys that stay readable while the state is being replaced.
+        """
         if not (path / "raft").is_dir():
             raise t.WalError(
                 f"{path / 'identity'} says that this server has data, but the directory {path / 'raft'} is missing: restore it; "
@@ -108,10 +117,10 @@ class Replica:
         self.proposals: Proposals
         self.watch: PeerHealth
 
-    # --- life ---
+    # --- lifecycle ---
 
     async def start(self, sockets: list[socket.socket]) -> None:
-        """Recover and run, on these listening sockets. Raises JournalError, OSError; nothing runs then."""
+        """Recover from disk and start serving on `sockets`. On WalError or OSError, nothing is left running."""
         try:
             await self._start(sockets)
         except BaseException:
@@ -204,12 +213,12 @@ class Replica:
         self.transport.start(sockets)
         self._running = True
         self.driver.start()
-        self.raft.step()  # what is known to be committed is applied before anybody looks at the state
+        self.raft.step()  # apply the known committed entries before the state is read
         while (self.raft.unapplied() or self.raft.loading()) and not self.raft.stopped:
             await asyncio.sleep(0.005)
 
     async def stop(self) -> None:
-        """Flush, close, forget."""
+        """Flush the log, close all connections and close the files."""
         if self._running:
             await self.driver.stop()
             await self.machine.stop()
@@ -218,7 +227,7 @@ class Replica:
         self.disk.close()
 
     def fatal(self, reason: str) -> None:
-        """Raft's observer: nothing more may be promised."""
+        """Stop Raft permanently and report the reason. Nothing more may be acknowledged."""
         self.raft.stopped = True
         log.critical("Raft has stopped", extra={"fields": {"reason": reason}})
         self._on_fatal(reason)
@@ -226,11 +235,11 @@ class Replica:
     # --- Raft's observer ---
 
     def state_changed(self) -> None:
-        """Something that `changed` should look at, after this step."""
+        """Schedule a call to `changed` after the current step."""
         self._changes = True
 
     def was_removed(self) -> None:
-        """This server is no longer a member."""
+        """Log and report that this server was removed from the cluster."""
         log.warning("this server was removed from its cluster")
         self._changes = True
         self.was_removed_callback()
@@ -254,18 +263,22 @@ class Replica:
         self.transport.addresses = known or dict(self._credentials.addresses if self._credentials else {})
 
     def _next_snapshot(self) -> int:
-        """Bytes that the next snapshot will take, 0 while one is being written."""
+        """Return the estimated size of the next snapshot in bytes, or 0 while one is being written."""
         return 0 if self.raft.saving else self.machine.state.size + _RECORD * len(self.machine.state)
 
     def _state_fits(self) -> bool:
         return memory_limit.fits(self.machine.state.size, len(self.machine.state))
 
     def _majority_has_room(self) -> bool:
-        """Whether a majority has room for what clients write, as far as this server leads and has to know."""
+        """Return whether a quorum has space for client writes. On a follower this is always True."""
         return self.raft.leadership is None or not self.raft.leadership.lacks_room(clock.now())
 
     def _roomy(self) -> bool:
-        """Whether this server can write. A leader without a descriptor stays: it could pass no request on to another one."""
+        """Return whether this server can accept writes.
+
+        A leader that is out of file descriptors still counts as writable and so stays leader, because as a standby it
+        could not forward requests either.
+        """
         return self.has_space.roomy() and (self.raft.is_leader or not self.raft.log.wal.lacking)
 
     def _connected(self, _peer: str) -> None:
@@ -275,8 +288,11 @@ class Replica:
         self.raft.disconnected(peer)
 
     def look(self) -> None:
-        """Call it a few times a second: when the directory is not the one that was opened, Raft stops, for what is written goes
-        nowhere any more."""
+        """Check the data directory. Call this a few times per second.
+
+        If the directory has disappeared or was replaced, Raft stops, because its writes would be lost. If space is low,
+        a snapshot is requested when that would free enough.
+        """
         try:
             stat = os.stat(self.disk.path)
         except OSError as error:
@@ -291,26 +307,29 @@ class Replica:
             )
             if there - self._next_snapshot() > max(
                 _WORTH, there // 10
-            ):  # much of what is on the disk has been deleted since
+            ):  # much of the data on disk has since been deleted
                 self.raft.request_snapshot()
 
-    # --- what is known ---
+    # --- status ---
 
     @property
     def leads(self) -> bool:
-        """True when this server leads and its state is complete."""
+        """Return whether this server is the leader and its state is up to date."""
         raft = self.raft
         leading = raft.leadership
-        return leading is not None and bool(raft.applied >= leading.noop_index)  # `ready`, without a call
+        return leading is not None and bool(raft.applied >= leading.noop_index)  # `ready`, inlined for speed
 
     @property
     def holds_office(self) -> bool:
-        """True when this server leads, whether its state is complete or not."""
+        """Return whether this server is the leader, even if its state is not up to date yet."""
         return self.raft.is_leader
 
     @property
     def lacking(self) -> str:
-        """What the journal waits for now beside room, when the others cannot do without it; "" for nothing."""
+        """Return the resource shortage that blocks writes, or "" if there is none.
+
+        A full disk is not reported here. Neither is a shortage on a leader whose followers can commit without it.
+        """
         journal, leading = self.raft.log.wal, self.raft.leadership
         if not journal.lacking or journal.full or (leading is not None and leading.has_room(clock.now(), own=False)):
             return ""
@@ -318,65 +337,65 @@ class Replica:
 
     @property
     def term(self) -> int:
-        """Current term."""
+        """Return the current term."""
         return self.raft.current_term
 
     @property
     def commit_index(self) -> int:
-        """Highest committed index known here."""
+        """Return the highest index that this server knows to be committed."""
         return self.raft.commit
 
     @property
     def applied_index(self) -> int:
-        """Highest applied index."""
+        """Return the highest applied index."""
         return self.raft.applied
 
     @property
     def written(self) -> int:
-        """Index of the last entry that wrote a key of `kept`."""
+        """Return the index of the last entry that wrote a key with a prefix in `kept`."""
         return self.machine.state.written
 
     @property
     def removed(self) -> bool:
-        """True when this server was removed from its cluster."""
+        """Return whether this server was removed from its cluster."""
         return self.raft.removed
 
     @property
     def replacing(self) -> bool:
-        """True while there is no whole state to read."""
+        """Return whether the state is being replaced and so cannot be read."""
         return self.machine.replacing
 
     async def whole(self) -> None:
-        """Wait a bounded time until there is a whole state. Raises ReplacingError when there is none by then."""
+        """Wait briefly for a replacement of the state to finish. Raises ReplacingError on timeout."""
         await self.machine.whole()
 
     def on_request(self, serve: Callable[[str, bytes], Awaitable[bytes]]) -> None:
-        """`serve(peer, body)` answers requests of other servers from now on."""
+        """Register `serve(peer, body)` as the handler for requests from other servers."""
         self.transport.on_request = serve
 
     async def request(self, peer: str, body: bytes, timeout: float = transport.REQUEST_TIMEOUT) -> bytes:
-        """Ask another server, within `timeout` seconds. Raises TransportError."""
+        """Send a request to `peer` and return its response within `timeout` seconds. Raises TransportError."""
         return await self.transport.request(peer, body, timeout)
 
     def give_up(self, peer: str, why: str, moment: float = 0.0) -> None:
-        """Who waits now for an answer of another server, and has none in a `moment` (seconds), gets a TransportError."""
+        """Fail the outstanding requests to `peer` with TransportError, unless it responds within `moment` seconds."""
         self.transport.give_up(peer, why, moment)
 
     def pool(self, peer: str) -> Pool:
-        """Connections to another server for requests with bodies."""
+        """Return a new pool of connections to `peer` for streamed requests."""
         return self.transport.pool(peer)
 
     def serve_streams(self, server: StreamServer) -> None:
-        """`server` takes the connections of others for requests with bodies."""
+        """Register `server` as the handler for streamed requests from other servers."""
         self.transport.streams = server
 
     @property
     def leader_silent(self) -> bool:
-        """True when nothing is heard from the leader that this server follows."""
+        """Return whether this server is a follower whose leader has stopped sending messages."""
         return not self.raft.is_leader and self.raft.election.silent(clock.now())
 
     def majority_connected(self) -> bool:
-        """Whether a majority of the voters is connected to this server, itself counted."""
+        """Return whether this server and the voters connected to it form a quorum."""
         voters = self.configuration.voters
         return quorum.reached(voters, {v for v in voters if v == self.node_id or self.transport.connected(v)})
 
@@ -386,31 +405,31 @@ class Replica:
 
     @property
     def leader_id(self) -> str | None:
-        """The leader as known here."""
+        """Return the ID of the leader, or None if it is unknown."""
         return self.raft.leader_id
 
     @property
     def configuration(self) -> Configuration:
-        """The configuration in force."""
+        """Return the cluster configuration in effect."""
         return self.raft.history.latest
 
     @property
     def configuration_index(self) -> int:
-        """The index of that configuration's entry."""
+        """Return the log index of the configuration in effect."""
         return self.raft.history.latest_index
 
     @property
     def cluster_id(self) -> str:
-        """The cluster's UUID."""
+        """Return the cluster's UUID."""
         return self.transport.hello.cluster_id
 
     def wrote(self, key: str) -> bool:
-        """Whether `key` is in the state or may be written by an entry of the log."""
+        """Return whether `key` is in the state, or appears in a log entry that may write it."""
         known = self.machine.state.get(key) is not None
         return known or any(key.encode() in entry.command for entry in self.raft.log[0:])
 
     def figures(self) -> dict[str, Any]:
-        """For logs and metrics."""
+        """Return Raft statistics for logs and metrics."""
         raft = self.raft
         return {
             "term": raft.current_term,
@@ -424,9 +443,9 @@ class Replica:
         }
 
     def freeze(self) -> tuple[Frozen, int, int, int]:
-        """The state as it is now, its index and term, and the index of its configuration. Raises ReplacingError.
+        """Return a point-in-time view of the state, its index and term, and the index of its configuration.
 
-        Give the state to `machine.release` afterwards.
+        Pass the view to `fsm.release` afterwards. Raises ReplacingError.
         """
         raft = self.raft
         index, _ = raft.history.at(raft.applied)
@@ -435,50 +454,56 @@ class Replica:
     # --- membership ---
 
     async def add(self, member: Member) -> None:
-        """Add or replace a learner or non-voter; what an earlier self of it acknowledged counts no more.
+        """Add or replace a learner or non-voter, and discard everything that it acknowledged before.
 
-        When it returns the change is committed: until then a wiped server must not run again.
+        The change is committed when this returns. A wiped server must not start Raft again before that.
         """
         if not await self.proposals.change(lambda old: membership.add(old, self._dated(old, member))):
-            await self.read_barrier()  # it was so already: as far as a leader knows that a majority still follows
-        self.transport.drop(member.node_id)  # what its earlier self has under way must not be taken for its answers
+            await self.read_barrier()  # nothing changed, but confirm that this server is still the leader
+        self.transport.drop(member.node_id)  # discard messages in flight from its previous incarnation
         if self.raft.leadership is not None:
             self.raft.leadership.restart(member.node_id, clock.now())
 
     def _dated(self, old: Configuration, member: Member) -> Member:
-        """`member` as it is added now; one that was so already stays what it is."""
+        """Return `member` with `since` set to the next log index, or to its old value if ID and key are unchanged."""
         known = old.member(member.node_id)
         same = known is not None and known.key == member.key
         return replace(member, since=known.since if known is not None and same else self.raft.log.last + 1)
 
     async def remove(self, node_id: str) -> bool:
-        """Remove a server; False when it is not there. Raises as `Proposals.change`."""
+        """Remove a server. Return False if the configuration is unchanged. Raises like `Proposals.change`."""
         return await self.proposals.change(lambda old: membership.remove(old, node_id))
 
     async def give_role(self, node_id: str, role: Role) -> bool:
-        """Make a server a voter, learner or non-voter; False when it is one. Raises as `Proposals.change`."""
+        """Set a server's role. Return False if it already has that role. Raises like `Proposals.change`."""
         return await self.proposals.change(lambda old: membership.with_role(old, node_id, role))
 
     async def give_format(self, node_id: str, reads: int) -> bool:
-        """Note the highest format that a server reads. Raises as `Proposals.change`."""
+        """Record the highest data format that a server can read. Raises like `Proposals.change`."""
         return await self.proposals.change(lambda old: membership.with_format(old, node_id, reads))
 
     async def trust(self, ca: tuple[str, ...]) -> bool:
-        """Have all servers trust these CA certificates (PEM); False when it is so. Raises as `Proposals.change`."""
+        """Set the CA certificates (PEM) that all servers trust.
+
+        Return False if they are unchanged. Raises like `Proposals.change`.
+        """
         return await self.proposals.change(lambda old: replace(old, ca=ca))
 
     async def finish_upgrade(self) -> bool:
-        """Write the highest format that all members read from now on; False when it is so. Raises as `Proposals.change`."""
+        """Raise the cluster's data format to the highest that all members can read.
+
+        Return False if it is unchanged. Raises like `Proposals.change`.
+        """
         return await self.proposals.change(membership.finished)
 
     async def give_address(self, node_id: str, address: str) -> bool:
-        """Change a server's address. Raises as `Proposals.change`."""
+        """Change a server's address. Raises like `Proposals.change`."""
         return await self.proposals.change(lambda old: membership.with_address(old, node_id, address))
 
     # --- reads ---
 
     async def read_barrier(self) -> None:
-        """ReadIndex. Raises NotLeaderError."""
+        """Wait until a read of the leader's state is linearizable (ReadIndex). Raises NotLeaderError."""
         future: asyncio.Future[bool] = self._reads.future()
         self.raft.read_index(lambda ok: None if future.done() else future.set_result(ok))
         if not await future:
@@ -486,14 +511,17 @@ class Replica:
 
     @property
     def leader_answers(self) -> bool:
-        """Whether `ask_index` can be used: this server follows a leader of a version that answers."""
+        """Return whether `ask_index` can be used: the leader is connected and its version supports it."""
         leader = self.raft.leader_id
         if leader is None or not self.transport.connected(leader):
             return False
         return self.transport.peers[leader].answers > 0
 
     async def ask_index(self) -> float:
-        """`read_barrier` of a server that follows; by how many seconds the leader's wall clock is ahead. Raises NotLeaderError."""
+        """Wait until a read on this follower is linearizable. Raises NotLeaderError.
+
+        Return the number of seconds by which the leader's wall clock is ahead of this server's.
+        """
         future: asyncio.Future[bool] = self._questions.future()
         self.raft.ask_index(lambda ok: None if future.done() else future.set_result(ok))
         if not await future:
@@ -503,7 +531,8 @@ class Replica:
     # --- leadership ---
 
     async def transfer(self, to: str | None, timeout: float) -> None:
-        """Hand leadership over. Raises NotLeaderError or RefusedError."""
+        """Transfer leadership to `to`, or to the best candidate if it is None. Raises NotLeaderError or RefusedError.
+        """
         leading = self.raft.leadership
         if leading is None:
             raise NotLeaderError("this server is not the leader")
@@ -524,29 +553,32 @@ class Replica:
             await asyncio.sleep(0.005)
 
     def resign(self) -> None:
-        """Stop leading at once, whoever follows."""
+        """Step down at once, without choosing a successor."""
         if self.raft.leadership is not None:
             self.raft.resign()
             self.driver.post()
 
     def set_eligible(self, eligible: bool) -> None:
-        """Whether this server may campaign."""
+        """Set whether this server may campaign for leadership."""
         if eligible and not self.raft.eligible:
             self.raft.election.soon(clock.now())
         self.raft.eligible = eligible
         self.driver.post()
 
     def campaign(self) -> None:
-        """Become the leader now, if this is the only voter."""
+        """Start an election now. The only voter of a cluster becomes leader at once."""
         self.raft.campaign_now()
         self.driver.post()
 
     def hold_off(self, seconds: float) -> None:
-        """Do not campaign for so long while others may."""
+        """Do not campaign for `seconds`, so that another server can win."""
         self.raft.hold_off_until = clock.now() + seconds
 
     async def restore(self, name: str, sha256: str, size: int, progress: Progress) -> int:
-        """Replace the state everywhere by the file `name`. The RESTORE entry's index. Raises as `restoring.restore`."""
+        """Replace the state on all servers with the file `name`, and return the index of the RESTORE entry.
+
+        Raises like `restore.restore`.
+        """
         file = t.RestoreFile(name, sha256, size)
         return await replica_restore.restore(self.raft, self.proposals, self.driver, file, progress)
 

@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The leader's part of a restore (architecture.md: restores): a majority holds the file before the log says to take it up."""
+"""The leader's part of a snapshot restore (architecture.md: restores).
+
+A quorum must hold the file before the RESTORE entry is logged.
+"""
 
 from __future__ import annotations
 
@@ -15,16 +18,17 @@ from holdfast.consensus.replica.driver import Driver
 from holdfast.consensus.replica.proposals import Proposals
 from holdfast.eventloop import clock
 
-STALLED = 30.0  # seconds without progress after which a restore that is being copied is given up
+STALLED = 30.0  # seconds without progress before copying a restore file is abandoned
 
-# What is being done, and how many bytes of how many.
+# Called with the current phase, the bytes done and the total bytes.
 Progress = Callable[[str, int, int], None]
 
 
 async def restore(raft: Raft, proposals: Proposals, driver: Driver, file: t.RestoreFile, progress: Progress) -> int:
-    """Replace the state everywhere by `file`, which is in the leader's directory. The RESTORE entry's index.
+    """Replace the state on all servers with `file`, which is in the leader's directory.
 
-    Raises NotLeaderError, NoRoomError, RefusedError, and as `Proposals.command`.
+    Return the index of the RESTORE entry. Raises NotLeaderError, NoSpaceError, RefusedError, and the errors of
+    `Proposals.command`.
     """
     leading = raft.leadership
     if leading is None or not leading.ready:
@@ -41,7 +45,7 @@ async def restore(raft: Raft, proposals: Proposals, driver: Driver, file: t.Rest
         progress("applying", 0, file.size)
         command = bytes([t.RESTORE]) + msgpack.packb([file.file, file.sha256, file.size])
         index: int = await proposals.command(command, 60.0 + file.size / 1_000_000)
-        await driver.flushed()  # the new state may have other keys: a restart must not ask for the old ones
+        await driver.flushed()  # the new state may have different unseal keys; a restart must not ask for the old ones
         progress("done", file.size, file.size)
         return index
     finally:
@@ -50,7 +54,7 @@ async def restore(raft: Raft, proposals: Proposals, driver: Driver, file: t.Rest
 
 
 async def _copied(raft: Raft, driver: Driver, leading: Leadership, size: int, progress: Progress) -> None:
-    """Return when a majority holds the file that `leading` distributes. Raises as `restore`; nothing was changed then."""
+    """Wait until a quorum holds the restore file. Raises like `restore`, in which case nothing was changed."""
     held, since = -1, clock.now()
     while not leading.restore_held():
         if raft.leadership is not leading:

@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Accepts connections on the cluster port. asyncio's own server says nothing when a TLS handshake fails; here it is a log line.
+"""The acceptor for connections on the cluster port.
 
-At most `MAX_HANDSHAKES` connections are between TCP and TLS at a time, each for a limited time, and new ones push out the oldest: a
-peer without a certificate can neither fill the memory nor keep members out.
+Unlike asyncio's own server, it logs failed TLS handshakes. At most `MAX_HANDSHAKES` handshakes run at a time, each with
+a timeout, and new ones evict the oldest. A peer without a certificate can therefore neither exhaust memory nor lock
+members out.
 """
 
 from __future__ import annotations
@@ -18,11 +19,11 @@ from holdfast.consensus.transport.reject_log import refusals
 from holdfast.eventloop.fair_share import FairScheduler
 
 MAX_HANDSHAKES = 256
-PER_ADDRESS = 192  # of them; the rest is always there for others
+PER_ADDRESS = 192  # handshakes per IP address; the remaining slots stay available to other addresses
 
 
 def listening(host: str, port: int) -> list[socket.socket]:
-    """Non-blocking listening sockets on every address of `host`. Raises OSError when one cannot be had."""
+    """Return non-blocking listening sockets for every address of `host`. Raises OSError if any of them fails."""
     found = socket.getaddrinfo(host or None, port, type=socket.SOCK_STREAM, flags=socket.AI_PASSIVE)
     sockets: list[socket.socket] = []
     try:
@@ -43,10 +44,11 @@ def listening(host: str, port: int) -> list[socket.socket]:
 
 
 class Handshakes:
-    """Which handshakes are under way, from where, and which one gives way to a new one. Pure; `T` stands for a handshake.
+    """The set of TLS handshakes in progress, which chooses one to evict when a limit is reached.
 
-    An address has a limit of its own, and beyond the limit for all the address with most of them gives way: always its oldest,
-    for a real one takes milliseconds. Those of members' addresses stay, except for others from there.
+    Each IP address has its own limit. At the global limit, the address with the most handshakes loses one. The oldest
+    is always evicted, because a genuine handshake takes milliseconds. A handshake from a member's address is evicted
+    only by another from the same address.
     """
 
     def __init__(self, members: Callable[[], Collection[str]] = tuple) -> None:
@@ -57,7 +59,7 @@ class Handshakes:
         return len(self._open)
 
     def enter(self, new: Any, source: str) -> Any:
-        """One more; returns the one that has to end for it, or None."""
+        """Register a handshake from address `source`. Return the handshake to evict, or None."""
         count = Counter(self._open.values())
         gives = source if count[source] >= PER_ADDRESS else ""
         if not gives and len(self._open) >= MAX_HANDSHAKES:
@@ -69,12 +71,15 @@ class Handshakes:
         return victim
 
     def leave(self, item: Any) -> None:
-        """It is over."""
+        """Unregister a handshake that has ended."""
         self._open.pop(item, None)
 
 
 class Acceptor:
-    """Hands every connection that has shown a good certificate to a protocol of `factory()`. `members()`: their IP addresses."""
+    """A listener that passes each connection with a valid certificate to a new protocol from `factory()`.
+
+    `members()` returns the IP addresses of the cluster's members.
+    """
 
     def __init__(
         self,
@@ -92,13 +97,13 @@ class Acceptor:
         self._rounds = FairScheduler()
 
     def start(self, sockets: list[socket.socket]) -> None:
-        """Accept on these; they are closed by `stop`."""
+        """Start accepting connections on `sockets`. `stop` closes them."""
         self._sockets = sockets
         for item in self._sockets:
             self._spawn(self._accept(item))
 
     async def stop(self) -> None:
-        """Listen no more and drop handshakes under way."""
+        """Stop listening and abort the handshakes in progress."""
         for task in self._tasks:
             task.cancel()
         await asyncio.gather(*self._tasks, return_exceptions=True)
@@ -116,7 +121,7 @@ class Acceptor:
         while True:
             try:
                 connection, address = await loop.sock_accept(listener)
-            except OSError as error:  # out of descriptors, or the peer was gone before it was accepted
+            except OSError as error:  # out of file descriptors, or the peer disconnected before it was accepted
                 refusals.note("", "", f"cannot accept: {error.strerror}")
                 await asyncio.sleep(0.1)
                 continue
@@ -130,7 +135,7 @@ class Acceptor:
         address = str(source)
         try:
             await self._shake_hands(connection, source[0])
-        except ssl.SSLError as error:  # its verify_message says what is wrong with a certificate
+        except ssl.SSLError as error:  # verify_message explains what is wrong with a certificate
             refusals.note("", address, getattr(error, "verify_message", "") or (error.reason or str(error)).lower())
         except TimeoutError:
             refusals.note("", address, f"no handshake in {self._handshake:.0f} s")
@@ -143,7 +148,7 @@ class Acceptor:
     async def _shake_hands(self, connection: socket.socket, host: str) -> None:
         try:
             async with asyncio.timeout(self._handshake):
-                await readable(connection)  # TLS takes 300 KiB for its buffers: not for those who say nothing
+                await readable(connection)  # do not allocate 300 KiB of TLS buffers for a silent peer
                 await self._rounds.turn(host)
                 await hand_over(connection, self._factory(), self.context)
         except BaseException:
@@ -152,10 +157,10 @@ class Acceptor:
 
 
 async def hand_over(connection: socket.socket, protocol: Any, context: ssl.SSLContext | None) -> None:
-    """Give a connection that was accepted to `protocol`, with TLS after the handshake.
+    """Attach an accepted connection to `protocol`, after a TLS handshake if `context` is given.
 
-    When this is cancelled just after the handshake asyncio would close the transport, which waits for the other side while its
-    descriptor is another connection's already. It ends at once instead.
+    If this is cancelled just after the handshake, the transport is aborted. asyncio would close it gracefully and wait
+    for the peer, while its file descriptor may already belong to another connection.
     """
     try:
         await asyncio.get_running_loop().connect_accepted_socket(lambda: protocol, connection, ssl=context)
@@ -166,7 +171,7 @@ async def hand_over(connection: socket.socket, protocol: Any, context: ssl.SSLCo
 
 
 async def readable(connection: socket.socket) -> None:
-    """Return once the other side has said something, or has gone."""
+    """Wait until the peer sends data or disconnects."""
     loop = asyncio.get_running_loop()
     future: asyncio.Future[None] = loop.create_future()
     loop.add_reader(connection, lambda: None if future.done() else future.set_result(None))

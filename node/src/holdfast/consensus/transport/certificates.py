@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What this server shows and trusts on the cluster port, and how both are replaced while it runs.
+"""Rotation of this server's cluster certificate and trusted CAs while it runs.
 
-The key stays: who has to be kept out is removed from the cluster. Each step is one file that is replaced as a whole, so that a
-crash leaves a certificate and trusted CAs that go together.
+The private key never changes; to revoke a server's access, remove it from the cluster. Each step atomically replaces
+one file, so a crash always leaves a certificate and trusted CAs that match.
 """
 
 from __future__ import annotations
@@ -22,50 +22,51 @@ from cryptography.x509.oid import NameOID
 
 from holdfast.consensus.transport import credentials as transport_credentials
 
-# Of a certificate with a long node_id, whenever it is read.
+# Reading a certificate with a long node_id would issue this warning every time.
 warnings.filterwarnings("ignore", "Attribute's length must be")
 
-Contexts = tuple[ssl.SSLContext, ssl.SSLContext]  # for the connections that are accepted, and for those that are made
+Contexts = tuple[ssl.SSLContext, ssl.SSLContext]  # for inbound and for outbound connections
 
 
 def subject(node_id: str) -> x509.Name:
-    """What the certificate of a server says: its id, whatever text that is, as its peers compare it.
+    """Return the certificate subject for a server, with its unmodified ID as the common name.
 
-    X.509 has 64 bytes for a common name. Only servers of the cluster read these certificates, and no version of them minds more.
+    X.509 limits a common name to 64 bytes. Only cluster members read these certificates, and every version accepts
+    longer names.
     """
     return x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, node_id, _validate=False)])
 
 
 def contexts(credentials: transport_credentials.Credentials) -> Contexts:
-    """Raises JournalError."""
+    """Return the server and client TLS contexts. Raises WalError if the credentials are unusable."""
     return credentials.tls(server=True), credentials.tls(server=False)
 
 
 def fingerprints(pem: str) -> tuple[str, ...]:
-    """SHA-256 of each certificate in a text, in hexadecimal. Raises ValueError."""
+    """Return the hexadecimal SHA-256 fingerprint of each certificate in a PEM string. Raises ValueError."""
     return tuple(item.fingerprint(hashes.SHA256()).hex() for item in x509.load_pem_x509_certificates(pem.encode()))
 
 
 class Port(Protocol):
-    """Who makes and accepts connections."""
+    """The transport that uses the certificates for its connections."""
 
     def use(self, contexts: Contexts) -> None:
-        """New connections go by these from now on."""
+        """Use these TLS contexts for new connections."""
 
     def renew(self) -> None:
-        """Those that there are go by certificates that may be worth nothing any more."""
+        """Replace the current connections, because their certificates may no longer be trusted."""
 
 
 class Certificates:
-    """Of one running server."""
+    """The cluster certificate and trusted CAs of a running server."""
 
     def __init__(self, folder: Path, credentials: transport_credentials.Credentials, port: Port) -> None:
-        """`folder`: that of the identity. Raises OSError, ValueError."""
+        """Read the current certificates. `folder` is the identity directory. Raises OSError or ValueError."""
         self._folder = folder
         self._credentials = credentials
         self._port = port
         self.trusted: tuple[str, ...]  # fingerprints of the CAs
-        self.issuer: str  # fingerprint of the one that has signed our certificate, "" when it is not among them
+        self.issuer: str  # fingerprint of the CA that signed this server's certificate, or "" if it is not trusted
         self._look()
 
     def _look(self) -> None:
@@ -77,7 +78,7 @@ class Certificates:
         )
 
     def request(self) -> str:
-        """A certificate request (PEM) for this server's key."""
+        """Return a certificate signing request (PEM) for this server's key."""
         key = serialization.load_pem_private_key(self._credentials.key.read_bytes(), None)
         assert isinstance(key, ec.EllipticCurvePrivateKey)
         name = subject(self._credentials.node_id)
@@ -85,7 +86,7 @@ class Certificates:
         return request.public_bytes(serialization.Encoding.PEM).decode()
 
     async def follow(self, authorities: Sequence[str]) -> None:
-        """Trust exactly these CAs (PEM) from now on, after a restart too. Raises OSError, ValueError, JournalError."""
+        """Trust exactly these CAs (PEM) from now on, and store them. Raises OSError, ValueError or WalError."""
         pem, before = "\n".join(authorities), set(self.trusted)
         if set(fingerprints(pem)) == before:
             return
@@ -94,7 +95,10 @@ class Certificates:
             self._port.renew()
 
     async def replace(self, certificate: str) -> None:
-        """Show this certificate (PEM) from now on. Raises OSError, JournalError, and ValueError when it is not for us."""
+        """Store this certificate (PEM) and present it from now on.
+
+        Raises ValueError if it is for another server or from an untrusted CA. Also raises OSError or WalError.
+        """
         new = x509.load_pem_x509_certificate(certificate.encode())
         own = x509.load_pem_x509_certificate(self._credentials.certificate.read_bytes())
         authorities = x509.load_pem_x509_certificates(self._credentials.ca_pem.encode())

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Messages as bytes: msgpack arrays `[kind, field…]`, checked field by field. Nothing is executed, nothing is pickled.
+"""The encoding of Raft messages as msgpack arrays `[kind, field…]`, validated field by field and never pickled.
 
-A later version may add kinds, which are left out, and fields behind the known ones, which are read over. A field that is added has
-a default, for an earlier version does not send it (docs/decisions/0014).
+A newer version may add message kinds and append fields; this version ignores both. An added field must have a default,
+because older versions do not send it (docs/decisions/0014).
 """
 
 from __future__ import annotations
@@ -13,8 +13,8 @@ import msgpack
 
 from holdfast.consensus import types as t
 
-MAX_FRAME = 48 * 1024 * 1024  # bytes of one message between servers
-MAX_NUMBER = 1 << 62  # of terms, indexes and offsets: what is derived from them must still fit into 64 bits
+MAX_FRAME = 48 * 1024 * 1024  # maximum size in bytes of a message between servers
+MAX_NUMBER = 1 << 62  # limit for terms, indexes and offsets, so that derived values still fit in 64 bits
 
 _KINDS: dict[int, tuple[type[Any], tuple[type, ...]]] = {
     1: (t.Append, (int, int, int, int, int, list)),
@@ -38,21 +38,21 @@ _NUMBERS: dict[type[Any], int] = {cls: number for number, (cls, _) in _KINDS.ite
 
 
 class WireError(Exception):
-    """Bytes from the network that are not a message."""
+    """Data from the network that is not a valid message."""
 
 
 class UnknownKindError(WireError):
-    """A message of a later version."""
+    """A message of an unknown kind, presumably from a newer version."""
 
 
 def encode(message: t.Message) -> bytes:
-    """The bytes of `message` (without a frame)."""
+    """Return the encoded `message`, without a frame header."""
     packed: bytes = msgpack.packb((_NUMBERS[type(message)], *message))
     return packed
 
 
 def decode(data: bytes | memoryview) -> t.Message:
-    """The message in `data`. Raises WireError for anything that is not one well-typed message, UnknownKindError for a new kind."""
+    """Decode one message. Raises UnknownKindError for an unknown kind, and WireError if it is malformed."""
     try:
         fields = msgpack.unpackb(data)
     except (ValueError, msgpack.UnpackException, TypeError, OverflowError) as error:
@@ -76,7 +76,7 @@ def decode(data: bytes | memoryview) -> t.Message:
 
 
 def _entries(raw: list[Any], leader_term: int, prev_index: int) -> list[t.Entry]:
-    """The entries of an Append: they follow `prev_index` without a gap, and none is of a later term than the leader's."""
+    """Decode an Append's entries, which must follow `prev_index` without gaps and not exceed the leader's term."""
     entries = []
     for number, item in enumerate(raw, prev_index + 1):
         if type(item) is not list or len(item) < 3:

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""One connection of the cluster port: its hello, its frames, and how it ends (consensus/transport/transport.py)."""
+"""A single connection on the cluster port: its hello exchange, framing and shutdown."""
 
 from __future__ import annotations
 
@@ -19,30 +19,30 @@ from holdfast.eventloop.watchdog import watched
 
 HELLO_TIMEOUT = 5.0  # seconds
 MAX_HELLO = 65536  # bytes
-_MAX_KINDS = 20  # of unknown frames and messages that a connection names in the log
-_HALF_FRAME = 10.0  # seconds in which a frame that has begun has to be complete
-_FAREWELL = 1.0  # seconds for a peer that is turned away to read why
+_MAX_KINDS = 20  # unknown frame and message kinds that are logged per connection
+_HALF_FRAME = 10.0  # time allowed to receive the rest of a partial frame
+_FAREWELL = 1.0  # time for a rejected peer to read the reason
 
 log = logging.getLogger("holdfast.cluster")
 
 
 class Owner(Protocol):
-    """Who has the connections."""
+    """The object that manages connections and receives their events."""
 
     hello: Hello
 
     def pending(self, connection: Connection) -> bool:
-        """A connection waits for its hello. False when too many of this peer do."""
+        """Register a connection that is waiting for its hello. Return False if the peer has too many of them."""
 
     def on_frame(self, connection: Connection, kind: int, payload: bytes) -> None:
-        """A frame came. Raises WireError when it is not acceptable: the connection is closed."""
+        """Handle a frame. Raise WireError to reject it and close the connection."""
 
     def on_lost(self, connection: Connection) -> None:
-        """A connection is gone."""
+        """Clean up after a closed connection."""
 
 
 class Connection(asyncio.Protocol):
-    """One TLS connection, either way round."""
+    """One inbound or outbound TLS connection."""
 
     def __init__(self, owner: Owner, dialled: str | None) -> None:
         self._owner = owner
@@ -50,16 +50,16 @@ class Connection(asyncio.Protocol):
         self._cutter = frames.FrameSplitter(MAX_HELLO)
         self._timer: asyncio.TimerHandle | None = None
         self.transport: Any = None
-        self._next: StreamConnection | None = None  # whose connection it is from now on
-        self.peer = self.key = ""  # node_id and mark of the key in the certificate
+        self._next: StreamConnection | None = None  # the protocol that takes over this connection
+        self.peer = self.key = ""  # node_id and key fingerprint from the peer's certificate
         self.hello: Hello | None = None
         self._read_over: set[str] = set()
-        self._half_since: float | None = None  # loop time; since when the rest of a frame is waited for
-        self.since = self.heard = 0.0  # loop times: when the hello was accepted, and of the last byte
-        self.until: float | None = None  # loop time at which it ends: another one takes its place
+        self._half_since: float | None = None  # loop time at which the current partial frame began
+        self.since = self.heard = 0.0  # loop times of the accepted hello and of the last received byte
+        self.until: float | None = None  # loop time at which it closes, because it is being replaced
 
     def connection_made(self, transport: Any) -> None:
-        """The handshake is done: the peer has a certificate of our CA."""
+        """Check the name in the peer's certificate and start the hello exchange. TLS has already verified the CA."""
         self.transport = transport
         names = common_names(transport)
         self.peer = names[0] if len(names) == 1 else ""
@@ -76,12 +76,12 @@ class Connection(asyncio.Protocol):
         if not self._owner.pending(self):
             self.refuse("too many connections without a hello")
             return
-        if self.dialled is not None:  # who was dialled answers when it has heard who we are
+        if self.dialled is not None:  # the dialling side sends its hello first
             self.say_hello()
         self._timer = asyncio.get_running_loop().call_later(HELLO_TIMEOUT, self.refuse, "no hello in time")
 
     def data_received(self, data: bytes) -> None:
-        """Cut frames out of the stream."""
+        """Split received data into frames and pass them to the owner."""
         if self.transport.is_closing():
             return
         self.heard = asyncio.get_running_loop().time()
@@ -106,7 +106,10 @@ class Connection(asyncio.Protocol):
             self._half_since = asyncio.get_running_loop().time()
 
     def look(self, now: float) -> None:
-        """Call it now and then: a frame that is not finished holds memory, and keeps back those behind it."""
+        """Close the connection if it has expired or a partial frame has timed out. Call this periodically.
+
+        A partial frame holds memory and blocks the frames behind it.
+        """
         if self._half_since is not None and now - self._half_since > _HALF_FRAME:
             self.refuse("a frame was not finished in time")
         elif self.until is not None and now > self.until:
@@ -117,12 +120,12 @@ class Connection(asyncio.Protocol):
         self.send(HELLO, self._owner.hello.pack())
 
     def hand_over(self, protocol: StreamConnection) -> None:
-        """The peer wants something else than Raft: from its next frame on the connection is this protocol's."""
+        """Hand the connection to a stream protocol, starting with the next frame."""
         self._stop_timer()
         self._next = protocol
 
     def greeted(self, hello: Hello) -> None:
-        """The peer's hello was accepted."""
+        """Store the peer's accepted hello and allow full-size frames."""
         self.hello, self.since = hello, asyncio.get_running_loop().time()
         self._cutter.limit = codec.MAX_FRAME
         self._stop_timer()
@@ -136,19 +139,19 @@ class Connection(asyncio.Protocol):
         self.transport.write(frames.frame(kind, payload))
 
     def read_over(self, what: str) -> None:
-        """What a later version sends and this one does not know: one log line for each kind."""
+        """Log, once per kind, that an unknown frame or message from a newer version was ignored."""
         if what not in self._read_over and len(self._read_over) < _MAX_KINDS:
             self._read_over.add(what)
             log.info("not known to this version, left out", extra={"fields": {"peer": self.peer, "what": what}})
 
     @property
     def backlog(self) -> int:
-        """Bytes queued."""
+        """Return the number of bytes waiting to be sent."""
         size: int = self.transport.get_write_buffer_size()
         return size
 
     def refuse(self, why: str, message: Message | None = None) -> None:
-        """Log and close; the peer can read `message` before."""
+        """Log the reason and close the connection, after sending `message` if one is given."""
         refusals.note(self.peer, str(self.transport.get_extra_info("peername")), why)
         if message is None:
             self.transport.abort()
@@ -160,6 +163,6 @@ class Connection(asyncio.Protocol):
         asyncio.get_running_loop().call_later(_FAREWELL, self.transport.abort)
 
     def connection_lost(self, exc: Exception | None) -> None:
-        """Tell the owner."""
+        """Notify the owner that the connection is closed."""
         self._stop_timer()
         self._owner.on_lost(self)

@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A server's own credentials on the cluster port, on its own disk: `identity/` in the data directory, 0600.
+"""A server's credentials for the cluster port, stored with mode 0600 in `identity/` in the data directory.
 
-`identity.json` says that this server has data: it comes when the first journal is complete, and without a journal beside it the
-server does not start. Until then it is called `identity.json.new`, and what is beside it counts for nothing.
+`identity.json` marks the server as having data. It appears once the first write-ahead log is complete, and if it exists
+without a log, the server refuses to start. Until then it is named `identity.json.new`, and the other files are treated
+as unconfirmed leftovers.
 """
 
 from __future__ import annotations
@@ -20,14 +21,14 @@ NAME = "identity.json"
 _NEW = NAME + ".new"
 _PART = ".part"
 _CERTIFICATE, _KEY = "node.crt", "node.key"
-# X509_V_FLAG_NO_CHECK_TIME: who is removed from the membership has lost its access. Times would only add that a wrong clock, or a
-# member that was away when certificates were renewed, keeps the others from talking to each other.
+# X509_V_FLAG_NO_CHECK_TIME. Access is revoked by removing a member, not by expiry. Checking validity periods would only
+# let a wrong clock, or a member that missed a renewal, break communication.
 _NO_CHECK_TIME = ssl.VerifyFlags(0x200000)
 
 
 @dataclass(frozen=True, slots=True)
 class Credentials:
-    """What is on disk. `addresses`: the members when this server joined (to dial until it knows better)."""
+    """The stored credentials. `addresses` lists the members at join time, to dial until the configuration is known."""
 
     cluster_id: str
     node_id: str
@@ -37,7 +38,10 @@ class Credentials:
     addresses: dict[str, str]
 
     def tls(self, server: bool) -> ssl.SSLContext:
-        """A TLS 1.3 context that shows our certificate and demands one of the cluster's CA. Raises JournalError."""
+        """Return a TLS 1.3 context that presents this server's certificate and requires one from the cluster's CA.
+
+        Raises WalError if the files are unreadable or damaged.
+        """
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER if server else ssl.PROTOCOL_TLS_CLIENT)
         context.minimum_version = ssl.TLSVersion.TLSv1_3
         context.check_hostname = False  # the name in the certificate is the node_id, compared after the handshake
@@ -62,7 +66,7 @@ class Credentials:
 def save(
     folder: Path, cluster_id: str, node_id: str, ca_pem: str, cert_pem: str, key_pem: str, addresses: dict[str, str]
 ) -> None:
-    """Write everything durably, to be confirmed. An earlier identity in the folder is replaced file by file."""
+    """Durably write unconfirmed credentials, replacing any earlier ones file by file. Call `confirm` afterwards."""
     folder.mkdir(mode=0o700, parents=True, exist_ok=True)
     about = {"format": 1, "cluster_id": cluster_id, "node_id": node_id, "ca": ca_pem, "addresses": addresses}
     revoke(folder)
@@ -82,14 +86,17 @@ def _write(folder: Path, name: str, text: str) -> None:
 
 
 def trust(folder: Path, ca_pem: str) -> Credentials:
-    """A confirmed identity with other trusted CAs; what a later version has stored beside stays. Raises OSError, JournalError."""
+    """Replace the trusted CAs and return the updated credentials.
+
+    Fields that a newer version stored are preserved. Raises OSError or WalError.
+    """
     about = json.loads((folder / NAME).read_text(encoding="utf-8"))
     _write(folder, NAME, json.dumps({**about, "ca": ca_pem}))
     return _changed(folder)
 
 
 def renew(folder: Path, cert_pem: str) -> Credentials:
-    """A confirmed identity with another certificate for its key. Raises OSError, JournalError."""
+    """Replace the certificate, keeping its key, and return the updated credentials. Raises OSError or WalError."""
     _write(folder, _CERTIFICATE, cert_pem)
     return _changed(folder)
 
@@ -102,27 +109,27 @@ def _changed(folder: Path) -> Credentials:
 
 
 def confirm(folder: Path) -> None:
-    """The first journal is complete: from now on this server has data. Raises OSError."""
+    """Mark the server as having data, once its first write-ahead log is complete. Raises OSError."""
     os.rename(folder / _NEW, folder / NAME)
     _sync(folder)
 
 
 def revoke(folder: Path) -> None:
-    """This server's data count for nothing any more, and may go. Raises OSError."""
+    """Mark the credentials as unconfirmed, so that the server's data may be deleted. Raises OSError."""
     if (folder / NAME).exists():
         os.rename(folder / NAME, folder / _NEW)
         _sync(folder)
 
 
 def stands(folder: Path) -> bool | None:
-    """Whether this server has data; None when there is nothing to tell by."""
+    """Return whether the server is marked as having data, or None if there are no identity files."""
     names = {name for name in _names(folder) if not name.endswith(_PART)}
     return None if not names else NAME in names or _NEW not in names
 
 
 def discard(folder: Path) -> None:
-    """Remove an identity that was not confirmed. Raises OSError."""
-    for name in sorted(_names(folder), key=_NEW.__eq__):  # what says that it counts for nothing goes last
+    """Delete unconfirmed credentials. Raises OSError."""
+    for name in sorted(_names(folder), key=_NEW.__eq__):  # delete the "unconfirmed" marker last
         (folder / name).unlink()
     if folder.is_dir():
         folder.rmdir()
@@ -141,7 +148,7 @@ def _sync(folder: Path) -> None:
 
 
 def load(folder: Path) -> Credentials | None:
-    """The identity on disk, or None. Raises JournalError when it is unreadable."""
+    """Return the stored credentials, or None if there are none. Raises WalError if they are unreadable."""
     path = folder / NAME
     try:
         about = json.loads(path.read_text(encoding="utf-8"))

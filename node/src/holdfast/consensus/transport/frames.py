@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Frames of the cluster port, `u32 length | u8 kind | payload`, big-endian: packed, and cut out of a stream."""
+"""Framing on the cluster port. A frame is `u32 length | u8 kind | payload`, big-endian."""
 
 from __future__ import annotations
 
@@ -17,12 +17,15 @@ HEAD, DATA, END, ABORT = range(16, 20)
 
 
 def frame(kind: int, payload: bytes | memoryview) -> bytes:
-    """One frame."""
+    """Return `payload` with a frame header."""
     return HEADER.pack(len(payload), kind) + payload
 
 
 class FrameSplitter:
-    """Cuts frames of at most `limit` bytes (without the header) out of a stream; holds at most one that is not complete."""
+    """A parser that splits a byte stream into frames and buffers at most one partial frame.
+
+    `limit` is the maximum payload size in bytes.
+    """
 
     __slots__ = ("_buffer", "limit")
 
@@ -31,9 +34,9 @@ class FrameSplitter:
         self._buffer = bytearray()
 
     def feed(self, data: bytes | memoryview) -> Iterator[tuple[int, bytes]]:
-        """Kind and payload of every frame that is complete now. Raises WireError for one that is too large.
+        """Add `data` and yield (kind, payload) for each complete frame. Raises WireError for an oversized frame.
 
-        A caller that stops in the middle finds in `rest` what was not looked at.
+        If the caller stops iterating early, `rest` returns the unparsed bytes.
         """
         buffer = self._buffer
         buffer += data
@@ -54,11 +57,11 @@ class FrameSplitter:
 
     @property
     def partial(self) -> bool:
-        """Whether a frame has begun."""
+        """Return whether a partial frame is buffered."""
         return bool(self._buffer)
 
     def rest(self) -> bytes:
-        """What has come and is not cut yet; it is gone from here."""
+        """Remove and return the bytes that have not been parsed yet."""
         rest = bytes(self._buffer)
         self._buffer.clear()
         return rest

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What a server says of itself in the first frame of a connection, and what its certificate says."""
+"""A peer's identity: the hello in the first frame of a connection, and the name and key in its certificate."""
 
 from __future__ import annotations
 
@@ -17,12 +17,15 @@ from holdfast.consensus.types import BASE, FORMAT
 
 @dataclass(frozen=True, slots=True)
 class Hello:
-    """What a server says of itself. `format`: the highest that it reads; `since`: that of its `Member`, as far as it knows;
-    `life`: see consensus/transport/clone_guard.py; `answers`: 1 when it takes `ReadIndex` and small requests of
-    clients while it leads, which earlier
-    versions do not; `seals`: what `ServerHealth.seals` says.
+    """A server's description of itself, sent as the first frame of a connection.
 
-    A later version may say more behind it.
+    - `format`: the highest data format that it can read.
+    - `since`: its `Member.since`, as far as it knows.
+    - `life`: its incarnation number (consensus/transport/clone_guard.py).
+    - `answers`: 1 if, as leader, it accepts `ReadIndex` and small client requests. Older versions do not.
+    - `seals`: the same as `ServerHealth.seals`.
+
+    A newer version may append more fields.
     """
 
     node_id: str
@@ -37,7 +40,7 @@ class Hello:
     seals: tuple[str, ...] = ()
 
     def pack(self) -> bytes:
-        """Payload of a hello frame."""
+        """Return the payload of a hello frame."""
         packed: bytes = msgpack.packb(
             [
                 self.format,
@@ -56,7 +59,7 @@ class Hello:
 
     @staticmethod
     def unpack(payload: bytes) -> Hello:
-        """Inverse of `pack`; raises WireError."""
+        """Decode the payload of a hello frame. Raises WireError if it is malformed."""
         try:
             fields = msgpack.unpackb(payload)
         except (ValueError, TypeError, msgpack.UnpackException):
@@ -75,7 +78,7 @@ class Hello:
         return Hello(node_id, cluster_id, address, api_addr, version, fields[0], since, life, answers, known)
 
     def check(self, peer: str, cluster_id: str) -> None:
-        """Raises WireError unless this is the hello of `peer`, which its certificate names, in the cluster `cluster_id`."""
+        """Raise WireError unless this hello matches `peer`, the name in the certificate, and the cluster ID."""
         if self.node_id != peer:
             raise codec.WireError(f"hello of {self.node_id} with the certificate of {peer}")
         if self.cluster_id != cluster_id:
@@ -83,24 +86,24 @@ class Hello:
 
 
 def key_mark(public_key: bytes) -> str:
-    """What tells the key of a certificate from others; `public_key` is a SubjectPublicKeyInfo (DER)."""
+    """Return the fingerprint of a public key, given as a DER-encoded SubjectPublicKeyInfo."""
     return hashlib.sha256(public_key).hexdigest()[:32]
 
 
 def mark_of(certificate: x509.Certificate) -> str:
-    """The mark of a certificate's key."""
+    """Return the fingerprint of a certificate's public key."""
     form = serialization.PublicFormat.SubjectPublicKeyInfo
     return key_mark(certificate.public_key().public_bytes(serialization.Encoding.DER, form))
 
 
 def shown_mark(transport: Any) -> str:
-    """The mark of the key that the peer has proven to have, "" without a certificate."""
+    """Return the fingerprint of the key that the peer authenticated with, or "" if it sent no certificate."""
     tls = transport.get_extra_info("ssl_object")
     certificate = tls.getpeercert(binary_form=True) if tls is not None else None
     return mark_of(x509.load_der_x509_certificate(certificate)) if certificate else ""
 
 
 def common_names(transport: Any) -> list[str]:
-    """Every common name in the subject of the peer's certificate."""
+    """Return all common names in the subject of the peer's certificate."""
     certificate = transport.get_extra_info("peercert") or {}
     return [value for rdn in certificate.get("subject", ()) for key, value in rdn if key == "commonName"]

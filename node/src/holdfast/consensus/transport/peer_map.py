@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What connected servers say of the others: whom they are connected to, and at which addresses those are."""
+"""The reports from peers about which servers they are connected to, and at which addresses."""
 
 from __future__ import annotations
 
@@ -10,14 +10,15 @@ import msgpack
 
 from holdfast.consensus.transport.codec import WireError
 
-MAX = 1000  # servers in a frame
+MAX = 1000  # maximum number of servers in a frame
 
 
 class PeerMap:
-    """Of one server; what a peer said is forgotten when its connection ends.
+    """One server's view of the connections in the cluster. A peer's report is dropped when it disconnects.
 
-    A server that comes up with another address is dialled at its old one, and its own entry of whom it dials may be old too: after
-    two servers have swapped addresses, both dial themselves. Somebody whom it did find tells the others where it is.
+    A server that restarts at a new address is still dialled at its old one, and its own list of addresses may be
+    outdated too. After two servers swap addresses, for example, each dials itself. Any peer that the server does reach
+    tells the others its new address.
     """
 
     def __init__(self, node_id: str) -> None:
@@ -27,31 +28,33 @@ class PeerMap:
         self._tries: dict[str, int] = {}
 
     def heard(self, peer: str, payload: bytes) -> None:
-        """A peer says whom it is connected to. Raises WireError when it is no list of names."""
+        """Store the list of servers that `peer` is connected to. Raises WireError unless it is a list of strings."""
         names = unpack(payload)
         if not isinstance(names, list) or not _texts(names):
             raise WireError("malformed links frame")
         self._links[peer] = frozenset(names)
 
     def heard_addresses(self, peer: str, payload: bytes) -> None:
-        """A peer says where those are that it is connected to. Raises WireError when it is no map of texts."""
+        """Store the addresses of the servers that `peer` is connected to. Raises WireError unless it is a string map.
+        """
         places = unpack(payload)
         if not isinstance(places, dict) or not _texts(places) or not _texts(places.values()):
             raise WireError("malformed addresses frame")
         self._places[peer] = places
 
     def forget(self, peer: str) -> None:
-        """Its connection is gone."""
+        """Drop the reports of a peer that has disconnected."""
         self._links.pop(peer, None)
         self._places.pop(peer, None)
 
     def between(self, one: str, other: str, here: Set[str]) -> bool:
-        """Whether these two servers are connected, as far as each has told; `here`: whom this server is connected to."""
+        """Return whether two servers report being connected to each other. `here` holds this server's own peers."""
         links = [here if server == self._node_id else self._links.get(server, frozenset()) for server in (one, other)]
         return other in links[0] and (one in links[1] or self._node_id == one)
 
     def where(self, peer: str, committed: str) -> str:
-        """The address (host:port) to dial `peer` at next: the committed one, and in turn with it those that others say."""
+        """Return the next address (host:port) to dial for `peer`, cycling through the committed and the reported ones.
+        """
         places = [committed, *sorted({said[peer] for said in self._places.values() if peer in said} - {committed})]
         self._tries[peer] = self._tries.get(peer, -1) + 1
         return places[self._tries[peer] % len(places)]
@@ -62,7 +65,7 @@ def _texts(values: Any) -> bool:
 
 
 def unpack(payload: bytes) -> Any:
-    """The value in a frame; None for what is no msgpack."""
+    """Return the decoded payload of a frame, or None if it is not valid msgpack."""
     try:
         return msgpack.unpackb(payload)
     except (ValueError, TypeError, msgpack.UnpackException):

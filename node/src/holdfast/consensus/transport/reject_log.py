@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The log line of a refused connection. Anything that reaches the cluster port can cause one, so they are rationed."""
+"""Logging of rejected cluster connections. It is rate-limited, because anyone who reaches the port can trigger it."""
 
 from __future__ import annotations
 
@@ -13,13 +13,16 @@ log = logging.getLogger("holdfast.cluster")
 
 
 class RejectLog:
-    """As `RateLimitedLog`."""
+    """A rate-limited log of rejected connections."""
 
     def __init__(self, burst: int = 100, rate: float = 2.0, now: Callable[[], float] = clock.now) -> None:
         self._lines = RateLimitedLog(log, burst, rate, now)
 
     def note(self, peer: str, address: str, reason: str) -> None:
-        """Log that a connection was refused, or count it. `peer`: what its certificate says, "" for none."""
+        """Log a rejected connection, or only count it if over the rate limit.
+
+        `peer` is the name in its certificate, or "" if there is none.
+        """
         self._lines.line("cluster connection refused", {"peer": peer, "address": address, "reason": reason})
 
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The asking end of consensus/transport/streams.py: a few connections to one server, each with one request at a time."""
+"""The client side of streamed requests (streams.py): a pool of connections to one server, each with one request."""
 
 from __future__ import annotations
 
@@ -22,15 +22,15 @@ from holdfast.consensus.transport.streams import (
     StreamError,
 )
 
-_GREETING = 3.0  # seconds from the end of the handshake to the other server's hello
-_AT_ONCE = 4  # connections that are made: of many at once none would be there in time on a busy machine
-_IDLE = 30.0  # seconds that a connection is kept without a request
+_GREETING = 3.0  # time allowed from the end of the TLS handshake to the peer's hello
+_AT_ONCE = 4  # concurrent dials; on a busy machine, many at once would all time out
+_IDLE = 30.0  # how long an idle connection is kept
 
 
 class ResponseBody:
-    """The body of an answer: an asynchronous iterator of bytes, to be read to its end or closed.
+    """The body of a response, as an asynchronous iterator of bytes. Read it to the end or close it.
 
-    Raises StreamError when it will not be complete, and what the request's body has raised.
+    Iteration raises StreamError if the response is incomplete, and re-raises any error from the request's body.
     """
 
     __slots__ = ("_asking", "_incoming")
@@ -46,27 +46,27 @@ class ResponseBody:
         return await self._incoming.__anext__()
 
     async def aclose(self) -> None:
-        """The rest is not wanted: the other server's work ends."""
+        """Discard the rest of the response, which cancels the request on the other server."""
         if not self._incoming.ended:
             self._asking.fail(StreamError("the answer is no longer wanted", sent=True))
 
 
 class ClientConnection(StreamConnection):
-    """One connection."""
+    """An outbound stream connection."""
 
     def __init__(self, peer: str, pool: Pool) -> None:
         super().__init__(peer)
         self._pool = pool
         self._limit: asyncio.TimerHandle | None = None
-        self._head: asyncio.Future[bytes] | None = None  # until the answer's head
-        self._incoming: IncomingBody | None = None  # until the answer's END
-        self._sending = False  # until the request's END
+        self._head: asyncio.Future[bytes] | None = None  # set until the response's head arrives
+        self._incoming: IncomingBody | None = None  # set until the response's END arrives
+        self._sending = False  # True until the request's END is sent
         self._sender: asyncio.Task[None] | None = None
-        self._greeted = False  # the certificate was checked; it has not said yet that it accepts requests
+        self._greeted = False  # True once the peer's hello is verified; `ready` follows when it accepts requests
         self.ready: asyncio.Future[None] = self._loop.create_future()
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
-        """The handshake is done: say what the connection is for."""
+        """Check the name in the peer's certificate and request a stream connection."""
         super().connection_made(transport)
         names = common_names(transport)
         if names != [self.peer]:
@@ -75,7 +75,7 @@ class ClientConnection(StreamConnection):
         self.put(frames.FORWARD, self._pool.hello.pack())
 
     def on_frame(self, kind: int, payload: bytes) -> None:
-        """A frame came. Raises WireError."""
+        """Handle a frame of the greeting or of a response. Raises WireError for an invalid one."""
         if not self.ready.done():
             self._on_greeting(kind, payload)
         elif kind == frames.ABORT and self._incoming is not None:
@@ -89,7 +89,7 @@ class ClientConnection(StreamConnection):
         elif kind == frames.END and self._incoming is not None and self._head is None:
             self._incoming.end()
             self._incoming = None
-            if self._sender is not None:  # what is still to be sent is of no use
+            if self._sender is not None:  # the response is complete, so stop sending the request
                 self._sender.cancel()
                 self._sender = None
                 self._sent()
@@ -107,7 +107,10 @@ class ClientConnection(StreamConnection):
             raise WireError(f"frame of kind {kind} instead of a greeting")
 
     async def ask(self, head: bytes, body: AsyncIterator[bytes], time_left: float | None) -> tuple[bytes, ResponseBody]:
-        """Ask; head and body of the answer. Raises StreamError, and what `body` raises; the request has ended then."""
+        """Send a request and return the head and body of the response.
+
+        Raises StreamError, or any error that `body` raises. In both cases the request has ended.
+        """
         if self.transport.is_closing():
             raise StreamError(f"the connection to {self.peer} broke", sent=False)
         packed = streams.pack_request(head, time_left)
@@ -160,7 +163,7 @@ class ClientConnection(StreamConnection):
             self._limit = None
 
     def fail(self, error: Exception) -> None:
-        """Break the connection; whoever waits for an answer on it gets `error`."""
+        """Abort the connection, and raise `error` in any caller that is waiting for a response."""
         self._stop_timer()
         head, self._head = self._head, None
         incoming, self._incoming = self._incoming, None
@@ -170,7 +173,7 @@ class ClientConnection(StreamConnection):
             incoming.fail(error)
         if not self.ready.done():
             self.ready.set_exception(error)
-            self.ready.exception()  # whether anybody waits for it or not
+            self.ready.exception()  # mark it as retrieved, in case nothing awaits it
         sender, self._sender = self._sender, None
         if sender is not None and sender is not asyncio.current_task():
             sender.cancel()
@@ -178,20 +181,23 @@ class ClientConnection(StreamConnection):
             self.transport.abort()
 
     def connection_lost(self, exc: Exception | None) -> None:
-        """What was asked will not be answered."""
+        """Fail the current request and leave the pool."""
         super().connection_lost(exc)
         self.fail(StreamError(f"the connection to {self.peer} broke", sent=True))
         self._pool.gone(self)
 
 
 class Pool:
-    """Connections to `peer`. `dial(protocol)` makes one of them, or raises OSError, ssl.SSLError, TimeoutError or ValueError."""
+    """A pool of stream connections to `peer`.
+
+    `dial(protocol)` opens one connection, or raises OSError, ssl.SSLError, TimeoutError or ValueError.
+    """
 
     def __init__(self, peer: str, hello: Hello, dial: Callable[[StreamConnection], Awaitable[None]]) -> None:
         self.peer = peer
         self.hello = hello
         self._dial = dial
-        self._closed = ""  # why
+        self._closed = ""  # the reason, once the pool is closed
         self._connections: set[ClientConnection] = set()
         self._idle: list[ClientConnection] = []
         self._waiting: deque[asyncio.Future[ClientConnection]] = deque()
@@ -199,15 +205,16 @@ class Pool:
         self._outdated: set[ClientConnection] = set()
 
     def renew(self) -> None:
-        """Use the connections that there are for no further request."""
+        """Stop using the current connections for new requests."""
         self._outdated = self._connections - set(self._idle)
         for connection in list(self._idle):
             connection.transport.abort()
 
     async def ask(self, head: bytes, body: AsyncIterator[bytes], time_left: float | None) -> tuple[bytes, ResponseBody]:
-        """Ask the server; head and body of the answer. The head has at most MAX_HEAD bytes.
+        """Send a request and return the head and body of the response.
 
-        `time_left`: seconds in which the whole answer is of use, None without a limit. Raises StreamError, and what `body` raises.
+        `head` is limited to MAX_HEAD bytes. `time_left` is the timeout in seconds for the whole response, or None for
+        no timeout. Raises StreamError, or any error that `body` raises.
         """
         if len(head) > MAX_HEAD:
             raise StreamError(
@@ -274,7 +281,7 @@ class Pool:
                 waiter.set_exception(StreamError(reason, sent=False))
 
     def release(self, connection: ClientConnection) -> None:
-        """A connection has nothing to do."""
+        """Give a free connection to the next waiting request, or keep it idle."""
         if connection in self._outdated:
             connection.transport.abort()
             return
@@ -287,7 +294,7 @@ class Pool:
         self._idle.append(connection)
 
     def gone(self, connection: ClientConnection) -> None:
-        """A connection is lost."""
+        """Forget a closed connection, and dial another if requests are waiting."""
         self._connections.discard(connection)
         self._outdated.discard(connection)
         if connection in self._idle:
@@ -296,14 +303,14 @@ class Pool:
             self._dial_more()
 
     def look(self) -> None:
-        """Call it a few times a second: connections that rest, or that do not go on, are closed."""
+        """Close idle and stalled connections. Call this a few times per second."""
         now = asyncio.get_running_loop().time()
         for connection in list(self._connections):
             if connection.overdue(now) or (connection.idle_since is not None and now - connection.idle_since > _IDLE):
                 connection.transport.abort()
 
     def close(self, why: str) -> None:
-        """End everything; requests that wait fail with `why`."""
+        """Close all connections, and fail the pending requests with the reason `why`."""
         self._closed = why
         for task in self._dials:
             task.cancel()

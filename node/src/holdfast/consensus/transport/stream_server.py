@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The answering end of consensus/transport/streams.py: runs a handler for every request that a member asks of this server."""
+"""The server side of streamed requests (streams.py), which runs a handler for each request from another member."""
 
 from __future__ import annotations
 
@@ -24,19 +24,19 @@ from holdfast.consensus.transport.streams import (
 from holdfast.consensus.types import NotLeaderError
 
 Handler = Callable[[bytes, AsyncIterator[bytes]], Awaitable[tuple[bytes, AsyncIterator[bytes]]]]
-_IDLE = 90.0  # seconds without a request; longer than the asking end keeps a connection
-_LAST = 3600.0  # seconds for what is under way when connections are renewed; those who ask take other ones long before
-_DRAIN = 10.0  # seconds in which the rest of a request has to end once it is answered
+_IDLE = 90.0  # idle time before a connection closes; longer than the client's idle timeout
+_LAST = 3600.0  # time for running requests to finish after a renewal; clients switch connections much earlier
+_DRAIN = 10.0  # time for the rest of a request to arrive after its response was sent
 
 log = logging.getLogger("holdfast.cluster")
 
 
 class StreamServer:
-    """All connections on which other servers ask this one.
+    """The inbound connections on which other servers send streamed requests.
 
-    `admit(peer)` is asked at every request and raises NotLeaderError with the reason when it is not served. `handler(head, body)`
-    returns head and body of the answer, or raises NotLeaderError when it has done nothing; it is cancelled when the asking server
-    or its time is gone.
+    `admit(peer)` is called for every request and raises NotLeaderError to reject it. `handler(head, body)` returns the
+    head and body of the response, or raises NotLeaderError if it has done nothing. The handler is cancelled if the
+    client disconnects or the request times out.
     """
 
     def __init__(self, admit: Callable[[str], None], handler: Handler) -> None:
@@ -46,7 +46,7 @@ class StreamServer:
         self._tasks: set[asyncio.Task[None]] = set()
 
     def connection(self, peer: str) -> StreamConnection:
-        """The protocol of one more connection from `peer`. Raises WireError when it has enough of them."""
+        """Return the protocol for a new connection from `peer`. Raises WireError if the peer has too many."""
         if sum(connection.peer == peer for connection in self._connections) >= 2 * PER_PEER:
             raise WireError(f"{peer} has {2 * PER_PEER} connections for requests already")
         connection = _ServerConnection(peer, self)
@@ -54,7 +54,7 @@ class StreamServer:
         return connection
 
     def gone(self, connection: _ServerConnection) -> None:
-        """A connection is lost."""
+        """Forget a closed connection."""
         self._connections.discard(connection)
 
     def spawn(self, work: Coroutine[Any, Any, None]) -> asyncio.Task[None]:
@@ -65,30 +65,30 @@ class StreamServer:
         return task
 
     def peers(self) -> set[str]:
-        """The servers that have connections here."""
+        """Return the IDs of the connected servers."""
         return {connection.peer for connection in self._connections}
 
     def look(self) -> None:
-        """Call it a few times a second: connections that rest, or that do not go on, are closed."""
+        """Close idle and stalled connections. Call this a few times per second."""
         now = asyncio.get_running_loop().time()
         for connection in list(self._connections):
             if connection.stale(now):
                 connection.transport.abort()
 
     def renew(self) -> None:
-        """End the connections that there are when what is under way on them must be done."""
+        """Schedule all current connections to close, leaving time for their requests to finish."""
         until = asyncio.get_running_loop().time() + _LAST
         for connection in self._connections:
             connection.until = until
 
     def drop(self, peer: str) -> None:
-        """What `peer` has asked for is of no use any more."""
+        """Abort all connections from `peer`, which cancels its requests."""
         for connection in list(self._connections):
             if connection.peer == peer:
                 connection.transport.abort()
 
     async def stop(self) -> None:
-        """End everything."""
+        """Abort all connections and cancel their handlers."""
         for connection in list(self._connections):
             connection.transport.abort()
         tasks = list(self._tasks)
@@ -98,24 +98,24 @@ class StreamServer:
 
 
 class _ServerConnection(StreamConnection):
-    """One connection: the request that is under way, if any."""
+    """An inbound stream connection and its current request, if any."""
 
     def __init__(self, peer: str, owner: StreamServer) -> None:
         super().__init__(peer)
         self._owner = owner
-        self._body: IncomingBody | None = None  # of the request, until its END
-        self._task: asyncio.Task[None] | None = None  # until the answer's END
-        self._answered: float | None = None  # since when the rest of a request is only thrown away
+        self._body: IncomingBody | None = None  # the request body, until its END frame
+        self._task: asyncio.Task[None] | None = None  # the handler, until the response's END frame
+        self._answered: float | None = None  # when the response ended, while the rest of the request is discarded
         self.idle_since = self._loop.time()
         self.until = float("inf")
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
-        """Say that requests are taken."""
+        """Tell the client that this server accepts requests."""
         super().connection_made(transport)
         self.put(frames.FORWARD)
 
     def stale(self, now: float) -> bool:
-        """Whether the connection is to be closed."""
+        """Return whether the connection is stalled, idle or expired, and should be closed."""
         return (
             self.overdue(now)
             or now > self.until
@@ -124,7 +124,7 @@ class _ServerConnection(StreamConnection):
         )
 
     def on_frame(self, kind: int, payload: bytes) -> None:
-        """A frame came. Raises WireError."""
+        """Handle a frame of a request. Raises WireError for an invalid one."""
         if kind == frames.HEAD and self._body is None and self._task is None:
             head, time_left = streams.unpack_request(payload)
             if len(head) > MAX_HEAD:
@@ -186,7 +186,7 @@ class _ServerConnection(StreamConnection):
         self.put(frames.END)
 
     def connection_lost(self, exc: Exception | None) -> None:
-        """Nobody waits for the answer any more."""
+        """Cancel the current request, because the client is gone."""
         super().connection_lost(exc)
         self._owner.gone(self)
         if self._body is not None:

@@ -1,12 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Requests with bodies of any length between two servers: what both ends of such a connection share.
+"""Streamed requests between two servers: the code that the client and the server side share.
 
-A connection of the cluster port that begins with FORWARD, and is answered with it, carries one request at a time: HEAD DATA… END
-one way and HEAD DATA… END the other way, which need not wait for each other; ABORT ends an answer that will not be complete.
-When the answer is complete before the request is, the asker ends its request early. A connection is used again when both have
-ended; an asker that wants no more breaks it. Flow control is TCP's: whoever does not read its body lets the connection fill up.
+A cluster connection becomes a stream connection when both sides send FORWARD. It carries one request at a time. The
+request and the response are each sent as HEAD, any number of DATA frames and END, and they may overlap. ABORT ends an
+incomplete response. If the response finishes first, the client ends its request early.
 
-Invariant: at most a mebibyte of a body is in memory here, kernel buffers aside.
+The connection is reused once both have ended. A client cancels a request by closing the connection. Flow control relies
+on TCP: a side that does not read its body lets the connection fill up.
+
+Invariant: at most 1 MiB of a body is in memory, not counting kernel buffers.
 """
 
 from __future__ import annotations
@@ -25,19 +27,19 @@ from holdfast.consensus.transport import frames
 from holdfast.consensus.transport.codec import WireError
 from holdfast.consensus.transport.reject_log import refusals
 
-PIECE = 64 * 1024  # bytes of a body in one frame at most
-MAX_HEAD = 128 * 1024  # bytes of a head
-LIMIT = MAX_HEAD + 64  # bytes of a frame
-PER_PEER = 64  # connections between two servers, one way; further requests wait for one of them
-NOT_LEADER, BROKEN = 1, 2  # reasons of an ABORT: nothing was done; whatever was done, the answer ends here
-_HIGH, _LOW = 128 * 1024, 32 * 1024  # bytes that may wait to be sent, or to be read
+PIECE = 64 * 1024  # maximum body bytes per frame
+MAX_HEAD = 128 * 1024  # maximum size of a head in bytes
+LIMIT = MAX_HEAD + 64  # maximum size of a frame in bytes
+PER_PEER = 64  # connections from one server to another; further requests wait for a free one
+NOT_LEADER, BROKEN = 1, 2  # ABORT codes: the request was not executed; or it may have been, and the response is cut off
+_HIGH, _LOW = 128 * 1024, 32 * 1024  # high and low water marks of the buffers, in bytes
 _MAX_REASON = 1000  # characters
-_HALF_FRAME = 30.0  # seconds in which a frame that has begun has to be complete
+_HALF_FRAME = 30.0  # time allowed to receive the rest of a partial frame
 _KEEPALIVE = (("TCP_KEEPIDLE", 5), ("TCP_KEEPINTVL", 2), ("TCP_KEEPCNT", 3))  # seconds, seconds, times
 
 
 class StreamError(Exception):
-    """A request will not be answered, or its answer will not be complete. `sent`: it may have been carried out."""
+    """A request that got no response or an incomplete one. If `sent` is True, it may have been executed."""
 
     def __init__(self, reason: str, *, sent: bool) -> None:
         super().__init__(reason)
@@ -45,12 +47,15 @@ class StreamError(Exception):
 
 
 class IncomingBody:
-    """A body as it comes in: an asynchronous iterator of bytes for one reader. Raises what `fail` was given."""
+    """A body that is being received, as an asynchronous iterator of bytes for one reader.
+
+    Iteration raises the error that was passed to `fail`.
+    """
 
     __slots__ = ("_ended", "_error", "_flow", "_pieces", "_size", "_waiter")
 
     def __init__(self, flow: Callable[[bool], None]) -> None:
-        self._flow = flow  # True: no more for now
+        self._flow = flow  # called with True to pause reading and False to resume
         self._pieces: deque[bytes] = deque()
         self._size = 0
         self._ended = False
@@ -59,11 +64,11 @@ class IncomingBody:
 
     @property
     def ended(self) -> bool:
-        """Whether nothing more comes in."""
+        """Return whether no more data will arrive."""
         return self._ended
 
     def put(self, piece: bytes) -> None:
-        """One more piece has come."""
+        """Buffer a received piece of the body."""
         if self._ended or not piece:
             return
         self._pieces.append(piece)
@@ -73,25 +78,25 @@ class IncomingBody:
         self._wake()
 
     def end(self) -> None:
-        """It is complete."""
+        """Mark the body as complete."""
         self._close()
 
     def fail(self, error: Exception) -> None:
-        """It will not be complete: the reader gets `error`, and what it has not read is dropped."""
+        """Drop the unread data and make the reader raise `error`."""
         if not self._ended:
             self._error = error
             self._pieces.clear()
             self._close()
 
     def discard(self) -> None:
-        """Nobody reads on: what has come and what will come is dropped."""
+        """Drop the buffered data and all future data, because the reader is finished."""
         self._pieces.clear()
         self._close()
 
     def _close(self) -> None:
         self._ended = True
         self._flow(False)
-        self._flow = _ignore  # from now on the connection is another request's
+        self._flow = _ignore  # the connection now belongs to the next request
         self._wake()
 
     def _wake(self) -> None:
@@ -124,7 +129,7 @@ def _ignore(_full: bool) -> None:
 
 
 class BufferedBody:
-    """A body of one piece: an asynchronous iterator that never waits, so that a small request needs no task to be sent."""
+    """A body that is already in memory. Iterating never blocks, so a small request can be sent without a task."""
 
     __slots__ = ("piece",)
 
@@ -142,7 +147,7 @@ class BufferedBody:
 
 
 async def close(body: AsyncIterator[bytes]) -> None:
-    """Have an iterator that is not read to its end release what it holds."""
+    """Close a body iterator that may not have been read to its end, so that it releases its resources."""
     aclose = getattr(body, "aclose", None)
     if aclose is not None:
         await aclose()
@@ -150,11 +155,11 @@ async def close(body: AsyncIterator[bytes]) -> None:
 
 _inbox = memoryview(
     bytearray(256 * 1024)
-)  # read into by one connection at a time: what is read is cut before the next one reads
+)  # shared read buffer; each connection copies its data out before the next one reads
 
 
 class StreamConnection(asyncio.BufferedProtocol, abc.ABC):
-    """One end of a connection: frames in and out, flow control, and since when it has nothing to do."""
+    """One end of a stream connection, with framing, flow control and idle tracking."""
 
     def __init__(self, peer: str) -> None:
         self.peer = peer
@@ -164,10 +169,10 @@ class StreamConnection(asyncio.BufferedProtocol, abc.ABC):
         self._out_size = 0
         self._flushing = False
         self._loop = asyncio.get_running_loop()
-        self._room: asyncio.Future[None] | None = None  # while more must not be written
+        self._room: asyncio.Future[None] | None = None  # set while writing is paused
         self._reading_paused = False
         self._half_since: float | None = None
-        self.idle_since: float | None = None  # loop time; None while a request is under way
+        self.idle_since: float | None = None  # event loop time; None while a request is in progress
 
     def connection_made(self, transport: Any) -> None:
         """Set the connection's limits."""
@@ -180,23 +185,23 @@ class StreamConnection(asyncio.BufferedProtocol, abc.ABC):
             with contextlib.suppress(OSError):
                 raw.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
                 raw.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
-                # A reader that takes its time closes the window, which TCP_USER_TIMEOUT would take for the peer's end.
+                # A slow reader closes the TCP window, which TCP_USER_TIMEOUT would mistake for a dead peer.
                 raw.setsockopt(socket.IPPROTO_TCP, socket.TCP_USER_TIMEOUT, 0)
                 for name, value in _KEEPALIVE:
                     raw.setsockopt(socket.IPPROTO_TCP, getattr(socket, name), value)
 
-    # --- in ---
+    # --- receiving ---
 
     def get_buffer(self, sizehint: int) -> memoryview:
-        """Where to read to (a fresh object for each small read costs a quarter of a small request)."""
+        """Return the shared read buffer. Allocating one per read would take a quarter of a small request's time."""
         return _inbox
 
     def buffer_updated(self, nbytes: int) -> None:
-        """So much has been read."""
+        """Process the `nbytes` that were read into the shared buffer."""
         self.received(_inbox[:nbytes])
 
     def received(self, data: bytes | memoryview) -> None:
-        """Cut frames out of the stream."""
+        """Split received data into frames and handle each one."""
         try:
             for kind, payload in self._cutter.feed(data):
                 self.on_frame(kind, payload)
@@ -213,15 +218,15 @@ class StreamConnection(asyncio.BufferedProtocol, abc.ABC):
 
     @abc.abstractmethod
     def on_frame(self, kind: int, payload: bytes) -> None:
-        """A frame came. Raises WireError when it is not acceptable: the connection is closed."""
+        """Handle a frame. Raise WireError to reject it and close the connection."""
 
     def out_of_turn(self, kind: int) -> None:
-        """A frame that nobody expects. Raises WireError; one of a later version is read over."""
+        """Raise WireError for an unexpected frame, but ignore frame types from newer versions."""
         if kind <= frames.ABORT:
             raise WireError(f"frame of kind {kind} out of turn")
 
     def flow(self, full: bool) -> None:
-        """Read no more for now, or again."""
+        """Pause reading if `full` is True, otherwise resume it."""
         if full == self._reading_paused or self.transport.is_closing():
             return
         self._reading_paused = full
@@ -233,13 +238,13 @@ class StreamConnection(asyncio.BufferedProtocol, abc.ABC):
             self.transport.resume_reading()
 
     def overdue(self, now: float) -> bool:
-        """Whether the rest of a frame has been waited for too long; `now`: loop time."""
+        """Return whether a partial frame has timed out. `now` is the event loop's time."""
         return self._half_since is not None and not self._reading_paused and now - self._half_since > _HALF_FRAME
 
-    # --- out ---
+    # --- sending ---
 
     def put(self, kind: int, payload: bytes | memoryview = b"") -> None:
-        """Queue a frame. What is queued in one turn of the event loop goes out in one write."""
+        """Queue a frame. Frames queued in one iteration of the event loop are sent in one write."""
         self._out.append(frames.frame(kind, payload))
         self._out_size += len(payload)
         if self._out_size >= PIECE or kind >= frames.END:
@@ -249,7 +254,7 @@ class StreamConnection(asyncio.BufferedProtocol, abc.ABC):
             self._loop.call_soon(self._flush_soon)
 
     def put_whole(self, head: bytes, piece: bytes) -> None:
-        """HEAD, a body of at most PIECE bytes, and END in one write."""
+        """Send HEAD, a body of at most PIECE bytes, and END in one write."""
         self._out.append(frames.frame(frames.HEAD, head))
         if piece:
             self._out.append(frames.frame(frames.DATA, piece))
@@ -260,13 +265,13 @@ class StreamConnection(asyncio.BufferedProtocol, abc.ABC):
         self.flush()
 
     def flush(self) -> None:
-        """Write what is queued."""
+        """Write the queued frames."""
         out, self._out, self._out_size = self._out, [], 0
         if out and not self.transport.is_closing():
             self.transport.write(out[0] if len(out) == 1 else b"".join(out))
 
     async def put_body(self, piece: bytes) -> None:
-        """Queue a piece of a body, cut to frames, as fast as the peer takes them."""
+        """Queue a piece of a body as DATA frames, waiting whenever the write buffer is full."""
         if len(piece) <= PIECE:
             self.put(frames.DATA, piece)
             if self._room is not None:
@@ -282,29 +287,29 @@ class StreamConnection(asyncio.BufferedProtocol, abc.ABC):
             await asyncio.shield(self._room)
 
     def pause_writing(self) -> None:
-        """The peer does not take more."""
+        """Make writers wait, because the write buffer is full."""
         if self._room is None:
             self._room = self._loop.create_future()
 
     def resume_writing(self) -> None:
-        """It does again."""
+        """Wake the writers that are waiting for buffer space."""
         room, self._room = self._room, None
         if room is not None and not room.done():
             room.set_result(None)
 
     def connection_lost(self, exc: Exception | None) -> None:
-        """Whoever waits for room need not wait longer."""
+        """Wake any waiting writers, because the connection is closed."""
         self.resume_writing()
 
 
 def pack_abort(code: int, reason: str) -> bytes:
-    """Payload of an ABORT."""
+    """Return the payload of an ABORT frame."""
     packed: bytes = msgpack.packb([code, reason[:_MAX_REASON]])
     return packed
 
 
 def unpack_abort(payload: bytes) -> tuple[int, str]:
-    """Inverse of `pack_abort`. Raises WireError."""
+    """Return the code and reason from an ABORT payload. Raises WireError if it is malformed."""
     code, reason = _two(payload, "abort")
     if type(code) is not int or type(reason) is not str:
         raise WireError("malformed abort frame")
@@ -312,13 +317,13 @@ def unpack_abort(payload: bytes) -> tuple[int, str]:
 
 
 def pack_request(head: bytes, time_left: float | None) -> bytes:
-    """Payload of a request's HEAD; `time_left`: seconds in which an answer is of use, None without a limit."""
+    """Return the payload of a request's HEAD frame. `time_left` is its timeout in seconds, or None."""
     packed: bytes = msgpack.packb([head, time_left])
     return packed
 
 
 def unpack_request(payload: bytes) -> tuple[bytes, float | None]:
-    """Inverse of `pack_request`. Raises WireError."""
+    """Return the head and timeout from a request's HEAD payload. Raises WireError if it is malformed."""
     head, left = _two(payload, "head")
     if type(head) is not bytes or not (left is None or (type(left) is float and 0 <= left < 1e9)):
         raise WireError("malformed head frame")

@@ -1,11 +1,15 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The cluster port: TLS 1.3 with certificates of the cluster's own CA on both sides, length-framed messages, members only.
+"""The cluster port: length-prefixed messages between members, over mutual TLS 1.3 with the cluster's own CA.
 
-Every server dials every member it knows; a message goes out on whichever connection to the peer is alive, so a server that lags
-in its configuration is still reached by a leader it does not know yet. A peer is who its certificate says (CN = node_id); the first
-frame is a hello that must agree. It also says what the connection is for: Raft, or requests with bodies
+Every server dials every member that it knows, and a message uses any live connection to the peer. A server with an
+outdated configuration can therefore be reached by a leader that it does not know yet.
+
+A peer's identity is the common name in its certificate (the node_id). Its first frame is a hello, which must match that
+name. The hello also states whether the connection is for Raft or for streamed requests
 (consensus/transport/streams.py).
-Who is no member any more is told so and gets no further; of the others each has one connection here, the last that it made.
+
+A removed server is told of its removal and disconnected. For every other peer, only its most recent inbound Raft
+connection is kept.
 """
 
 from __future__ import annotations
@@ -30,24 +34,24 @@ from holdfast.consensus.transport.stream_server import StreamServer
 from holdfast.consensus.transport.streams import PER_PEER, StreamConnection
 from holdfast.consensus.types import Message
 
-_DIAL_EVERY = 0.2  # seconds between looks at the servers that are not connected
+_DIAL_EVERY = 0.2  # between attempts to dial disconnected servers
 _DIAL_TIMEOUT = 3.0
-_LINKS_EVERY = 1.0  # seconds between two frames that say whom this server is connected to
-_UNREACHED = 5.0  # seconds without a connection after which a peer is named in the log
-_BACKLOG = 32 * 1024 * 1024  # bytes that may wait for one peer; Raft messages beyond are dropped (and repeated by Raft)
+_LINKS_EVERY = 1.0  # between the frames that report this server's connections
+_UNREACHED = 5.0  # time without a connection before a peer is logged as unreachable
+_BACKLOG = 32 * 1024 * 1024  # bytes queued per peer; further Raft messages are dropped, and Raft resends them
 REQUEST_TIMEOUT = 90.0
 _MAX_REQUEST = 65536  # bytes
-_MAX_GREETING = 2 * PER_PEER  # connections of one peer that have not said what they are for
-_SETTLED = 10.0  # seconds after which all servers show certificates of the same CA
-_TURNED_AWAY = 1.0  # seconds until a server is dialled again that has closed the connection without a hello
+_MAX_GREETING = 2 * PER_PEER  # connections per peer that have not sent a hello yet
+_SETTLED = 10.0  # time for all servers to switch to certificates from the same CA
+_TURNED_AWAY = 1.0  # delay before redialling a server that closed the connection without a hello
 
-Refusal = tuple[str, Message | None]  # why a peer is not heard, and what it is told
+Refusal = tuple[str, Message | None]  # the reason to reject a peer, and the message to send to it
 
 log = logging.getLogger("holdfast.cluster")
 
 
 class TransportError(Exception):
-    """A request to a peer could not be delivered or answered. `sent`: it may have been carried out."""
+    """A request to a peer that was not delivered or got no response. If `sent` is True, it may have been executed."""
 
     def __init__(self, reason: str, *, sent: bool) -> None:
         super().__init__(reason)
@@ -55,7 +59,10 @@ class TransportError(Exception):
 
 
 class Transport:
-    """All connections of one server. `receive(peer, message)` gets Raft messages, `lost(peer)` is told of breaks."""
+    """All cluster connections of one server.
+
+    It calls `receive(peer, message)` for each Raft message, and `lost(peer)` when the last connection to a peer breaks.
+    """
 
     def __init__(
         self,
@@ -66,44 +73,50 @@ class Transport:
         lost: Callable[[str], None],
         refusal: Callable[[str, str, int], Refusal | None],
     ) -> None:
-        """`refusal(peer, key, since)`: None for who may speak. `key`: the mark of its certificate's key, "" where only the name is
-        asked about; `since`: what its hello says, 0 before that."""
+        """Create the transport without opening any connection.
+
+        `refusal(peer, key, since)` returns the reason to reject a peer, or None to accept it. `key` is the fingerprint
+        of the peer's certificate key, or "" to check only the name. `since` comes from the peer's hello and is 0 until
+        that arrives.
+        """
         self.hello = hello
         self._server_context, self._client_context = contexts
         self._receive = receive
         self._connected = connected
         self._lost = lost
         self._refusal = refusal
-        self._out: set[str] = set()  # who was connected at the last look and may not speak any more
-        self._later: dict[str, float] = {}  # peer -> loop time before which it is not dialled again
+        self._out: set[str] = set()  # peers that were connected but no longer admitted at the last check
+        self._later: dict[str, float] = {}  # peer -> earliest loop time to dial it again
         self.addresses: dict[str, str] = {}
         self.peers: dict[str, Hello] = {}
         self._links = PeerMap(hello.node_id)
         self._lives = clone_guard.CloneGuard()
-        self._unreached: dict[str, float] = {}  # peer -> since when it is not connected; inf once that is logged
+        self._unreached: dict[str, float] = {}  # peer -> when it became unreachable; inf once that is logged
         self._connections: dict[str, list[Connection]] = {}
         self._pending: set[Connection] = set()
         self._acceptor: Acceptor | None = None
         self._dialling: dict[str, asyncio.Task[None]] = {}
         self._dialler: asyncio.Task[None] | None = None
         self._pools: weakref.WeakSet[Pool] = weakref.WeakSet()
-        self._renewal = 0.0  # loop time from which connections that are to end are replaced
+        self._renewal = 0.0  # loop time from which expiring connections are replaced
         self._answers: dict[int, asyncio.Future[bytes]] = {}
-        self._asked: dict[int, Connection] = {}  # which connection a request went out on: its answer comes on the same
+        self._asked: dict[int, Connection] = {}  # request number -> the connection on which its response must arrive
         self._next = 0
         self._tasks: set[asyncio.Task[None]] = set()
         self.on_request: Callable[[str, bytes], Awaitable[bytes]] | None = None
-        self.streams: StreamServer | None = None  # takes the connections that are for requests with bodies
+        self.streams: StreamServer | None = None  # serves the connections for streamed requests
 
     def use(self, contexts: tuple[ssl.SSLContext, ssl.SSLContext]) -> None:
-        """New connections go by these from now on: for those that are accepted, and for those that are made."""
+        """Use these TLS contexts for new inbound and outbound connections."""
         self._server_context, self._client_context = contexts
         if self._acceptor is not None:
             self._acceptor.context = self._server_context
 
     def renew(self) -> None:
-        """The certificates that were shown until now may be worth nothing any more: other connections take the place of those that
-        there are, which end when nothing can be under way on them."""
+        """Replace all current connections, because their certificates may no longer be trusted.
+
+        The old connections close once no request can still be in flight on them.
+        """
         self._renewal = asyncio.get_running_loop().time() + _SETTLED
         for connection in [c for many in self._connections.values() for c in many]:
             connection.until = self._renewal + REQUEST_TIMEOUT + _SETTLED
@@ -113,7 +126,7 @@ class Transport:
             self.streams.renew()
 
     def start(self, sockets: list[socket.socket]) -> None:
-        """Accept connections on these listening sockets and keep dialling."""
+        """Start accepting connections on `sockets` and dialling the other members."""
         self._acceptor = Acceptor(
             lambda: Connection(self, None), self._server_context, HELLO_TIMEOUT, self._member_addresses
         )
@@ -121,7 +134,7 @@ class Transport:
         self._dialler = asyncio.create_task(self._keep_dialling())
 
     async def stop(self) -> None:
-        """Close everything."""
+        """Close all connections and stop the background tasks."""
         tasks = [t for t in (self._dialler, *self._dialling.values(), *self._tasks) if t is not None]
         for task in tasks:
             task.cancel()
@@ -179,7 +192,8 @@ class Transport:
         return transport
 
     async def unreachable(self, peer: str, address: str) -> str:
-        """Why `peer` cannot be reached at `address` (host:port) from here; "" when it answers there with its certificate."""
+        """Return why `peer` cannot be reached at `address` (host:port), or "" if it responds with a valid certificate.
+        """
         try:
             transport = await self._connect(asyncio.Protocol, address)
         except (OSError, ssl.SSLError, TimeoutError, ValueError) as error:
@@ -192,13 +206,16 @@ class Transport:
         return refused[0] if refused else ""
 
     def _member_addresses(self) -> set[str]:
-        """IP addresses of members, as far as known."""
+        """Return the known IP addresses of the members."""
         names = {address.rpartition(":")[0].strip("[]") for address in self.addresses.values()}
         connected = [many[0].transport.get_extra_info("peername") for many in self._connections.values()]
         return names | {name[0] for name in connected if name}
 
     def _review(self, now: float) -> None:
-        """End connections that do not go on, and those of servers that are out since the last look: answers may be under way."""
+        """Close stalled connections, and those of peers that were already not admitted at the previous check.
+
+        The delay of one check lets responses in flight arrive.
+        """
         out = {
             peer
             for peer in (*self._connections, *(self.streams.peers() if self.streams else ()))
@@ -227,7 +244,7 @@ class Transport:
                 connections[0].send(LIVES, met)
 
     def _name_unreached(self, now: float) -> None:
-        """One log line for a peer that is not reached, and one when it is again."""
+        """Log once when a peer becomes unreachable, and once when it is reachable again."""
         wanted = self.addresses.keys() - {self.hello.node_id}
         for peer in self._unreached.keys() - wanted:
             del self._unreached[peer]
@@ -243,14 +260,14 @@ class Transport:
                 )
 
     def pending(self, connection: Connection) -> bool:
-        """A connection waits for its hello. False when too many of this peer do."""
+        """Register a connection that is waiting for its hello. Return False if the peer has too many of them."""
         if sum(other.peer == connection.peer for other in self._pending) >= _MAX_GREETING:
             return False
         self._pending.add(connection)
         return True
 
     def on_frame(self, connection: Connection, kind: int, payload: bytes) -> None:
-        """A frame came. Raises WireError when it is not acceptable: the connection is closed."""
+        """Handle a frame. Raises WireError for an invalid one, which closes the connection."""
         if connection.hello is None:
             if kind not in (HELLO, FORWARD):
                 raise codec.WireError("the first frame is not a hello")
@@ -300,19 +317,19 @@ class Transport:
             connection.read_over(f"frame of kind {kind}")
 
     def _met(self, peer: str) -> tuple[int, float]:
-        """The life of a connected server, and for how many seconds it has been connected."""
+        """Return a connected peer's incarnation number and how many seconds it has been connected."""
         life, now = self.peers[peer].life, asyncio.get_running_loop().time()
-        # Of an earlier life connections may be left that are about to end.
+        # Connections of a previous incarnation may still be closing.
         since = [c.since for c in self._connections[peer] if c.hello is not None and c.hello.life == life]
         return life, now - min(since, default=now)
 
     def _heard(self, peer: str) -> bool:
-        """Whether a server has said something lately: one that hangs must not keep out the one that replaces it."""
+        """Return whether a peer has sent data recently. A hung process must not lock out its replacement."""
         now = asyncio.get_running_loop().time()
         return any(now - connection.heard < clone_guard.SILENT for connection in self._connections.get(peer, ()))
 
     def _copied(self, peer: str, hello: Hello) -> Refusal | None:
-        """The refusal of a server while another one runs under its name."""
+        """Return a rejection if another process is already running under this peer's ID, otherwise None."""
         there = self._heard(peer)
         known = self.peers[peer].life if there else 0
         if hello.life and ((known and known != hello.life) or self._lives.other(peer, hello.life)):
@@ -324,7 +341,7 @@ class Transport:
         return None
 
     def _turn_away_copies(self) -> None:
-        """End the connections to those of which others have known another life for longer."""
+        """Disconnect each peer for which other servers have been connected to a different incarnation for longer."""
         for peer, connections in list(self._connections.items()):
             life, age = self._met(peer)
             if life and self._lives.other(peer, life, age):
@@ -336,11 +353,11 @@ class Transport:
         self.peers[connection.peer] = hello
         others = self._connections.setdefault(connection.peer, [])
         for other in others:
-            if other.hello is not None and other.hello.life != hello.life:  # it ended without a word, or is paused
+            if other.hello is not None and other.hello.life != hello.life:  # the old process died silently or is paused
                 other.transport.abort()
         if connection.dialled is None:
             connection.say_hello()
-            for other in others:  # both sides dial; a second one from there is made when the first has broken
+            for other in others:  # both sides dial, but a peer dials again only if its first connection broke
                 if other.dialled is None and other.until is None:
                     other.transport.abort()
         others.insert(0 if others and others[0].until is not None else len(others), connection)
@@ -348,7 +365,7 @@ class Transport:
         self._connected(connection.peer)
 
     def on_lost(self, connection: Connection) -> None:
-        """A connection is gone."""
+        """Clean up after a closed connection, and fail the requests that were sent on it."""
         self._pending.discard(connection)
         if connection.dialled is not None and connection.hello is None:
             self._later[connection.dialled] = asyncio.get_running_loop().time() + _TURNED_AWAY
@@ -368,7 +385,7 @@ class Transport:
             self._lost(connection.peer)
 
     def give_up(self, peer: str, why: str, moment: float) -> None:
-        """Wait only a `moment` (seconds) longer for the answers that `peer` owes."""
+        """Fail the outstanding requests to `peer` with `why`, unless it responds within `moment` seconds."""
         numbers = [number for number, asked in self._asked.items() if asked.peer == peer]
         asyncio.get_running_loop().call_later(moment, self._unanswered, numbers, why)
 
@@ -379,34 +396,34 @@ class Transport:
                 answer.set_exception(TransportError(why, sent=True))
 
     def connected(self, peer: str) -> bool:
-        """True while there is a connection."""
+        """Return whether there is a connection to `peer`."""
         return peer in self._connections
 
     def linked(self, one: str, other: str) -> bool:
-        """Whether these two servers are connected, as far as each of them has told this one (which knows its own links)."""
+        """Return whether two servers are connected to each other, according to their own reports."""
         return self._links.between(one, other, self._connections.keys())
 
     def announced(self, node_id: str) -> str:
-        """The cluster address that a connected server says it has, or this one's own; "" for others."""
+        """Return the cluster address that a connected peer, or this server, advertises. Return "" for other servers."""
         if node_id == self.hello.node_id:
             return self.hello.address
         return self.peers[node_id].address if node_id in self._connections else ""
 
     def drop(self, peer: str) -> None:
-        """Break every connection to `peer`; nothing that is still under way on them is taken any more."""
+        """Abort every connection to `peer`, discarding the messages in flight."""
         for connection in list(self._connections.get(peer, ())):
             connection.transport.abort()
 
     # --- messages ---
 
     def send(self, peer: str, message: Message) -> None:
-        """Best effort."""
+        """Send a Raft message, or drop it if the peer is disconnected or its backlog is full."""
         connections = self._connections.get(peer)
         if connections and connections[0].backlog < _BACKLOG:
             connections[0].send(RAFT, codec.encode(message))
 
     def pool(self, peer: str) -> Pool:
-        """Connections to `peer` for requests with bodies."""
+        """Return a new pool of connections to `peer` for streamed requests."""
 
         async def dial(protocol: StreamConnection) -> None:
             known = self.announced(peer) or self.addresses.get(peer)
@@ -423,7 +440,7 @@ class Transport:
         return pool
 
     async def request(self, peer: str, body: bytes, timeout: float = REQUEST_TIMEOUT) -> bytes:
-        """Ask a peer something small and return its answer within `timeout` seconds. Raises TransportError."""
+        """Send a small request to a peer and return its response within `timeout` seconds. Raises TransportError."""
         connections = self._connections.get(peer)
         if not connections:
             raise TransportError(f"there is no connection to {peer}", sent=False)

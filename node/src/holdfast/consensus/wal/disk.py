@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The Disk port on a real directory. Files are 0600; sizes are reserved when a file is created."""
+"""The `Disk` interface implemented on a real directory. Files have mode 0600 and are preallocated."""
 
 from __future__ import annotations
 
@@ -14,19 +14,22 @@ _STEP = 32 * 1024 * 1024  # bytes
 
 
 def _shrink(descriptor: int) -> None:
-    """Give the room of a file without a name back in steps: all at once, gigabytes stop the caller and the file system's journal."""
+    """Free the space of an unlinked file in steps.
+
+    Freeing gigabytes at once would stall the caller and the file system's journal.
+    """
     try:
         for size in range(os.fstat(descriptor).st_size - _STEP, 0, -_STEP):
             os.ftruncate(descriptor, size)
             time.sleep(0.01)
-    except OSError:  # what is left goes when the file is closed
+    except OSError:  # closing the file frees the rest
         pass
     finally:
         os.close(descriptor)
 
 
 class FileDisk:
-    """One flat directory (0700). Used from the event loop and from the journal's thread."""
+    """A flat directory with mode 0700, used from both the event loop and the WAL thread."""
 
     def __init__(self, path: Path) -> None:
         path.mkdir(mode=0o700, parents=True, exist_ok=True)
@@ -50,26 +53,29 @@ class FileDisk:
             os.close(descriptor)
 
     def list(self) -> list[str]:
-        """Names in the directory, sorted."""
+        """Return the sorted names of the files in the directory."""
         return sorted(os.listdir(self.path))
 
     def exists(self, name: str) -> bool:
-        """Whether there is such a file; needs no descriptor."""
-        return os.path.exists(self._folder + name)  # asked for every write: a Path would cost twenty calls
+        """Return whether the file exists. This needs no file descriptor."""
+        return os.path.exists(self._folder + name)  # called for every write; a Path would cost twenty calls
 
     def read(self, name: str, offset: int = 0, size: int | None = None) -> bytes:
-        """Bytes of a file."""
+        """Return `size` bytes of a file starting at `offset`, or the rest of the file if `size` is None."""
         descriptor = self._descriptor(name)
         if size is None:
             size = os.fstat(descriptor).st_size - offset
         return os.pread(descriptor, max(0, size), offset)
 
     def size(self, name: str) -> int:
-        """Length of a file in bytes."""
+        """Return the length of a file in bytes."""
         return os.stat(self.path / name).st_size
 
     def create(self, name: str, size: int) -> None:
-        """A new file with `size` zero bytes reserved; raises OSError (ENOSPC) when they cannot be, leaving nothing."""
+        """Create a file of `size` preallocated zero bytes.
+
+        If allocation fails, the file is removed and OSError (ENOSPC) is raised.
+        """
         self._forget(name)
         flags = os.O_RDWR | os.O_CREAT | os.O_TRUNC | os.O_CLOEXEC
         descriptor = os.open(self.path / name, flags, 0o600)
@@ -93,11 +99,11 @@ class FileDisk:
             offset += written
 
     def sync(self, name: str) -> None:
-        """fdatasync."""
+        """Flush the file's data to disk with fdatasync."""
         os.fdatasync(self._descriptor(name))
 
     def rename(self, old: str, new: str) -> None:
-        """Atomic rename, over an existing file if there is one."""
+        """Rename a file atomically, replacing `new` if it exists."""
         self._forget(new)
         os.rename(self.path / old, self.path / new)
         with self._lock:
@@ -105,7 +111,7 @@ class FileDisk:
                 self._open[new] = self._open.pop(old)
 
     def remove(self, name: str) -> None:
-        """Delete a file; no error when it is gone already. The name goes at once, the room of a large file bit by bit."""
+        """Delete a file if it exists. The name disappears at once, but a large file's space is freed gradually."""
         self._forget(name)
         try:
             descriptor = os.open(self.path / name, os.O_RDWR | os.O_CLOEXEC)
@@ -121,22 +127,26 @@ class FileDisk:
             try:
                 threading.Thread(target=_shrink, args=(descriptor,), name="remove", daemon=True).start()
                 return
-            except RuntimeError:  # the system has no room for another thread now; all at once, then
+            except RuntimeError:  # no thread can be started now, so free the space all at once
                 pass
         os.close(descriptor)
 
     def sync_dir(self) -> None:
-        """fsync of the directory, which stays open: without a descriptor nobody could tell whether a name is durable."""
+        """Flush the directory to disk with fsync.
+
+        The directory stays open, so that a shortage of file descriptors cannot leave the durability of a rename in
+        doubt.
+        """
         descriptor = self._descriptor(".", os.O_RDONLY)
         os.fsync(descriptor)
 
     def free(self) -> int:
-        """Bytes an unprivileged process may still use."""
+        """Return the number of bytes available to an unprivileged process."""
         stat = os.statvfs(self.path)
         return stat.f_bavail * stat.f_frsize
 
     def total(self) -> int:
-        """Size of the file system in bytes."""
+        """Return the size of the file system in bytes."""
         stat = os.statvfs(self.path)
         return stat.f_blocks * stat.f_frsize
 

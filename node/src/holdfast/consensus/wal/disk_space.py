@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Whether an entry can still be taken: the disk's free space, less its reserve and what has been granted since it was asked; and
-whether the state has room in memory.
+"""Admission control for log entries, based on free disk space and memory.
 
-The last of the room is kept for what makes room (storage/space_freeing.py), and for what a leader sends that has room itself.
+An entry is accepted if it fits in the free space, minus a reserve and the bytes granted since the last check, and if
+the state still fits in memory. The last free bytes are kept for writes that free space (storage/space_freeing.py) and
+for entries from a leader that still has space itself.
 """
 
 from __future__ import annotations
@@ -15,26 +16,30 @@ from holdfast.eventloop import clock
 
 log = logging.getLogger("holdfast.raft")
 
-_ASK = 0.5  # seconds between two looks at the disk
-_ASK_AGAIN = 0.05  # before a write is refused although there is room on the disk
+_ASK = 0.5  # between two checks of the disk
+_ASK_AGAIN = 0.05  # minimum age of the last check before a write that does not fit triggers another
 _RESERVE = 64 * 1024 * 1024  # bytes that stay free, or a twentieth of the disk if that is less
-_OVERHEAD = 256  # bytes of an entry beside what it holds
-KEPT = 2 * 1024 * 1024  # bytes of the log for some thousand deletions
-_SETTLES = 5.0  # seconds for which the room for the next snapshot may be missing: an old one goes bit by bit
+_OVERHEAD = 256  # bytes per entry in addition to its payload
+KEPT = 2 * 1024 * 1024  # bytes of log kept free for a few thousand deletions
+_SETTLES = 5.0  # how long space for the next snapshot may be missing, because an old one is deleted gradually
 
 
 def spare(free: int, total: int) -> int:
-    """Bytes of a disk that may be used, of those that are free; below 0 when there are none."""
+    """Return the usable part of `free` bytes after the reserve. The result is negative if the reserve is in use."""
     return free - min(_RESERVE, total // 20)
 
 
 class DiskSpace:
-    """`capacity(spare)`: bytes that the log can take when `spare` bytes of the disk may be used.
+    """A tracker that decides whether there is space for another log entry.
 
-    `snapshot()`: bytes that the next snapshot will take, 0 while one is being written. Without room for it nothing that is deleted
-    would ever leave the disk. `majority()`: whether a majority of the voters has room, as far as this server has to know. `memory()`:
-    whether the state may grow. `reserved()`: whether the reserve is there (shortage.py) and the last snapshot was written; else a
-    quota is used up of which the disk does not tell.
+    It is configured with these callbacks:
+    - `capacity(spare)`: the bytes that the log can accept if `spare` bytes of the disk are usable.
+    - `snapshot()`: the size of the next snapshot, or 0 while one is being written. Without space for a snapshot,
+      deleted data would never leave the disk.
+    - `majority()`: whether a quorum of voters has free space. Only a leader needs to know this.
+    - `memory()`: whether the state may grow.
+    - `reserved()`: whether the reserve file exists (resource_errors.py) and the last snapshot succeeded. If not, a
+      quota is exhausted that the file system's free space does not show.
     """
 
     def __init__(
@@ -52,40 +57,43 @@ class DiskSpace:
         self._majority = majority
         self._memory = memory
         self._reserved = reserved
-        self.full = "the disk is"  # what has no room, when that is so
+        self.full = "the disk is"  # subject of the "... nearly full" message
         self._left = 0
-        self._granted = self._waiting = 0  # bytes since Raft's last step, and between the two before
+        self._granted = self._waiting = 0  # bytes granted since the last Raft step, and in the step before
         self._open = self._roomy = False
         self._fitted_at = clock.now()
         self._was_there = True
-        self.asked = float("-inf")  # when the disk was last looked at; -inf: look now
+        self.asked = float("-inf")  # time of the last disk check; -inf forces a check
 
     def __call__(self, size: int) -> bool:
-        """True when clients may write an entry of `size` bytes; it counts as logged from now on. Size 0 only asks."""
-        first = not self._granted  # since the last step: what comes with it is of the same batch
+        """Return whether a client may write an entry of `size` bytes, and if so count it as logged.
+
+        A size of 0 only checks for space.
+        """
+        first = not self._granted  # first grant since the last step; later ones join the same batch
         if clock.now() - self.asked > _ASK or (first and self._open and not self._reserved()):
             self._look()
         if self._open and self._take(size, KEPT):
             return True
         if size == 0 or not self._open or clock.now() - self.asked < _ASK_AGAIN:
             return False
-        self._look()  # what was granted has been written meanwhile, and the next segment is there
+        self._look()  # earlier grants may have been written by now, and the next segment may exist
         return self._open and self._take(size, KEPT)
 
     def last(self, size: int) -> bool:
-        """The same, of the last room too."""
+        """Grant `size` bytes like `__call__`, but also from the space that is kept for deletions."""
         if clock.now() - self.asked > _ASK:
             self._look()
         return self._take(size, 0)
 
     def roomy(self) -> bool:
-        """Whether this server itself has room for what clients write."""
+        """Return whether this server itself has space for client writes."""
         if clock.now() - self.asked > _ASK:
             self._look()
         return self._roomy and self._left > KEPT
 
     def stepped(self) -> None:
-        """Raft has taken a step: what was granted before the last one is in the log."""
+        """Record a Raft step. Everything granted before the previous step is now in the log."""
         self._waiting, self._granted = self._granted, 0
 
     def _take(self, size: int, kept: int) -> bool:
@@ -102,8 +110,8 @@ class DiskSpace:
         now = self.asked = clock.now()
         try:
             usable = spare(self._disk.free(), self._disk.total())
-            # What was granted a moment ago is not in the log yet. It counts, else fast writers could fill the segment beyond what
-            # the disk has room to continue, which is fatal.
+            # Recent grants are not in the log yet but must be counted. Otherwise fast writers could fill the segment
+            # when the disk has no space for the next one, which is fatal.
             self._left = self._capacity(max(0, usable)) - self._granted - self._waiting
         except OSError:
             usable, self._left = -1, 0

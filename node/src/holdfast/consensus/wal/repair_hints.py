@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What to do about a data directory that cannot be used. Pure.
+"""Advice for operators about an unusable data directory. This module does no I/O.
 
-Wiping is right only while other voters hold the data: of a cluster's only voter the directory is the only copy.
+Wiping a directory is safe only while other voters hold the data. If the server is the only voter, its directory is the
+only copy.
 """
 
 from __future__ import annotations
@@ -10,7 +11,10 @@ from holdfast.consensus.types import MEMBERSHIP, Configuration, Recovered
 
 
 def what_to_do(node_id: str, configuration: Configuration | None) -> str:
-    """The end of a sentence. `configuration` is the newest that can be read here, None when none can; there may be a later one."""
+    """Return repair advice to append to an error message.
+
+    `configuration` is the newest one that is readable on this server, or None. The cluster may have a newer one.
+    """
     voters = sorted(configuration.voters - {node_id}) if configuration is not None else []
     if configuration is not None and not voters:
         return (
@@ -25,7 +29,7 @@ def what_to_do(node_id: str, configuration: Configuration | None) -> str:
 
 
 def last_configuration(recovered: Recovered) -> Configuration | None:
-    """The newest configuration in what could be read of a journal."""
+    """Return the newest cluster configuration in the readable part of the log, or None."""
     for entry in reversed(recovered.entries[1:]):
         if entry.command[:1] == bytes([MEMBERSHIP]):
             return Configuration.unpack(entry.command[1:])

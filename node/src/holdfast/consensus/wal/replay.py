@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Reads a write-ahead log back after a stop or a crash: a torn tail is cut, anything else that is wrong refuses to start.
+"""Replay of the write-ahead log after a shutdown or crash.
 
-A refusal (JournalError) names the file, the offset and what to do (B12: stock pysyncobj started with whatever it found).
+A torn (partially written) tail is truncated. Any other damage stops the server from starting, with a WalError that
+names the file, the offset and the remedy. This fixes fault B12: upstream pysyncobj starts with whatever it finds.
 """
 
 from __future__ import annotations
@@ -63,13 +64,14 @@ class _Scan:
     result: Recovered
     reads: int
     segments: list[Segment] = field(default_factory=list)
-    last_flush: int = 0  # where the last flush of the last segment begins; 0: it has none
+    last_flush: int = 0  # offset of the last flush in the last segment, or 0 if it has none
 
 
 def recover(disk: Disk, segment_size: int, reads: int = FORMAT) -> tuple[Wal, Recovered]:
-    """Read the log back. A torn tail is cut; anything else that is wrong raises JournalError.
+    """Replay the log and return its writer and the recovered state.
 
-    `reads`: the highest format that this version knows; with data of a later one nothing is changed.
+    A torn tail is truncated; any other damage raises WalError. `reads` is the highest format that this version
+    supports. Data in a newer format is left unchanged.
     """
     scan = _Scan(Recovered([]), reads)
     try:
@@ -92,8 +94,8 @@ def _recover(disk: Disk, segment_size: int, scan: _Scan) -> tuple[Wal, Recovered
             raise CorruptionError(f"{name} cannot be read: {error.strerror or error}; repair the disk first") from None
         last = name == names[-1]
         if last and len(names) > 1 and not _has_head(name, data):
-            # The segment was being created when the power went: nothing in it was ever durable. A flush in it would
-            # prove the contrary, for the head is durable before the first one begins.
+            # Power was lost while the segment was being created, so nothing in it was ever durable. A flush record
+            # would disprove that, because the header is durable before the first flush begins.
             if _durable_beyond(int(name[4:-4]), data, 0) is not None:
                 raise CorruptionError(
                     f"{name}: offset 0 is damaged but entries after it were durable: the disk has lost data"
@@ -134,10 +136,10 @@ def _recover(disk: Disk, segment_size: int, scan: _Scan) -> tuple[Wal, Recovered
 
 
 def _check_end(disk: Disk, segments: list[Segment], newest: TailMarker) -> None:
-    """Refuse a journal that ends before the place up to which it is known to have been durable."""
+    """Raise CorruptionError if the log ends before the position that is known to have been durable."""
     name = segment_name(newest.sequence)
     last, end = (segments[-1].sequence, segments[-1].end) if segments else (0, 0)
-    if newest.sequence < last:  # the power went when a segment had been begun and nothing in it was acknowledged
+    if newest.sequence < last:  # power was lost after a segment was started but before anything in it was acknowledged
         return
     size = disk.size(name) if name in disk.list() else None
     if size is None:
@@ -156,19 +158,21 @@ def _check_end(disk: Disk, segments: list[Segment], newest: TailMarker) -> None:
 
 
 def _settle_tail(disk: Disk, segment: Segment, last_flush: int) -> None:
-    """Make durable what was read, before anybody acts on it.
+    """Make the replayed tail durable before the server acts on it.
 
-    A process that died between write and fdatasync, or whose fdatasync failed, leaves its last flush in the page cache only. It is
-    written again, for after a failure the kernel takes its pages for clean, and synced. What a torn flush (or an earlier use of
-    the file) left behind the end is zeroed: it must never pass for a record later. Zeros that are read there prove nothing, for an
-    earlier recovery may have written them and failed to sync.
+    If a process died between write and fdatasync, or its fdatasync failed, its last flush exists only in the page
+    cache. The flush is rewritten before the sync, because the kernel marks pages clean after a failed sync.
+
+    Bytes after the end, left by a torn flush or an earlier use of the file, are zeroed so that they can never be
+    mistaken for a record. This is done even if they read as zeros, because an earlier recovery may have written those
+    zeros and failed to sync them.
     """
     name = segment_name(segment.sequence)
     data = disk.read(name, last_flush, segment.end - last_flush)
     with_reserve(disk, lambda: disk.write(name, last_flush, data))
     try:
         with_reserve(disk, lambda: disk.write(name, segment.end, bytes(segment.size - segment.end)))
-    except ResourceExhaustedError:  # the next flush begins another segment then, and what is behind these is never read
+    except ResourceExhaustedError:  # the next flush starts a new segment, so only one record header must be zeroed
         with_reserve(disk, lambda: disk.write(name, segment.end, bytes(min(RECORD.size, segment.size - segment.end))))
         segment.size = segment.end
     disk.sync(name)
@@ -182,7 +186,7 @@ def _has_head(name: str, data: bytes) -> bool:
 
 
 def _records(sequence: int, data: bytes) -> Iterator[tuple[int, int, memoryview, int]]:
-    """(offset, type, payload, end) of every good record from the start; stops at the first that is not."""
+    """Yield (offset, type, payload, end) for each record, stopping at the first invalid one."""
     view = memoryview(data)
     offset = 0
     while offset + RECORD.size <= len(data):
@@ -205,7 +209,7 @@ def _scan_segment(scan: _Scan, name: str, data: bytes) -> None:
     end, prev_index = 0, 1
     scan.last_flush = 0
     for offset, kind, payload, after in _records(sequence, data):
-        if (kind == HEAD) != (offset == 0):  # the first record, and no other
+        if (kind == HEAD) != (offset == 0):  # HEAD must be the first record and appear nowhere else
             break
         try:
             if kind == HEAD:
@@ -233,7 +237,10 @@ def _scan_segment(scan: _Scan, name: str, data: bytes) -> None:
 
 
 def _durable_beyond(sequence: int, data: bytes, end: int) -> int | None:
-    """The durable offset that a FLUSH record after `end` names, if it lies beyond `end`: then `end` is damage, not a tear."""
+    """Return the durable offset from a later FLUSH record if it is beyond `end`, otherwise None.
+
+    Such a record proves that the data at `end` is corrupt and not merely a torn write.
+    """
     at = data.find(MAGIC, end)
     while at >= 0:
         start = at - RECORD.size
@@ -300,7 +307,7 @@ def _apply(result: Recovered, kind: int, payload: memoryview) -> None:
             raise ValueError(f"entry {index} follows entry {entries[-1].index}")
         command = bytes(payload[ENTRY_HEAD.size :])
         if command[:1] == bytes([MEMBERSHIP]):
-            Configuration.unpack(command[1:])  # here a refusal can still name the place
+            Configuration.unpack(command[1:])  # validate now, while the error can still name the file and offset
         entries.append(Entry(command, index, term))
     elif kind == META:
         result.term, result.voted_for = _vote(*msgpack.unpackb(payload)[:2])
@@ -311,7 +318,7 @@ def _apply(result: Recovered, kind: int, payload: memoryview) -> None:
     elif kind == CUT:
         index, prev_term = ENTRY_HEAD.unpack_from(payload)
         keep = index - entries[0].index
-        if keep < 1:  # the cut entries were in a segment that is gone since; a snapshot covers them (see _check)
+        if keep < 1:  # the truncated entries were in a deleted segment; a snapshot covers them (see _check)
             result.entries = [Entry(b"\x01", index - 1, prev_term)]
         else:
             del entries[keep:]

@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A shortage: room on the disk, or a descriptor, that is lacking now and may be there again in a moment. It breaks nothing.
+"""Handling of temporary resource shortages: disk space, file descriptors and memory.
 
-On some file systems what is allocated cannot be written again without new room: those that copy on write, above all with snapshots
-of their own. So a reserve is set apart beside the journal, and given up for the first write that is refused.
+A shortage damages nothing, and the call can be retried. Copy-on-write file systems, especially those with snapshots,
+need free space even to overwrite allocated blocks. A reserve file is therefore kept next to the write-ahead log and is
+deleted when a write first fails for lack of space.
 """
 
 from __future__ import annotations
@@ -15,27 +16,33 @@ from holdfast.consensus.interfaces import Disk
 
 T = TypeVar("T")
 
-RESERVE = "reserve"  # a file beside the journal; what it holds means nothing
+RESERVE = "reserve"  # name of the reserve file; its content is irrelevant
 _ROOM = frozenset((errno.ENOSPC, errno.EDQUOT, errno.EFBIG))
 _OTHERS = frozenset((errno.EMFILE, errno.ENFILE, errno.ENOMEM))
 
 
 class ResourceExhaustedError(OSError):
-    """Nothing was promised and nothing lost: the same can be tried again."""
+    """A temporary resource shortage. Nothing was acknowledged or lost, so the call can be retried."""
 
 
 def lacks_room(error: OSError) -> bool:
-    """Whether a disk or a quota is full. Of a failed sync this says nothing: what it has lost is lost."""
+    """Return whether the error means that a disk or quota is full.
+
+    Do not use this to retry a failed sync, which may have lost data.
+    """
     return error.errno in _ROOM
 
 
 def is_shortage(error: OSError) -> bool:
-    """Whether the same call may succeed later. Not to be asked of a failed sync."""
+    """Return whether the failed call may succeed later. Never use this for a failed sync."""
     return lacks_room(error) or error.errno in _OTHERS
 
 
 def with_reserve(disk: Disk, action: Callable[[], T]) -> T:
-    """Run `action`, which syncs nothing and can be repeated; for want of room once more without the reserve. Raises ShortageError."""
+    """Run `action`. If the disk is full, delete the reserve file and retry once.
+
+    `action` must be repeatable and must not sync. Raises ResourceExhaustedError if a resource is still short.
+    """
     try:
         try:
             return action()

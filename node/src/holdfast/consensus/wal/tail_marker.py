@@ -1,9 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The file `newest`: which segment of the journal is the newest, and how far it goes at least.
+"""The tail marker: a file named `newest` that records the last WAL segment and its minimum length.
 
-A journal without its last segment, or with an earlier copy of it, reads like a good one that ends earlier. This file tells them
-apart. It is written and synced when a segment has been begun and before anything in it is acknowledged, and now and then when
-nothing else is written. Two places are used in turn: a write that the power cuts off leaves the other one.
+A log whose last segment is missing, or was replaced by an older copy, looks like a valid but shorter log. The marker
+detects this. It is written and synced when a segment is started, before anything in that segment is acknowledged, and
+periodically while the log is idle. Writes alternate between two slots, so a write torn by a power loss leaves the other
+slot intact.
 """
 
 from __future__ import annotations
@@ -19,13 +20,16 @@ from holdfast.consensus.types import CorruptionError
 from holdfast.consensus.wal.resource_errors import with_reserve
 
 NAME = "newest"
-_PLACE = 4096  # bytes from one place to the other: they never share a sector
+_PLACE = 4096  # bytes between the two slots, so that they never share a sector
 _FRAME = struct.Struct("<II")  # length and CRC of what follows
 
 
 @dataclass(frozen=True, slots=True, order=True)
 class TailMarker:
-    """`sequence` of the newest segment, the offset `end` up to which it was durable at least, and its `size` in bytes."""
+    """A known durable position in the log.
+
+    `sequence` identifies the newest segment, which was durable at least up to offset `end` and is `size` bytes long.
+    """
 
     sequence: int
     end: int
@@ -33,15 +37,15 @@ class TailMarker:
 
 
 class TailMarkerFile:
-    """Reads and writes it; one thread at a time."""
+    """The reader and writer of the tail marker file. It is not thread-safe."""
 
     def __init__(self, disk: Disk) -> None:
         self._disk = disk
-        self._place = 0  # the next write goes there
+        self._place = 0  # offset of the slot for the next write
         self.said: TailMarker | None = None
 
     def read(self) -> TailMarker:
-        """What was written last. Raises DamageError when that is not known."""
+        """Return the most recent marker. Raises CorruptionError if the file is missing, unreadable or damaged."""
         try:
             data = self._disk.read(NAME)
         except FileNotFoundError:
@@ -56,7 +60,7 @@ class TailMarkerFile:
         return self.said
 
     def write(self, newest: TailMarker) -> None:
-        """Make it durable, unless it was said already. Raises OSError, which is final as for the journal: see `Wal.write`."""
+        """Write and sync the marker, unless it is unchanged. An OSError is fatal, as in `Wal.write`."""
         if newest == self.said:
             return
         packed = msgpack.packb([newest.sequence, newest.end, newest.size])
@@ -66,7 +70,7 @@ class TailMarkerFile:
         self.said, self._place = newest, _PLACE - self._place
 
     def create(self, newest: TailMarker) -> None:
-        """A new file; its name is durable with the next `sync_dir`."""
+        """Create the marker file. Its name becomes durable with the next `sync_dir`."""
         self._disk.create(NAME, 2 * _PLACE)
         self.write(newest)
 

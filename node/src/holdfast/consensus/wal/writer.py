@@ -1,14 +1,19 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The write-ahead log on disk: records, segments, recovery. Repairs faults B4, B11 and B12.
+"""The on-disk format and the writer of the write-ahead log (WAL). Fixes faults B4, B11 and B12.
 
-A segment is `wal-<sequence>.seg`, its bytes reserved when it is created; it is made of a spare file, which is a used segment or was
-made ahead of time (`prepare`), so that the flush that begins it need not wait for room. Records follow each other:
-`u32 length | u32 crc | u8 type | payload`, little-endian; the CRC is seeded with the segment's sequence number, so what is left
-in a recycled file never looks like a record. The first record of a segment is its HEAD and repeats all that older segments say
-besides entries, which is why they can go once a snapshot covers their entries. Every flush begins with a FLUSH record that
-names the offset up to which the segment was durable before: a bad record at or after the last such offset is a torn tail
-and is cut; before it, it is damage, and the server refuses to start. That the last segment is there at all, and as long as it was,
-is what newest.py knows.
+The log consists of preallocated segment files named `wal-<sequence>.seg`. A new segment is made from a spare file,
+which is either a recycled segment or was created in advance by `prepare`. The flush that starts a segment therefore
+need not wait for allocation.
+
+Each record is `u32 length | u32 crc | u8 type | payload`, little-endian. The CRC is seeded with the segment's sequence
+number, so leftovers in a recycled file never look like a record.
+
+The first record of a segment is a HEAD. It repeats all state from older segments except their entries, so those
+segments can be deleted once a snapshot covers their entries.
+
+Every flush begins with a FLUSH record, which holds the offset up to which the segment was already durable. An invalid
+record at or after the last such offset is a torn tail and is truncated. An invalid record before it is corruption, and
+the server refuses to start. tail_marker.py detects a last segment that is missing or too short.
 """
 
 from __future__ import annotations
@@ -33,29 +38,29 @@ from holdfast.consensus.wal.resource_errors import (
 )
 from holdfast.consensus.wal.tail_marker import TailMarker, TailMarkerFile
 
-FORMAT = BASE  # of a segment's head
+FORMAT = BASE  # format number in a segment's header
 HEAD, ENTRY, META, COMMIT, CUT, SNAP, RESET, REMOVED, FLUSH, LEADER_COMMIT = KINDS = range(1, 11)
 RECORD = struct.Struct("<IIB")
 ENTRY_HEAD = struct.Struct("<QQ")
 U64 = struct.Struct("<Q")
 MAGIC = b"\x9dHFflush"
-ENTRY_EXTRA = RECORD.size + ENTRY_HEAD.size  # bytes that an entry takes beside its command
+ENTRY_EXTRA = RECORD.size + ENTRY_HEAD.size  # bytes per entry in addition to its command
 _FLUSH_SIZE = RECORD.size + len(MAGIC) + U64.size
 SPARE = "spare-"
-SPARES = 4  # used segments kept for the next ones: as many as one compaction frees, so that none has to be created
+SPARES = 4  # recycled segments to keep: as many as one compaction frees, so that none has to be created
 NEXT = SPARE + "next.seg"
-MARGIN = 256 * 1024 * 1024  # free bytes that a snapshot may be about to take
-SLACK = 64 * 1024  # kept free at the end of a segment for terms and votes when the disk is full
+MARGIN = 256 * 1024 * 1024  # free bytes that a snapshot may need at any moment
+SLACK = 64 * 1024  # bytes kept free at the end of a segment for terms and votes when the disk is full
 
 
 def segment_name(sequence: int) -> str:
-    """File name of a segment."""
+    """Return the file name of a segment."""
     return f"wal-{sequence:016d}.seg"
 
 
 @dataclass(slots=True)
 class Head:
-    """Everything a segment's first record says: the state of the log just before the segment."""
+    """A segment's header: the state of the log just before the segment begins."""
 
     cluster_id: str
     node_id: str
@@ -69,7 +74,7 @@ class Head:
     leader_commit: int = 1
 
     def pack(self, sequence: int) -> bytes:
-        """Payload of a HEAD record."""
+        """Return the payload of a HEAD record."""
         snapshot = self.snapshot.pack() if self.snapshot else None
         packed: bytes = msgpack.packb(
             [
@@ -90,7 +95,7 @@ class Head:
         return packed
 
     def copy(self) -> Head:
-        """An independent copy."""
+        """Return an independent copy."""
         return Head(
             self.cluster_id,
             self.node_id,
@@ -107,7 +112,11 @@ class Head:
 
 @dataclass(slots=True)
 class Batch:
-    """What one flush writes. `head` is the state before it, should it need a new segment; `lsn` names the last record."""
+    """The records that one flush writes.
+
+    `head` is the log's state before the batch, used if the batch starts a new segment. `lsn` is the log sequence number
+    of its last record.
+    """
 
     records: list[tuple[int, bytes]]
     size: int
@@ -118,7 +127,11 @@ class Batch:
 
 @dataclass(slots=True)
 class Segment:
-    """One segment file: `prev_index` is the last index before it, `end` where the next flush goes, `size` its length."""
+    """One segment file.
+
+    `prev_index` is the last entry index before the segment, `end` is the offset of the next flush, and `size` is the
+    file's length.
+    """
 
     sequence: int
     prev_index: int
@@ -127,10 +140,11 @@ class Segment:
 
 
 class Wal:
-    """Buffers records on the event loop (`append`, `take`) and writes them in the journal's thread (`write`).
+    """The WAL writer, which buffers records on the event loop and writes them in the WAL thread.
 
-    `append` and `take` touch only the buffer, `write` only segments and disk: the two sides share nothing but batches
-    (`capacity` peeks at the current segment's end, which may be one flush old, and makes a spare under the same lock as `prepare`).
+    `append` and `take` touch only the buffer, and `write` touches only the segments and the disk, so the two sides
+    share nothing but batches. The exception is `capacity`. It reads the end of the current segment, which may be one
+    flush out of date, and creates a spare under the same lock as `prepare`.
     """
 
     def __init__(
@@ -143,7 +157,7 @@ class Wal:
         self._buffer: list[tuple[int, bytes]] = []
         self._buffered = 0
         self._under_way = (
-            0  # bytes taken and not written yet; one batch is out at a time, so one side at a time changes it
+            0  # bytes taken but not yet written; only one batch is in flight, so only one side changes this at a time
         )
         self._drop_below = 0
         self.lsn = 0
@@ -151,19 +165,19 @@ class Wal:
         self._segment_size = segment_size
         self._slack = min(SLACK, segment_size // 8)
         self._spare_lock = threading.Lock()
-        self._prepared = 0  # the segment after which a spare is known to be there
-        self.lacking = ""  # what the batch that is on its way waits for
-        self.full = False  # ... and that is room
+        self._prepared = 0  # sequence number of the segment for which a spare successor is known to exist
+        self.lacking = ""  # the resource error that blocks the batch in flight, or ""
+        self.full = False  # whether that error is a lack of disk space
 
-    # --- the event loop's side ---
+    # --- called on the event loop ---
 
     @property
     def pending(self) -> bool:
-        """True when there are records to flush."""
+        """Return whether there are records to flush."""
         return bool(self._buffer)
 
     def append(self, kind: int, payload: bytes) -> int:
-        """Buffer a record; returns its log sequence number."""
+        """Buffer a record and return its log sequence number."""
         self._buffer.append((kind, payload))
         self._buffered += len(payload) + RECORD.size
         self.lsn += 1
@@ -180,28 +194,28 @@ class Wal:
         return self.append(META, msgpack.packb([term, voted_for]))
 
     def commit(self, index: int) -> int:
-        """Buffer the commit index (a hint after a restart; never needed for safety)."""
+        """Buffer the commit index. It is only a hint after a restart and is never needed for safety."""
         self._head.commit = index
         return self.append(COMMIT, U64.pack(index))
 
     def leader_commit(self, index: int) -> int:
-        """Buffer the commit index of a leader, which may lie beyond this log."""
+        """Buffer a leader's commit index, which may be beyond the end of this log."""
         self._head.leader_commit = index
         return self.append(LEADER_COMMIT, U64.pack(index))
 
     def cut(self, index: int, prev_term: int) -> int:
-        """Buffer "entries from `index` on are gone"; `prev_term` is the term of the entry before."""
+        """Buffer a record that truncates the log from `index` on. `prev_term` is the preceding entry's term."""
         self._head.prev_index, self._head.prev_term = index - 1, prev_term
         return self.append(CUT, ENTRY_HEAD.pack(index, prev_term))
 
     def snap(self, snapshot: Snapshot, keep_from: int) -> int:
-        """Buffer "this snapshot covers the log so far"; segments whose entries are all below `keep_from` may go."""
+        """Buffer a snapshot record. Segments whose entries are all below `keep_from` may then be deleted."""
         self._head.snapshot = snapshot
         self._drop_below = keep_from
         return self.append(SNAP, msgpack.packb(snapshot.pack()))
 
     def reset(self, snapshot: Snapshot) -> int:
-        """Buffer "the log is replaced by this snapshot"."""
+        """Buffer a record that replaces the whole log with `snapshot`."""
         head = self._head
         head.snapshot, head.prev_index, head.prev_term = snapshot, snapshot.index, snapshot.term
         head.commit = max(head.commit, snapshot.index)
@@ -209,22 +223,25 @@ class Wal:
         return self.append(RESET, msgpack.packb(snapshot.pack()))
 
     def mark_removed(self) -> int:
-        """Buffer "this server was removed from its cluster"."""
+        """Buffer a record stating that this server was removed from its cluster."""
         self._head.removed = True
         return self.append(REMOVED, b"")
 
     def take(self) -> Batch:
-        """Everything buffered, to be given to `write`."""
+        """Empty the buffer and return its records as a batch for `write`."""
         batch = Batch(self._buffer, self._buffered, self.lsn, self._taken, self._drop_below)
         self._under_way += self._buffered
         self._buffer, self._buffered = [], 0
         self._taken = self._head.copy()
         return batch
 
-    # --- the journal thread's side ---
+    # --- called in the WAL thread ---
 
     def try_write(self, batch: Batch) -> bool:
-        """As `write`; False: something is `lacking`, and the same batch has to be tried again later."""
+        """Write a batch like `write`, but return False if a resource is temporarily short.
+
+        `lacking` then describes the shortage, and the caller must retry the same batch later.
+        """
         try:
             self.write(batch)
         except ResourceExhaustedError as error:
@@ -234,9 +251,11 @@ class Wal:
         return True
 
     def write(self, batch: Batch) -> None:
-        """Write and sync one batch. Any OSError is final: the caller must stop the server and not try again (B12).
+        """Write and sync one batch.
 
-        Only after a ShortageError the same batch, and no other, can be written again: in the same place, over what there is of it.
+        An OSError is fatal: the caller must stop the server and must not retry (B12). The only exception is
+        ResourceExhaustedError. After it the same batch, and no other, may be written again, which overwrites the
+        partial attempt.
         """
         segment = self._segments[-1]
         if segment.end + batch.size + _FLUSH_SIZE > segment.size:
@@ -255,10 +274,11 @@ class Wal:
             self._drop(batch.drop_below)
 
     def capacity(self, free: int) -> int:
-        """Bytes that can surely be logged soon, when the disk has `free` bytes above its reserve.
+        """Return how many bytes can safely be logged, given `free` bytes of disk above the reserve.
 
-        While much is free, new segments count (half of each: a batch that does not fit begins the next one). Else only what is
-        allocated does, for a snapshot may take the rest at any moment: this segment and a spare one, which is made here.
+        With plenty of free space, future segments count too, at half their size because a batch that does not fit
+        starts a new segment. Otherwise a snapshot could take the free space at any moment, so only allocated space
+        counts: the current segment and one spare, which this method creates.
         """
         if self.full:
             return 0
@@ -266,25 +286,28 @@ class Wal:
         left = max(0, segment.size - segment.end - self._buffered - self._under_way - self._slack)
         if free >= MARGIN + size:
             return left + (free - MARGIN) // size * (size // 2)
-        if not self._spare_lock.acquire(blocking=False):  # one is being made: ask again in a moment
+        if not self._spare_lock.acquire(blocking=False):  # a spare is being created; the caller checks again soon
             return left
         try:
             if not self._spare(size):
                 if free < size:
                     return left
                 self._disk.create(NEXT, size)
-        except OSError:  # somebody else has taken the room: nothing is promised then
+        except OSError:  # something else took the space, so do not count on a spare
             return left
         finally:
             self._spare_lock.release()
         return max(left, size // 2)
 
     def prepare(self) -> None:
-        """Make a spare ahead of time, when there is none and plenty of room; the journal's thread calls it between flushes."""
+        """Create a spare segment in advance if there is none and the disk has plenty of space.
+
+        The WAL thread calls this between flushes.
+        """
         segment, size = self._segments[-1], self._segment_size
         if segment.sequence == self._prepared or segment.end < segment.size // 2:
             return
-        with self._spare_lock, contextlib.suppress(OSError):  # the flush that needs the room will say what is wrong
+        with self._spare_lock, contextlib.suppress(OSError):  # the flush that needs the space reports the error
             if not self._spare(size):
                 if self._disk.free() < MARGIN + size:
                     return
@@ -292,19 +315,22 @@ class Wal:
             self._prepared = segment.sequence
 
     def keep_reserve(self) -> None:
-        """Set the reserve apart when it is missing, where as much again stays free. In the journal's thread, or before that runs."""
+        """Create the reserve file if it is missing and at least as much space would remain free.
+
+        Call this in the WAL thread, or before that thread starts.
+        """
         size = self._segment_size
-        with contextlib.suppress(OSError):  # until there is room clients write nothing
+        with contextlib.suppress(OSError):  # client writes are rejected until the reserve exists
             held = self._disk.size(RESERVE) if self._disk.exists(RESERVE) else 0
             if held < size and self._disk.free() >= 2 * size:
                 self._disk.create(RESERVE, size)
 
     def _spare(self, size: int) -> str | None:
-        """The name of a spare of at least `size` bytes."""
+        """Return the name of a spare file of at least `size` bytes, or None."""
         return next((n for n in self._disk.list() if n.startswith(SPARE) and self._disk.size(n) >= size), None)
 
     def _new(self, size: int) -> str:
-        """The name of a new spare; for want of room it is made of the reserve, where that is large enough."""
+        """Create a spare file and return its name. On a full disk, use the reserve file if it is large enough."""
         try:
             self._disk.create(NEXT, size)
         except OSError as error:
@@ -320,7 +346,8 @@ class Wal:
         head = record(sequence, HEAD, batch.head.pack(sequence))
         with self._spare_lock:
             spare = with_reserve(self._disk, lambda: self._spare(size) or self._new(size))
-            # Before it has its name: a spare may hold the head of an earlier attempt, whose rename the power has taken back.
+            # Write the header before the rename. A spare may still hold the header of an earlier attempt whose rename
+            # was undone by a power loss.
             with_reserve(self._disk, lambda: self._disk.write(spare, 0, head))
             self._disk.sync(spare)
             with_reserve(self._disk, lambda: self._disk.rename(spare, name))
@@ -330,14 +357,14 @@ class Wal:
         return segment
 
     def note_end(self) -> None:
-        """Make durable how far the journal goes. Raises OSError as `write`."""
+        """Durably record the current end of the log in the tail marker. Raises OSError like `write`."""
         segment = self._segments[-1]
         self._newest.write(TailMarker(segment.sequence, segment.end, segment.size))
 
     def _drop(self, index: int) -> None:
         """Recycle segments whose entries are all below `index` (the next segment then starts at or below it)."""
         changed = False
-        kept = SPARES if self._disk.free() >= MARGIN else 1  # a nearly full disk needs the room for a snapshot
+        kept = SPARES if self._disk.free() >= MARGIN else 1  # a nearly full disk needs the space for a snapshot
         try:
             while len(self._segments) > 1 and self._segments[1].prev_index < index:
                 gone = self._segments[0]
@@ -350,14 +377,14 @@ class Wal:
                 del self._segments[0]
                 changed = True
         except OSError as error:
-            if not is_shortage(error):  # else they go after another flush
+            if not is_shortage(error):  # after a shortage, a later flush drops the segments
                 raise
         if changed:
             self._disk.sync_dir()
 
 
 def record(sequence: int, kind: int, payload: bytes) -> bytes:
-    """A framed record of segment `sequence`."""
+    """Return a framed record for segment `sequence`."""
     crc = zlib.crc32(payload, zlib.crc32(bytes([kind]), sequence & 0xFFFFFFFF))
     return RECORD.pack(len(payload), crc, kind) + payload
 
@@ -365,7 +392,7 @@ def record(sequence: int, kind: int, payload: bytes) -> bytes:
 def create(
     disk: Disk, cluster_id: str, node_id: str, segment_size: int, entries: Sequence[Entry] = (), term: int = 0
 ) -> None:
-    """A new durable log in an empty directory, complete or not there at all; read it with `recover`."""
+    """Atomically create a new, durable log in an empty directory. Open it with `recover`."""
     name = segment_name(1)
     parts = [record(1, HEAD, Head(cluster_id, node_id).pack(1)), record(1, META, msgpack.packb([term, None]))]
     parts += [record(1, ENTRY, ENTRY_HEAD.pack(e.index, e.term) + e.command) for e in entries]
@@ -379,5 +406,5 @@ def create(
 
 
 def exists(disk: Disk) -> bool:
-    """True when there is a log in the directory."""
+    """Return whether the directory contains a log."""
     return any(name.startswith("wal-") for name in disk.list())

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The `postgresql` backend: OpenBao's table, and beside it a fence that says which process may write.
+"""The `postgresql` backend: OpenBao's table, plus a fence table that records which process may write.
 
-`statements` has the SQL, `failures` what an error of the database means, `table` the connections.
+`statements` holds the SQL, `failures` translates database errors, and `table` manages the connections.
 """

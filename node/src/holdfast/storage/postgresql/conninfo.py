@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""How the database is reached: the user's connection_url with what holdfast adds to it."""
+"""The libpq connection string: the user's connection_url combined with holdfast's defaults."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from psycopg.conninfo import conninfo_to_dict, make_conninfo
 
 from holdfast.storage.types import StorageError
 
-CONNECT = 5  # seconds that a connection may take
+CONNECT = 5  # connection timeout in seconds
 _UNREADABLE = (
     "the connection_url of the database cannot be read; it has the form postgres://user:password@host:5432/name, "
     "with %40 for an @ in the password, %2F for a slash and %3A for a colon"
@@ -19,14 +19,14 @@ _UNREADABLE = (
 
 
 def conninfo(url: str) -> str:
-    """What libpq gets. Raises StorageError, without a word of `url`."""
+    """Return the connection string for libpq. Raises StorageError, whose message never quotes `url`."""
     try:
         given = conninfo_to_dict(url)
     except psycopg.ProgrammingError:
         raise StorageError(_UNREADABLE) from None
 
     def said(*names: str) -> list[str]:
-        """The first of them that is set in the URL or, in capitals, in the environment; a list of hosts is one of several."""
+        """Return the first of these options that is set in the URL or as a PG* variable, split at commas."""
         for name in names:
             value = str(given.get(name) or os.environ.get("PG" + name.upper()) or "")
             if value:

@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Who of several servers serves, by a lock in the database (`ha_enabled`): `HighAvailability` without a cluster port.
+"""Leader election with a lock in the database (`ha_enabled`), which provides high availability without a cluster port.
 
-The lock only chooses. Whoever takes it gives the fence of the values its next term at once (`LockStatements.take`), and every write
-and every read barrier asks that fence: a server that was paused or cut off can do no harm, however late it notices.
+The lock only chooses the leader; the fence provides the safety. Taking the lock increments the fence's term
+(`LockStatements.take`), and every write and read barrier checks the fence. A paused or partitioned server can therefore
+do no harm, however late it notices.
 """
 
 from __future__ import annotations
@@ -26,22 +27,23 @@ from holdfast.storage.types import Body, Event, ForwardHandler, ForwardingUnsupp
 
 log = logging.getLogger("holdfast.storage.postgresql")
 
-GROUP = "ha_enabled"  # in the fence, where a Raft cluster has its id
-_LOCK = 4.0  # seconds that the lock outlives its holder
-_LOOK = 0.5  # seconds between two looks at it
-_ASIDE = 2.0  # seconds without a campaign in which another one takes the lock
-_HOLD_OFF = 10.0  # seconds without a campaign after step-down, as in OpenBao
-_PATIENCE = 3  # seconds for a connection or an answer: it is known before the lock is over that nothing comes
+GROUP = "ha_enabled"  # stored in the fence in place of a Raft cluster's ID
+_LOCK = 4.0  # how long the lock stays valid without renewal
+_LOOK = 0.5  # between checks of the lock
+_ASIDE = 2.0  # time without campaigning after a transfer, so that another server takes the lock
+_HOLD_OFF = 10.0  # time without campaigning after a step-down, as in OpenBao
+_PATIENCE = 3  # timeout for connecting and for each statement; it must be shorter than the lock's validity
 
 
 class Election:
-    """Implements `HighAvailability`. `api_addr`: where the clients of the other servers are sent."""
+    """A `HighAvailability` based on a database lock. While this server leads, standbys redirect clients to `api_addr`.
+    """
 
     membership = None
 
     def __init__(self, settings: PostgresSettings, api_addr: str) -> None:
         self.node_id = process_name()
-        self.term = 0  # the fence's, as it was seen last
+        self.term = 0  # the fence's term, as last seen
         self._sql = Statements(settings.table, settings.ha_table).locks
         self._target = make_conninfo(
             conninfo(settings.connection_url), connect_timeout=_PATIENCE, tcp_user_timeout=_PATIENCE * 1000
@@ -52,23 +54,23 @@ class Election:
         self._eligible = self._leads = False
         self._leader: Leader | None = None
         self._rests_until = 0.0  # monotonic
-        self._seen = 0.0  # monotonic: when the database answered last
+        self._seen = 0.0  # monotonic time of the database's last response
         self._told = ""
-        self._alone = asyncio.Lock()  # one look at a time
+        self._alone = asyncio.Lock()  # one check at a time
         self._wake = asyncio.Event()
         self._task: asyncio.Task[None] | None = None
 
     @property
     def high_availability(self) -> Election:
-        """Itself."""
+        """Return this object, which implements `HighAvailability` itself."""
         return self
 
     async def start(self) -> None:
-        """Look at the lock from now on; the tables are there."""
+        """Start polling the lock. The tables must already exist."""
         self._task = asyncio.get_running_loop().create_task(self._run())
 
     async def stop(self) -> None:
-        """Give the lock back and end."""
+        """Stop polling, release the lock and close the connection."""
         task, self._task = self._task, None
         if task is not None:
             task.cancel()
@@ -79,39 +81,39 @@ class Election:
             await self._connection.close()
 
     async def read_barrier(self) -> None:
-        """The fence is asked instead (`PostgresTable.confirm`)."""
+        """Do nothing, because `PostgresTable.confirm` checks the fence instead."""
 
     # -- HighAvailability
 
     def is_leader(self) -> bool:
-        """See `HighAvailability.is_leader`."""
+        """Return whether this server is the leader and is up to date, so that it may serve requests."""
         return self._leads
 
     def leads(self) -> tuple[str, int] | None:
-        """For `PostgresTable`."""
+        """Return the group ID and term for `PostgresTable` while this server leads, otherwise None."""
         return (GROUP, self.term) if self._leads else None
 
     def leader(self) -> Leader | None:
-        """See `HighAvailability.leader`."""
+        """Return the current leader, or None if it is unknown. See `HighAvailability.leader`."""
         return self._leader
 
     def set_eligible(self, eligible: bool) -> None:
-        """See `HighAvailability.set_eligible`."""
+        """Set whether this server may lead, which it may once it is unsealed. See `HighAvailability.set_eligible`."""
         self._eligible = eligible
         if not eligible:
             self._lose()
         self._wake.set()
 
     async def transfer_leadership(self, to: str | None = None, timeout: float = 10.0) -> None:
-        """See `HighAvailability.transfer_leadership`: whoever looks at the lock next takes it."""
+        """Release the lock, so that the next server to poll it takes over. `to` is ignored."""
         await self._make_room(_ASIDE)
 
     def can_elect(self) -> bool:
-        """See `HighAvailability.can_elect`: whoever is there takes the lock."""
+        """Return True, because any running server can take the lock."""
         return True
 
     async def step_down(self) -> None:
-        """See `HighAvailability.step_down`."""
+        """Give up leadership, by transfer if possible. See `HighAvailability.step_down`."""
         await self._make_room(_HOLD_OFF)
 
     async def _make_room(self, rest: float) -> None:
@@ -121,20 +123,20 @@ class Election:
             await self._look()
 
     def subscribe(self, listener: Callable[[Event], None]) -> None:
-        """See `HighAvailability.subscribe`."""
+        """Register `listener` for all future events. See `HighAvailability.subscribe`."""
         self._listeners.append(listener)
 
     async def forward(self, head: bytes, body: Body, time_left: float | None) -> tuple[bytes, Body]:
-        """See `HighAvailability.forward`."""
+        """Raise ForwardingUnsupported, because these servers have no connection to each other."""
         raise ForwardingUnsupported("servers with ha_enabled do not talk to each other")
 
     def on_forward(self, handler: ForwardHandler) -> None:
-        """See `HighAvailability.on_forward`: nothing is ever sent on."""
+        """Do nothing, because requests are never forwarded."""
 
     revision = None  # see `HighAvailability.revision`
 
     async def standby_read_barrier(self) -> float:
-        """See `HighAvailability.standby_read_barrier`: a standby reads the database each time."""
+        """Return 0 at once, because a standby always reads from the database."""
         return 0.0
 
     # -- the lock
@@ -148,14 +150,14 @@ class Election:
                     await self._wake.wait()
 
     async def _look(self) -> None:
-        """Look at the lock, and take, keep or give it back; an error goes to the log."""
+        """Check the lock and take, renew or release it. Errors are logged."""
         async with self._alone:
             why = ""
             try:
                 why = await self._see()
             except psycopg.Error as error:
                 why = reason(error)
-                if time.monotonic() - self._seen > _LOCK:  # others may have it by now
+                if time.monotonic() - self._seen > _LOCK:  # another server may hold it by now
                     self._leader = None
                     self._lose()
             if why and why != self._told:
@@ -163,7 +165,7 @@ class Election:
             self._told = why
 
     async def _see(self) -> str:
-        """Why nobody can lead; "": all is well."""
+        """Check and update the lock once. Return the reason why no server can lead, or "" if all is well."""
         holder, api_addr, valid, group, term = (await self._ask(self._sql.look))[0]
         self._seen = time.monotonic()
         if group not in (None, "", GROUP):
@@ -182,7 +184,7 @@ class Election:
             await self._ask(self._sql.renew)
         elif mine or not valid:
             taken = await self._ask(self._sql.take)
-            if taken and self._eligible:  # else it is given back with the next look
+            if taken and self._eligible:  # otherwise the next check releases it
                 self.term, self._leads = taken[0][0], True
                 self._leader = Leader(self.node_id, "", str(self._own["value"]))
                 log.info("this server holds the lock", extra={"fields": {"term": self.term, "holder": self.node_id}})
@@ -199,10 +201,14 @@ class Election:
         for listener in self._listeners:
             listener(event)
 
-    # -- its own connection: a busy pool must not cost the lock
+    # -- a dedicated connection, so that a busy pool cannot cause the lock to expire
 
     async def _ask(self, statement: str) -> list[tuple[Any, ...]]:
-        """Raises psycopg.Error, also after `_PATIENCE` seconds: a database may hold its connections open and answer nothing."""
+        """Run a statement and return its rows.
+
+        Raises psycopg.Error, including after `_PATIENCE` seconds, because a database may keep a connection open without
+        responding.
+        """
         asked = asyncio.ensure_future(self._execute(statement))
         try:
             done, _ = await asyncio.wait({asked}, timeout=_PATIENCE)
@@ -215,7 +221,7 @@ class Election:
         return asked.result()
 
     async def _give_up(self, asked: asyncio.Future[list[tuple[Any, ...]]]) -> None:
-        """End the connection first: psycopg would wait for the database to confirm that it has cancelled the statement."""
+        """Close the connection, then cancel the statement. Otherwise psycopg would wait for the database to confirm."""
         if self._connection is not None:
             self._connection.pgconn.finish()
             self._connection = None

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What an error of the database means. The driver's own text goes nowhere but into the log: it may name hosts, users and values."""
+"""Translation of database errors. The driver's messages are never passed on, as they may name hosts, users or values.
+"""
 
 from __future__ import annotations
 
@@ -22,7 +23,7 @@ _CLASSES = {
 
 
 def lost(error: Exception) -> bool:
-    """Whether the connection is gone, so that nobody can tell what became of the last statement on it."""
+    """Return whether the connection is lost, so that the outcome of its last statement is unknown."""
     if isinstance(error, psycopg_pool.PoolTimeout | psycopg_pool.PoolClosed):
         return True
     state = getattr(error, "sqlstate", None)
@@ -32,7 +33,7 @@ def lost(error: Exception) -> bool:
 
 
 def failure(error: Exception) -> StorageError:
-    """A statement has been refused, or could not be sent: nothing was written."""
+    """Return the StorageError for a statement that was rejected or could not be sent, and so wrote nothing."""
     if lost(error):
         return Unavailable(_GONE)
     state = getattr(error, "sqlstate", None) or ""
@@ -66,7 +67,10 @@ _PHRASES = (
 
 
 def reason(error: Exception) -> str:
-    """For the log: what the driver says, as far as it is one of a few phrases: its text may hold parts of the URL."""
+    """Return a reason that is safe to log: a known phrase from the driver's message, or else the error's code or type.
+
+    The full message may contain parts of the connection URL.
+    """
     text = str(error)
     state = getattr(error, "sqlstate", None)
     return next((phrase for phrase in _PHRASES if phrase in text), f"error {state}" if state else type(error).__name__)

@@ -1,19 +1,21 @@
 # SPDX-License-Identifier: Apache-2.0
-"""How to reach the database, and the names of what is in it."""
+"""The connection settings and table names of the `postgresql` backend."""
 
 from __future__ import annotations
 
 from dataclasses import dataclass, field
 
-NAME = 63  # bytes of a name in PostgreSQL
-LONGEST = "_fence"  # the longest suffix that is put behind the table's name
+NAME = 63  # maximum length of a PostgreSQL identifier in bytes
+LONGEST = "_fence"  # the longest suffix that is appended to the table's name
 
 
 @dataclass(frozen=True, slots=True)
 class PostgresSettings:
-    """`table` may be "schema.table". `connection_url` "": the PG* variables of the environment say it all (libpq reads them).
+    """The settings of the `postgresql` backend.
 
-    `ha_table`: where several servers agree who of them serves; "": there is one server.
+    - `connection_url`: if empty, libpq uses the PG* environment variables.
+    - `table`: the table of values, which may be "schema.table".
+    - `ha_table`: the lock table for leader election, or "" for a single server.
     """
 
     connection_url: str = field(default="", repr=False)

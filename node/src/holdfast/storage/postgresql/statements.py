@@ -1,20 +1,22 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The SQL, and how a key becomes a row (OpenBao's columns, so that a dump moves both ways). Pure.
+"""The SQL statements, and the mapping from storage keys to rows.
 
-A key "a/b/c" is the row parent_path "/a/", path "/a/b/", key "c"; path and key together are "/" and the key of storage.
+The columns are OpenBao's, so that a dump can be moved in either direction. The key "a/b/c" becomes parent_path "/a/",
+path "/a/b/" and key "c". Concatenating path and key gives the storage key with a leading "/".
 """
 
 from __future__ import annotations
 
 from holdfast.storage.postgresql.settings import LONGEST, NAME
 
-_BESIDE = ("", "_fence", "_pkey", "_idx", "_full", "_fence_pkey")  # tables and indexes of one table
-DIGITS = 12  # at the end of a name in the fence
-LONGEST_KEY = 2_600  # bytes: a row of an index takes 2,704, with up to 20 of its own
+# suffixes of the tables and indexes made for one table
+_BESIDE = ("", "_fence", "_pkey", "_idx", "_full", "_fence_pkey")
+DIGITS = 12  # length of the counter at the end of the fence holder's name
+LONGEST_KEY = 2_600  # bytes; an index row is limited to 2,704, including up to 20 of overhead
 
 
 def row_of(key: str) -> tuple[str, str, str]:
-    """parent_path, path and key of a key of storage."""
+    """Return the (parent_path, path, key) columns for a storage key."""
     folders, slash, name = key.rpartition("/")
     if not slash:
         return "", "/", name
@@ -23,12 +25,15 @@ def row_of(key: str) -> tuple[str, str, str]:
 
 
 def quoted(name: str) -> str:
-    """An identifier, quoted."""
+    """Return `name` as a quoted SQL identifier."""
     return '"' + name.replace('"', '""') + '"'
 
 
 def named(table: str) -> tuple[str, str]:
-    """The schema of "schema.table", quoted, with its dot ("": none), and the name. Raises ValueError for one that cannot be."""
+    """Split "schema.table" into the quoted schema with its dot ("" if absent) and the table name.
+
+    Raises ValueError for an invalid name.
+    """
     schema, dot, name = table.rpartition(".")
     if not name or (dot and not schema):
         raise ValueError(f'"{table}" is not the name of a table')
@@ -40,16 +45,17 @@ def named(table: str) -> tuple[str, str]:
 
 
 def same_place(table: str, ha_table: str) -> bool:
-    """Whether `ha_table` is the name of something that is made for `table`. Raises ValueError as `named`."""
+    """Return whether `ha_table` collides with `table` or one of its companions. Raises ValueError like `named`."""
     (schema, name), (ha_schema, ha_name) = named(table), named(ha_table)
     public = quoted("public") + "."
     return (schema or public) == (ha_schema or public) and ha_name in {name + suffix for suffix in _BESIDE}
 
 
 class Statements:
-    """For `table` and `ha_table` ("": none), which may be "schema.table". Raises ValueError for names that cannot be.
+    """The SQL statements for `table` and the optional `ha_table`, each of which may be "schema.table".
 
-    `tables`: the names as they are written in SQL, by those that were given; `create` makes them.
+    `tables` maps the configured names to their quoted SQL names, and `create` holds the statements that create them.
+    Raises ValueError for an invalid name.
     """
 
     def __init__(self, table: str, ha_table: str = "") -> None:
@@ -74,7 +80,7 @@ class Statements:
             "ON CONFLICT (one) DO UPDATE SET term = f.term + 1, node_id = excluded.node_id WHERE f.cluster_id = '' "
             "RETURNING term"
         )
-        # For a Raft cluster that is about to be formed; of several one succeeds.
+        # Reserves the table for a Raft cluster that is about to be formed. Only one of several succeeds.
         self.reserve = (
             f"INSERT INTO {fence} AS f (cluster_id, term, node_id) VALUES (%s, 0, %s) ON CONFLICT (one) DO UPDATE "
             "SET cluster_id = excluded.cluster_id, term = 0, node_id = excluded.node_id WHERE f.cluster_id = '' "
@@ -82,7 +88,7 @@ class Statements:
         )
         self.give_back = f"UPDATE {fence} SET cluster_id = '' WHERE cluster_id = %s RETURNING term"
         process = f"left({{0}}.node_id, -{DIGITS})"
-        # Of the servers of one Raft cluster the one with the highest term; without a cluster ('') whoever comes last.
+        # Within one Raft cluster the highest term wins. If no cluster owns the fence (''), any claim wins.
         self.claim_term = (
             f"INSERT INTO {fence} AS f (cluster_id, term, node_id) VALUES (%s, %s, %s) ON CONFLICT (one) DO UPDATE "
             "SET cluster_id = excluded.cluster_id, term = excluded.term, node_id = excluded.node_id "
@@ -112,7 +118,7 @@ class Statements:
             f"LATERAL (SELECT 1 FROM {entries} WHERE {full} >= low AND {full} < high ORDER BY {full} LIMIT 1) AS first"
         )
         self.names = f"SELECT key FROM {entries} WHERE path = %(base)s AND key > %(after)s ORDER BY key LIMIT %(limit)s"
-        # One look into the index for each folder, however much is below it.
+        # One index lookup per folder, regardless of how many keys it contains.
         first = "split_part(substr({0}.path, length(%(base)s) + 1), '/', 1)"
         self.folders = (
             f"WITH RECURSIVE f (path) AS ((SELECT path FROM {entries} WHERE path > %(base)s AND path >= %(low)s "
@@ -121,8 +127,8 @@ class Statements:
             f"FROM f WHERE f.path IS NOT NULL) SELECT {first.format('f')} || '/' FROM f WHERE path IS NOT NULL "
             "LIMIT %(limit)s"
         )
-        # One statement without a transaction around it: a process that is stopped in the middle holds no lock. It moves the name on,
-        # so that the fence says how much was written.
+        # A single statement without an explicit transaction, so that a paused process holds no lock. It also advances
+        # the counter in the holder's name, so that the fence shows how much was written.
         self.write = (
             f"WITH fence AS (UPDATE {fence} SET node_id = %s WHERE term = %s AND node_id = %s RETURNING 1), "
             f"gone AS (DELETE FROM {entries} AS e USING unnest(%s::text[], %s::text[]) AS d (path, key) "
@@ -135,9 +141,10 @@ class Statements:
 
 
 class LockStatements:
-    """For OpenBao's table of locks, `ha_table`, beside the table `fence` (as in SQL). Times are the database's.
+    """The SQL statements for OpenBao's lock table `ha_table`. `fence` is the quoted name of the fence table.
 
-    Whoever takes the lock gives the fence its next term in the same statement: from then on the one before writes nothing.
+    All times come from the database's clock. Taking the lock increments the fence's term in the same statement, so the
+    previous holder can no longer write.
     """
 
     def __init__(self, ha_table: str, fence: str) -> None:
@@ -147,7 +154,7 @@ class LockStatements:
             f'CREATE TABLE IF NOT EXISTS {locks} (ha_key text COLLATE "C" PRIMARY KEY, '
             'ha_identity text COLLATE "C" NOT NULL, ha_value text COLLATE "C", valid_until timestamptz NOT NULL)'
         )
-        # Nobody takes it for longer: a time far ahead is from before the database's clock was set back.
+        # No lock lasts a minute. A later expiry dates from before the database's clock was set back.
         held = "l.valid_until BETWEEN now() AND now() + interval '1 minute'"
         self.look = (
             f"SELECT l.ha_identity, l.ha_value, coalesce({held}, false), f.cluster_id, f.term "

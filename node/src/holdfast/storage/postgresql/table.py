@@ -1,11 +1,15 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The connections to PostgreSQL, and the fence.
+"""The PostgreSQL table of values, with its connection pool and write fence.
 
-`<table>_fence` has one row with a term and the process that holds it. A process claims it with the next term before it serves, and
-every write names term and holder: what a process sends that has been replaced meanwhile writes nothing, however late it comes.
-The holder's name ends in a number that every write raises. So a database that has gone back, such as to a replica that had not got
-everything yet, is told from one that holds all that was acknowledged.
-Of several servers only the leader claims: under Raft (`ha_storage`) in Raft's term, else in that of the lock (election.py).
+`<table>_fence` has one row, with a term and the name of the process that holds it. A process claims the fence with the
+next term before it serves, and every write checks term and holder. A replaced process can therefore write nothing,
+however late its statement arrives.
+
+The holder's name ends in a counter that every write increments. This reveals a database that has lost acknowledged
+writes, for example after failing over to a lagging replica.
+
+With several servers, only the leader claims the fence. It uses Raft's term with `ha_storage`, and otherwise the term of
+the lock (election.py).
 """
 
 from __future__ import annotations
@@ -36,14 +40,14 @@ Rows = list[tuple[Any, ...]]
 
 log = logging.getLogger("holdfast.storage.postgresql")
 
-_BRIEF = 0.5  # seconds that a request waits for a connection while the database is known to be away
-_RECONNECT = 1.0  # seconds between two attempts then
-_ANSWER = 20  # seconds that one statement may take in the database
-_LOCK = 5  # seconds that a statement waits for a row
-_SETTLE = 8.0  # seconds in which the outcome of a write whose connection was lost is looked for
+_BRIEF = 0.5  # how long a request waits for a connection while the database is known to be down
+_RECONNECT = 1.0  # between reconnection attempts
+_ANSWER = 20  # statement_timeout
+_LOCK = 5  # lock_timeout
+_SETTLE = 8.0  # how long to try to determine the outcome of a write whose connection was lost
 _PAUSE = 0.1
-_SILENCE = 10.0  # seconds until the log is told the same again
-_AGAIN = 1.5  # seconds between two attempts to connect at the start
+_SILENCE = 10.0  # before the same error is logged again
+_AGAIN = 1.5  # between connection attempts at startup
 _CLUSTERS = (
     "this database belongs to servers with ha_storage or ha_enabled, so a server without it is not unsealed: "
     "configure what the others have (docs/storage.md says how to leave a cluster for good)"
@@ -67,15 +71,16 @@ _ENCODING = (
 
 
 def process_name() -> str:
-    """One that no other process has had."""
+    """Return a unique name for this process."""
     return f"{socket.gethostname()}-{uuid.uuid4().hex[:12]}"
 
 
 class PostgresTable:
-    """A `Table` in a PostgreSQL database. Raises StorageError for a connection_url or a table name that cannot be used.
+    """A `Table` in a PostgreSQL database. Raises StorageError for an invalid connection_url or table name.
 
-    `leads`: of several servers, the cluster's id and the term in which this one leads, None while another one does. `certain`:
-    whoever confirms has made sure of that (Raft); else the fence is asked each time.
+    With several servers, `leads()` returns the cluster ID and term while this server is the leader, and None otherwise.
+    `certain` means that callers of `confirm` have already verified leadership through Raft. If it is False, `confirm`
+    queries the fence every time.
     """
 
     longest_key = LONGEST_KEY
@@ -98,21 +103,21 @@ class PostgresTable:
         self._leads = leads
         self._certain = leads is not None and certain
         self._process = process_name()
-        self._names = 0  # the highest number that was ever sent
-        self._me = self._name()  # in the fence, since the last write that was acknowledged
-        self._unsettled = False  # a write was sent, and nobody knows whether it has come
+        self._names = 0  # the highest counter value sent so far
+        self._me = self._name()  # this process's name in the fence as of the last acknowledged write
+        self._unsettled = False  # a write was sent and its outcome is unknown
         self._listener: Callable[[], None] = lambda: None
         self._epoch = 0
-        self._away = False  # no connection could be made
-        self._told = ("", 0.0)  # what the log has been told of the database, and until when it is not told again
-        self._term: int | None = None  # that it has claimed
-        self._replaced = ""  # by whom: nothing is read or written any more
-        self._alone = asyncio.Lock()  # one look at the fence at a time
-        self._look: asyncio.Task[None] | None = None  # the one that has not begun
+        self._away = False  # the last connection attempt failed
+        self._told = ("", 0.0)  # the last logged error, and until when it is suppressed
+        self._term: int | None = None  # the term that this process has claimed
+        self._replaced = ""  # the error message once another process has taken over; all access then fails
+        self._alone = asyncio.Lock()  # one fence check at a time
+        self._look: asyncio.Task[None] | None = None  # the queued fence check that has not started yet
 
     @property
     def owned(self) -> bool:
-        """See `Table.owned`."""
+        """Return whether only this process can write to the table now, so that reads may be cached."""
         if self._term is None or self._replaced:
             return False
         leads = self._leads() if self._leads is not None else None
@@ -120,17 +125,17 @@ class PostgresTable:
 
     @property
     def epoch(self) -> int:
-        """See `Table.epoch`."""
+        """Return a number that changes whenever this process gains or loses ownership. See `Table.epoch`."""
         return self._epoch
 
     def on_replaced(self, listener: Callable[[], None]) -> None:
-        """See `Table.on_replaced`."""
+        """Register `listener` to be called, after `epoch` changes, if the table has lost acknowledged writes."""
         self._listener = listener
 
     # -- connections
 
     async def open(self) -> None:
-        """See `Table.open`."""
+        """Connect and create whatever is missing. See `Table.open`."""
         settings = self._settings
         for attempt in range(max(1, settings.max_connect_retries)):
             if attempt:
@@ -145,13 +150,13 @@ class PostgresTable:
                 log.warning("cannot open the database", extra={"fields": {"reason": why}})
         else:
             raise StorageError(f"cannot open the database: {why}")
-        logging.getLogger("psycopg").setLevel(logging.CRITICAL)  # it repeats what `reason` leaves out
+        logging.getLogger("psycopg").setLevel(logging.CRITICAL)  # its messages contain the details that `reason` omits
         self._pool = psycopg_pool.AsyncConnectionPool(
             self._target,
             kwargs={"autocommit": True},
             min_size=min(settings.max_idle_connections, settings.max_parallel) or 1,
             max_size=settings.max_parallel,
-            # The pool doubles its pauses without a limit, so it gives up early and begins again.
+            # The pool's backoff has no upper limit, so make it give up early and start again.
             reconnect_timeout=_RECONNECT,
             reconnect_failed=self._not_connected,
             configure=self._connected,
@@ -160,13 +165,13 @@ class PostgresTable:
         await self._pool.open()
 
     async def close(self) -> None:
-        """See `Table.close`."""
+        """Close the table. See `Table.close`."""
         pool, self._pool = self._pool, None
         if pool is not None:
             await pool.close()
 
     async def _prepare(self, connection: psycopg.AsyncConnection[Any]) -> None:
-        """Make what is missing, but nothing in a table that is another program's."""
+        """Create any missing tables, but refuse a table that holds another program's data."""
         sql = self._sql
         encoding = await _first(connection, "SHOW server_encoding")
         if encoding != "UTF8":
@@ -187,7 +192,7 @@ class PostgresTable:
             return
         try:
             async with connection.transaction():
-                # Of two servers that start at once one waits; CREATE TABLE IF NOT EXISTS alone may fail then.
+                # Serialise servers that start at the same time. Concurrent CREATE TABLE IF NOT EXISTS can fail.
                 await connection.execute("SELECT pg_advisory_xact_lock(hashtext(%s))", (sql.tables[sql.table],))
                 for statement in sql.create:
                     await connection.execute(statement.encode())
@@ -196,13 +201,16 @@ class PostgresTable:
                 raise
 
     async def _refuse_pooler(self, one: psycopg.AsyncConnection[Any]) -> None:
-        """What a connection sets has to hold for all that it sends: without that, a failover could lose acknowledged writes."""
+        """Raise StorageError if a transaction pooler mixes sessions between connections.
+
+        Session settings must apply to every statement, or a failover could lose acknowledged writes.
+        """
         try:
             async with await psycopg.AsyncConnection.connect(self._target, autocommit=True) as other:
                 for connection, name in ((one, "one"), (other, "other")):
                     await connection.execute("SELECT set_config('holdfast.connection', %s, false)", (name,))
                 found = [await _first(c, "SELECT current_setting('holdfast.connection', true)") for c in (other, one)]
-        except psycopg.Error:  # there may be no room for another one
+        except psycopg.Error:  # the database may not allow a second connection
             return
         if found != ["other", "one"]:
             raise StorageError(_POOLER)
@@ -210,7 +218,7 @@ class PostgresTable:
     async def _not_connected(self, pool: psycopg_pool.AsyncConnectionPool[Any]) -> None:
         if not self._away:
             self._away = True
-            try:  # the pool keeps to itself why
+            try:  # connect directly, because the pool does not expose the error
                 await (await psycopg.AsyncConnection.connect(self._target)).close()
             except psycopg.Error as error:
                 self._failed(error)
@@ -236,7 +244,7 @@ class PostgresTable:
             return await (await connection.execute(statement.encode(), values, binary=True)).fetchall()
 
     async def _ask(self, statement: str, values: Sequence[Any] | Mapping[str, Any] = ()) -> Rows:
-        """The rows of a question, which is asked again when the connection had been lost."""
+        """Run a query and return its rows, retrying once if the connection was lost."""
         if self._replaced:
             raise TakenOver(self._replaced)
         try:
@@ -245,7 +253,7 @@ class PostgresTable:
             except psycopg.Error as error:
                 if not lost(error) or isinstance(error, psycopg_pool.PoolTimeout) or self._pool is None:
                     raise
-                await self._pool.check()  # the others may be dead as well
+                await self._pool.check()  # the other connections may be dead too
                 return await self._rows(statement, values)
         except (psycopg.Error, psycopg_pool.PoolTimeout, psycopg_pool.PoolClosed) as error:
             raise self._failed(error) from None
@@ -269,16 +277,16 @@ class PostgresTable:
     # -- the fence
 
     async def confirm(self) -> None:
-        """See `Table.confirm`. Those who ask while one look is under way share the next one."""
+        """Claim or verify the fence. Callers that arrive during one check share the next one."""
         look = self._look
         if look is None:
             look = self._look = asyncio.get_running_loop().create_task(self._look_now())
-            look.add_done_callback(lambda done: done.cancelled() or done.exception())  # its askers may all have gone
+            look.add_done_callback(lambda done: done.cancelled() or done.exception())  # all callers may be cancelled
         await asyncio.shield(look)
 
     async def _look_now(self) -> None:
         async with self._alone:
-            self._look = None  # whoever comes from now on needs another one
+            self._look = None  # later callers need a new check
             if self._replaced:
                 raise TakenOver(self._replaced)
             if self._leads is not None and not self.owned:
@@ -292,7 +300,7 @@ class PostgresTable:
             elif not self._certain:
                 known, epoch = self._me, self._epoch
                 rows = await self._ask(self._sql.holder)
-                # Under one name or another: the next one may just be on its way there.
+                # Accept a later counter too, because a write with the next name may be in flight.
                 if not rows or rows[0][0] != self._term or not self._ours(rows[0][1]) or rows[0][1] < known:
                     raise self._missed(rows, known, epoch)
 
@@ -300,7 +308,7 @@ class PostgresTable:
         return f"{self._process}.{self._names:0{DIGITS}}"
 
     def _next_name(self) -> str:
-        """One that is in no statement that is still on its way."""
+        """Return a new holder name that no statement in flight uses."""
         self._names += 1
         return self._name()
 
@@ -313,7 +321,7 @@ class PostgresTable:
         log.info("the database is ours", extra={"fields": {"term": term, "holder": self._me}})
 
     async def _claim_term(self, leads: tuple[str, int] | None) -> None:
-        """Of several servers: hold the fence in the term in which this one leads. Raises NotLeader."""
+        """Claim the fence for the term in which this server leads its cluster. Raises NotLeader."""
         if leads is None:
             raise NotLeader("this server does not lead")
         name = self._next_name()
@@ -323,15 +331,18 @@ class PostgresTable:
         self._claimed(leads[1], name)
 
     async def reserve(self, cluster_id: str) -> bool:
-        """Keep the table for a Raft cluster that is about to be formed; False: another one has it."""
+        """Reserve the table for a Raft cluster that is about to be formed. Return False if another cluster owns it."""
         return bool(await self._ask(self._sql.reserve, (cluster_id, self._me)))
 
     async def give_back(self, cluster_id: str) -> None:
-        """That cluster was not formed."""
+        """Release the reservation of a cluster that was not formed after all."""
         await self._ask(self._sql.give_back, (cluster_id,))
 
     def _missed(self, rows: Rows, known: str, epoch: int) -> StorageError:
-        """The fence (`rows`) does not say what it should; before it was asked our name was `known`, in `epoch`."""
+        """Handle an unexpected fence, which means a takeover or lost writes, and return the error to raise.
+
+        `rows` is the fence. `known` and `epoch` are this process's name and epoch from before the query.
+        """
         term = self._term
         if epoch != self._epoch or term is None:
             return self._ended()
@@ -342,13 +353,13 @@ class PostgresTable:
         ):
             return self._lose(rows)
         self._epoch += 1
-        self._term = None  # it is claimed again before anything is read or written
+        self._term = None  # the fence is claimed again before the next read or write
         log.error(_OLDER)
         self._listener()
         return Unavailable(WENT_BACK)
 
     def _ended(self) -> StorageError:
-        """The epoch of a call is over."""
+        """Return the error for a call that started in an earlier epoch."""
         if self._leads is not None:
             return NotLeader("this server does not lead")
         return TakenOver(self._replaced) if self._replaced else Unavailable(WENT_BACK)
@@ -368,11 +379,11 @@ class PostgresTable:
     # -- reading
 
     async def room(self) -> float:
-        """See `Table.room`; the database does not say."""
+        """Return infinity, because the database does not report its free space."""
         return math.inf
 
     async def read(self, keys: Collection[str]) -> dict[str, bytes]:
-        """See `Table.read`."""
+        """Return the values of the keys that exist. See `Table.read`."""
         rows = [row_of(_text(key)) for key in keys]
         if len(rows) == 1:
             found = await self._ask(self._sql.get, rows[0][1:])
@@ -381,18 +392,18 @@ class PostgresTable:
         return {key: bytes(value) for key, value in await self._ask(self._sql.get_many, values)}
 
     async def keys(self, prefix: str, after: str, limit: int) -> list[str]:
-        """See `Table.keys`."""
+        """Return up to `limit` sorted keys that start with `prefix` and follow `after`. See `Table.keys`."""
         end = end_of("/" + _text(prefix))
         values = {"low": "/" + prefix, "after": "/" + after if after else "", "end": end, "limit": limit}
         return [key for (key,) in await self._ask(self._sql.keys, values)]
 
     async def occupied(self, prefixes: Sequence[str]) -> set[str]:
-        """See `Table.occupied`."""
+        """Return the prefixes that contain at least one key. See `Table.occupied`."""
         lows = ["/" + _text(prefix) for prefix in prefixes]
         return {low[1:] for (low,) in await self._ask(self._sql.occupied, (lows, [end_of(low) for low in lows]))}
 
     async def children(self, prefix: str, after: str, limit: int) -> list[str]:
-        """See `Table.children`."""
+        """Return the sorted immediate children of `prefix`. See `Table.children`."""
         base = "/" + _text(prefix)
         values = {
             "base": base,
@@ -409,7 +420,7 @@ class PostgresTable:
     # -- writing
 
     async def write(self, puts: Mapping[str, bytes], deletes: Collection[str], epoch: int) -> None:
-        """See `Table.write`. When the connection is lost, the outcome is looked up rather than left unknown."""
+        """Write and delete keys atomically. If the connection is lost, reconnect and try to determine the outcome."""
         deadline, sent = time.monotonic() + _SETTLE, False
         while True:
             if epoch != self._epoch:
@@ -431,7 +442,7 @@ class PostgresTable:
                 failed = self._failed(error)
                 if not lost(error):
                     raise (OutcomeUnknown(str(failed)) if sent else failed) from None
-                # Both are errors of psycopg too, but no connection was had.
+                # These two are psycopg errors as well, but they mean that nothing was sent.
                 sent = sent or not isinstance(error, psycopg_pool.PoolTimeout | psycopg_pool.PoolClosed)
                 if time.monotonic() >= deadline:
                     raise (OutcomeUnknown(str(failed)) if sent else failed) from None
@@ -467,7 +478,10 @@ class PostgresTable:
             self._me = name
 
     async def _claim_again(self) -> StorageError | None:
-        """Under another name: from now on a statement of ours that is still on its way can write nothing. None: it is ours."""
+        """Claim the fence under a new name, so that this process's statements in flight can no longer write.
+
+        Return None on success, or the error if the fence was lost.
+        """
         name, known, epoch = self._next_name(), self._me, self._epoch
         values = {"name": name, "known": known, "term": self._term, "process": self._process + "."}
         if not await self._rows(self._sql.claim_again, values):
@@ -477,7 +491,7 @@ class PostgresTable:
         return None
 
     async def _has(self, puts: Mapping[str, bytes], deletes: Collection[str]) -> bool:
-        """Whether the table holds what was to be written."""
+        """Return whether the table already reflects these puts and deletes."""
         keys = [*puts, *deletes]
         rows = [row_of(key) for key in keys]
         values = [path for _, path, _ in rows], [name for _, _, name in rows]

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The `raft` backend: `Storage` and its roles on a `Replica` (consensus). backend.py puts the parts together.
+"""The `raft` backend, which implements the storage interfaces on top of a consensus `Replica`.
 
-Its parts are `RaftLifecycle` (the server on its directory), `Requests` and `Forwarding` (between servers), and one part per role.
-Nothing is imported here: reading the configuration must not load the Raft layer.
+backend.py assembles it from `RaftLifecycle` (start and stop), `Requests` and `Forwarding` (between servers), and one
+class per interface. This file imports nothing, so that parsing the configuration does not load the Raft layer.
 """

@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Runs consensus.autopilot on the leader: keeps servers' stability, acts one step at a time, reports the state."""
+"""The autopilot loop on the leader, which tracks server health, applies one change at a time and reports the state.
+
+The decisions are made in consensus/raft/autopilot.py.
+"""
 
 from __future__ import annotations
 
@@ -18,26 +21,26 @@ from holdfast.storage.types import AutopilotConfig, AutopilotState, ServerHealth
 
 log = logging.getLogger("holdfast.storage.raft")
 
-_TRY_AGAIN = 5.0  # seconds between two tries to reach a server at the address that it announces
-_ALIVE = 2.0  # seconds without an answer after which a server is not shown as alive
-_LATE = 1.0  # seconds that a round may come late; for longer the machine, or this process, was suspended
+_TRY_AGAIN = 5.0  # between attempts to reach a server at its advertised address
+_ALIVE = 2.0  # time without a response before a server is no longer shown as alive
+_LATE = 1.0  # a round that is later than this means that the machine or process was suspended
 
 
 class Autopilot:
-    """Of one server, with `interval` seconds between two rounds. `config` may be set at any time."""
+    """One server's autopilot, which runs a round every `interval` seconds. `config` may be set at any time."""
 
     def __init__(self, node_id: str, interval: float) -> None:
         self.config = AutopilotConfig()
-        # server -> the address that it announces and at which it is not reached, and when to try again
+        # server -> (its advertised but unreachable address, time of the next attempt)
         self._unfit: dict[str, tuple[str, float]] = {}
-        self._apart: frozenset[tuple[str, str]] = frozenset()  # pairs of voters without a link, as last logged
+        self._apart: frozenset[tuple[str, str]] = frozenset()  # disconnected pairs of voters, as last logged
         self._node_id = node_id
-        self._since = self._began = self._ended = clock.now()  # its leadership, and the last round
+        self._since = self._began = self._ended = clock.now()  # start of leadership; start and end of the last round
         self._interval = interval
-        self._silent: dict[str, float] = {}  # seconds without an answer of each server, while this one could hear
+        self._silent: dict[str, float] = {}  # server -> seconds without a response, excluding suspensions
 
     def led_since(self, now: float) -> None:
-        """This server has just become the leader."""
+        """Reset the timers, because this server has just become the leader."""
         self._since = self._began = self._ended = now
         self._silent = {}
 
@@ -54,7 +57,7 @@ class Autopilot:
         )
 
     def _observe(self, watch: PeerHealth) -> Mapping[str, pure.Health]:
-        """Health of the others; notes since when each is well."""
+        """Update when each other server became healthy, and return the health of all of them."""
         rules = self._settings(watch)
         for peer, health in watch.health().items():
             well = pure.healthy(health, watch.last_index, watch.term, rules)
@@ -66,7 +69,10 @@ class Autopilot:
         return watch.health()
 
     def _listen(self, servers: Mapping[str, pure.Health]) -> Mapping[str, pure.Health]:
-        """The same, without the time in which this server was suspended: it could have heard nobody, so nobody was silent."""
+        """Return `servers` with contact ages that exclude the time for which this server was suspended.
+
+        It could not have received responses then, so that time does not count against the others.
+        """
         now = clock.now()
         awake = self._ended - self._began + min(now - self._ended, self._interval + _LATE)
         self._silent = {
@@ -79,7 +85,7 @@ class Autopilot:
         return {peer: replace(health, contact_age=self._silent[peer]) for peer, health in servers.items()}
 
     async def round(self, replica: Replica) -> None:
-        """One step, if one is due. Raises ConsensusError when the change was refused."""
+        """Make one configuration change if one is due. Raises ConsensusError if the change is rejected."""
         servers = self._listen(self._observe(replica.watch))
         try:
             await self._step(replica, servers)
@@ -100,7 +106,7 @@ class Autopilot:
             await replica.remove(step.node_id)
 
     async def _note_format(self, replica: Replica) -> bool:
-        """Commit what a member reads that runs another version now. True when that was due."""
+        """Commit the new data format of one member that now runs another version. Return whether there was one."""
         watch = replica.watch
         for member in watch.configuration.members:
             said = watch.said(member.node_id)
@@ -114,10 +120,10 @@ class Autopilot:
         return False
 
     async def _readdress(self, replica: Replica) -> bool:
-        """Commit the address of a member that has come up with another one, if it answers there. True when one was due.
+        """Commit the new address of one member that has moved, if it is reachable there. Return whether there was one.
 
-        Until then it does not count as healthy: others would dial the old address, and after the next restarts some would
-        not find each other any more.
+        Until then the member counts as unhealthy. Others would dial its old address, and after further restarts some
+        servers would no longer find each other.
         """
         watch = replica.watch
         members = watch.configuration.members
@@ -144,7 +150,7 @@ class Autopilot:
         return False
 
     def _note_links(self, watch: PeerHealth) -> None:
-        """Log which voters have lost each other; the leader's own links are logged by its transport."""
+        """Log the pairs of voters that lost their connection. The transport logs the leader's own connections."""
         apart = (
             frozenset(self._pairs_apart(watch)) if clock.now() - self._since > _ALIVE else frozenset[tuple[str, str]]()
         )
@@ -158,7 +164,7 @@ class Autopilot:
         return [pair for pair in combinations(here, 2) if not watch.linked(*pair)]
 
     def state(self, replica: Replica) -> AutopilotState | None:
-        """What `autopilot/state` shows; None on a server that does not lead."""
+        """Return the data for `autopilot/state`, or None if this server is not the leader."""
         watch = replica.watch
         if not watch.leading:
             return None

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Reads and writes of the `raft` backend, and the parts that play its roles."""
+"""The `raft` backend's reads and writes, and the assembly of its other components."""
 
 from __future__ import annotations
 
@@ -37,14 +37,14 @@ MAX_KEY = 32768  # bytes, OpenBao's limit
 
 
 def _key_size(key: str) -> int:
-    """Bytes that a key takes in an entry. Raises EntryTooLarge."""
+    """Return the number of bytes that a key takes in a log entry. Raises EntryTooLarge."""
     if len(key.encode("utf-8")) > MAX_KEY:
         raise EntryTooLarge(f"put failed due to key being too large, max key size for integrated storage is {MAX_KEY}")
     return len(key) + 16
 
 
 class RaftStorage:
-    """A `Backend`. Before a cluster is formed or joined it is empty and refuses writes."""
+    """The Raft storage backend. Until it forms or joins a cluster, it is empty and rejects writes."""
 
     storage_type = "raft"
     steady = True
@@ -53,7 +53,7 @@ class RaftStorage:
     def __init__(
         self, settings: RaftSettings, on_fatal: Callable[[str], None] = exit_now, lock: DataLock | None = None
     ) -> None:
-        """`lock`: on the data directory; it is released when the storage has stopped."""
+        """Create the backend. `lock` is the data directory's lock, which `stop` releases."""
         self.settings = settings
         self._lock = lock
         self._life = RaftLifecycle(settings, on_fatal)
@@ -63,11 +63,11 @@ class RaftStorage:
         self.snapshots = RaftSnapshots(self._life, self.membership.servers)
 
     async def start(self) -> None:
-        """Recover what is on disk and run it; a new server only takes its cluster port. Raises StorageError."""
+        """Recover from disk and start Raft. A new server only binds its cluster port. Raises StorageError."""
         await self._life.start()
 
     async def stop(self) -> None:
-        """Flush and close."""
+        """Flush the log, stop Raft and unlock the data directory."""
         try:
             await self.high_availability.stop()
             await self._life.stop()
@@ -75,31 +75,31 @@ class RaftStorage:
             self.release()
 
     def release(self) -> None:
-        """Give the data directory free: it is not used any more, or not at all."""
+        """Unlock the data directory."""
         lock, self._lock = self._lock, None
         if lock is not None:
             lock.release()
 
     async def reserve(self, cluster_id: str) -> None:
-        """See `Backend.reserve`: nothing is shared."""
+        """Do nothing, because this storage is not shared."""
 
     async def give_back(self, cluster_id: str) -> None:
-        """See `Backend.give_back`: nothing is shared."""
+        """Do nothing, because this storage is not shared."""
 
     @property
     def value_limit(self) -> int:
-        """See `Storage.value_limit`: max_entry_size."""
+        """Return the maximum size of a value in bytes, which is `max_entry_size`."""
         return self.settings.max_entry_size
 
     def figures(self) -> dict[str, Any]:
-        """For logs and metrics; {} before there is a cluster."""
+        """Return Raft statistics for logs and metrics, or {} if this server is not in a cluster."""
         return self._life.replica.figures() if self._life.replica is not None else {}
 
     def on_replaced(self, listener: Callable[[], None]) -> None:
-        """See `Backend.on_replaced`: there is always the event."""
+        """Do nothing, because Raft always reports a replacement with the STATE_REPLACED event."""
 
     async def get(self, key: str) -> Item | None:
-        """See `Storage.get`; never suspends."""
+        """Return the item at `key`, or None. This never suspends."""
         try:
             found = self._life.replica.machine.state.get(key) if self._life.replica else None
         except ReplacingError as error:
@@ -107,7 +107,7 @@ class RaftStorage:
         return as_item(found) if found else None
 
     async def scan(self, prefix: str, after: str = "") -> AsyncIterator[list[str]]:
-        """See `Storage.scan`."""
+        """Yield sorted pages of the keys that start with `prefix`. See `Storage.scan`."""
         full = True
         while full:
             try:
@@ -122,7 +122,7 @@ class RaftStorage:
                 await asyncio.sleep(0)
 
     async def list(self, prefix: str, after: str = "", limit: int = 0) -> list[str]:
-        """See `Storage.list`; up to PAGE children are of one moment."""
+        """List the immediate children of `prefix`. Each run of up to PAGE children is consistent."""
         found: list[str] = []
         with TimeSlicer() as rest:
             while True:
@@ -142,7 +142,7 @@ class RaftStorage:
     async def transaction(
         self, preconditions: Mapping[str, Version], puts: Mapping[str, bytes], deletes: Collection[str] = ()
     ) -> Version:
-        """See `Storage.transaction`."""
+        """Atomically store `puts` and remove `deletes` if the preconditions hold. See `Storage.transaction`."""
         running = self._life.need()
         if running.replacing:
             await _whole(running)
@@ -179,20 +179,20 @@ class RaftStorage:
         return Version(result)
 
     async def read_barrier(self) -> None:
-        """ReadIndex."""
+        """Wait until a read is linearizable (ReadIndex). Raises NotLeader or Unavailable."""
         running = self._life.need()
         if running.replacing:
             await _whole(running)
         try:
             await running.read_barrier()
         except t.NotLeaderError as error:
-            if running.replacing:  # it waited for a restore that takes longer
+            if running.replacing:  # the read waited for a long restore
                 raise Unavailable(str(ReplacingError())) from None
             raise NotLeader(str(error)) from None
 
 
 async def _whole(running: Replica) -> None:
-    """A small state is replaced in a moment; for a large one the client has to come again."""
+    """Wait briefly for a replacement of the state to finish, or raise Unavailable so that the client retries."""
     try:
         await running.whole()
     except ReplacingError as error:

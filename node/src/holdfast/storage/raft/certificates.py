@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
-"""`PortCertificates` of the `raft` backend: every server trusts the CAs of the configuration and asks the leader for its certificate.
+"""Certificate rotation for the `raft` backend's cluster port.
 
-While there is more than one CA, each server tells the leader again and again what it trusts and shows; the answer is its new
-certificate when it is time for it.
+Every server trusts the CAs in the cluster configuration. While there is more than one, each server repeatedly tells the
+leader which CAs it trusts and which one signed its certificate. When it is safe to switch, the leader responds with a
+new certificate.
 """
 
 from __future__ import annotations
@@ -23,7 +24,7 @@ from holdfast.storage.types import CertificateFingerprints, Event, StorageError
 log = logging.getLogger("holdfast.storage.raft")
 
 _VERB = "certificate"
-_TIMEOUT = 10.0  # seconds for the leader's answer
+_TIMEOUT = 10.0  # for the leader's response
 
 
 def _nobody(_node_id: str, _request: str) -> str:
@@ -31,13 +32,13 @@ def _nobody(_node_id: str, _request: str) -> str:
 
 
 class Certificates:
-    """Both parts: that of each server, and the leader's."""
+    """The implementation of `PortCertificates`, covering both the leader's side and every member's side."""
 
     def __init__(self, life: RaftLifecycle, requests: Requests) -> None:
         self._life = life
         self._requests = requests
         self._replica: Replica | None = None
-        self._followed: tuple[str, ...] = ()  # CAs with which there is nothing to do any more
+        self._followed: tuple[str, ...] = ()  # the CA list for which this server has finished updating
         self._round: asyncio.Task[None] | None = None
         self._told = ""
         self._holdings: dict[str, CertificateFingerprints] = {}
@@ -49,19 +50,19 @@ class Certificates:
     # -- the leader's part
 
     def trusted(self) -> tuple[str, ...]:
-        """See `PortCertificates.trusted`."""
+        """Return the CA certificates (PEM) that all servers trust, or are about to. See `PortCertificates.trusted`."""
         return self._replica.configuration.ca if self._replica is not None else ()
 
     def holdings(self) -> Mapping[str, CertificateFingerprints]:
-        """See `PortCertificates.holdings`."""
+        """Return the certificate status that each server has reported to this leader, by node_id."""
         return self._holdings
 
     def sign_with(self, sign: Callable[[str, str], str] | None) -> None:
-        """See `PortCertificates.sign_with`."""
+        """Set the leader's function for signing certificate requests. See `PortCertificates.sign_with`."""
         self._sign = sign or _nobody
 
     async def trust(self, ca: Sequence[str]) -> None:
-        """See `PortCertificates.trust`."""
+        """Make all servers trust exactly these CA certificates (PEM). See `PortCertificates.trust`."""
         await translated(self._life.need().trust(tuple(ca)))
 
     def _forget(self, event: Event) -> None:
@@ -76,20 +77,20 @@ class Certificates:
     # -- every server's part
 
     def attach(self, replica: Replica) -> None:
-        """Raft runs."""
+        """Start following the CA list of `replica`."""
         self._replica, self._followed = replica, ()
 
     def detach(self) -> None:
-        """Raft is about to stop."""
+        """Cancel any update in progress, because Raft is about to stop."""
         self._replica = None
         if self._round is not None:
             self._round.cancel()
 
     def changed(self) -> None:
-        """Nothing has to be done at once."""
+        """Do nothing, because the next periodic check handles any change."""
 
     def look(self) -> None:
-        """Do what the configuration asks for, one round at a time."""
+        """Start updating the trusted CAs and the certificate if needed, unless an update is already running."""
         replica = self._replica
         if replica is None or replica.removed or (self._round is not None and not self._round.done()):
             return
@@ -113,7 +114,10 @@ class Certificates:
                 log.warning("the certificate of the cluster port waits", extra={"fields": {"reason": str(error)}})
 
     async def _tell(self, replica: Replica, holding: list[Any]) -> str:
-        """Tell the leader; a new certificate, "" when there is none for us now. Raises TransportError, StorageError."""
+        """Report this server's certificates to the leader, and return a new certificate or "".
+
+        Raises TransportError or StorageError.
+        """
         leader = replica.leader_id
         if leader == replica.node_id:
             return await self._hear(leader, holding) if replica.leads else ""

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The errors of the Raft layer as those of storage."""
+"""Translation of consensus errors into storage errors."""
 
 from __future__ import annotations
 
@@ -21,13 +21,13 @@ _KINDS: tuple[tuple[type[t.ConsensusError], type[StorageError]], ...] = (
 
 
 def translate(error: t.ConsensusError) -> StorageError:
-    """The same error as one of storage."""
+    """Return the StorageError that corresponds to a ConsensusError."""
     kind = next((storage for consensus, storage in _KINDS if isinstance(error, consensus)), StorageError)
     return kind(str(error))
 
 
 async def translated(work: Awaitable[T]) -> T:
-    """The result of `work`, with its ConsensusErrors as StorageErrors."""
+    """Await `work` and return its result, translating any ConsensusError into a StorageError."""
     try:
         return await work
     except t.ConsensusError as error:

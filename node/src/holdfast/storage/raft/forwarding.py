@@ -1,9 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Requests of a standby to the leader, and their end: a frozen leader's connection stays up, and requests on it would wait for
-minutes.
+"""Forwarding of requests from a standby to the leader.
 
-A small body travels on the connection that Raft has, with many others: no handshake, and one wake-up for all that come together.
-Whatever has another body, or none, may have a long answer, which would keep back Raft's messages: it gets a connection of its own.
+Requests are also cancelled here when the leader changes or falls silent. A frozen leader's connection stays open, so
+they would otherwise wait for minutes.
+
+A request with a small body shares the Raft connection, which avoids a handshake and batches wake-ups. A request with a
+large body or none may have a long response that would delay Raft's messages, so it gets its own connection.
 """
 
 from __future__ import annotations
@@ -24,18 +26,18 @@ from holdfast.storage.raft.requests import Requests
 from holdfast.storage.types import Body, BufferedBody, ForwardHandler, NotLeader, OutcomeUnknown, Unavailable
 
 READ_INDEX, SMALL = "read_index", "forward"
-_SMALL = 32_768  # bytes of head and body together
-_LONG = 1_048_576  # ... of an answer to them: no write has such a one
-_MOMENT = 0.1  # seconds in which a leader that has handed over answers what it had already agreed on
-_SILENT = 10.0  # seconds without a word from a server after which the leader stops working for it
+_SMALL = 32_768  # maximum size of a small request's head and body together
+_LONG = 1_048_576  # maximum size of its response; no write has a larger one
+_MOMENT = 0.1  # time for a previous leader to respond to the requests that it already committed
+_SILENT = 10.0  # the leader cancels a standby's requests after this long without contact
 _BARRIER = 1.0  # seconds
-_POLL = 0.002  # seconds between two looks at what is applied
+_POLL = 0.002  # between checks of the applied index
 
 log = logging.getLogger("holdfast.storage.raft")
 
 
 class _Body:
-    """The body of an answer, with the errors of this layer."""
+    """The body of a forwarded request's response, with stream errors translated into storage errors."""
 
     __slots__ = ("_answer", "_leader")
 
@@ -53,12 +55,12 @@ class _Body:
             raise _lost(self._leader, error) from None
 
     async def aclose(self) -> None:
-        """The rest is not wanted."""
+        """Discard the rest of the response."""
         await self._answer.aclose()
 
 
 class Forwarding:
-    """Both ends: asks the leader this server follows, and runs `handler` for the members when this server leads."""
+    """Both sides of request forwarding. A standby sends requests to its leader, which runs `handler` for them."""
 
     def __init__(self, life: RaftLifecycle, requests: Requests) -> None:
         self.handler: ForwardHandler | None = None
@@ -67,27 +69,27 @@ class Forwarding:
         self._replica: Replica | None = None
         self._server: StreamServer
         self._pools: dict[str, Pool] = {}
-        self._leader: str | None = None  # the last that was known
+        self._leader: str | None = None  # the last known leader
         requests.on(READ_INDEX, lambda _, arguments: self._read_index(arguments))
         requests.on(SMALL, lambda _, arguments: self._handle_small(*arguments[:3]))
         life.attend(self)
 
     def attach(self, replica: Replica) -> None:
-        """Raft runs."""
+        """Start accepting forwarded requests through `replica`."""
         self._replica = replica
         self._server = StreamServer(self.admit, self._handle)
         replica.serve_streams(self._server)
 
     def detach(self) -> None:
-        """Raft is about to stop."""
+        """Fail the streamed requests in flight, because Raft is about to stop."""
         self._replica = None
         for leader in list(self._pools):
             self._give_up(leader, "this server stops")
 
-    # --- asking ---
+    # --- the standby's side ---
 
     async def forward(self, head: bytes, body: Body, time_left: float | None) -> tuple[bytes, Body]:
-        """See `HighAvailability.forward`."""
+        """Forward a request to the leader's handler, and return the head and body of the response."""
         leader, replica = self._follows(), self._life.need()
         if (
             isinstance(body, BufferedBody)
@@ -129,7 +131,7 @@ class Forwarding:
         return leader
 
     async def standby_read_barrier(self) -> float:
-        """See `HighAvailability.standby_read_barrier`."""
+        """Wait until this standby has caught up with the leader, so that a read is linearizable."""
         replica = self._life.need()
         if replica.leads:
             await self._read_index([])
@@ -142,7 +144,7 @@ class Forwarding:
                 if replica.replacing:
                     raise Unavailable(str(ReplacingError())) from None
                 raise NotLeader(str(error)) from None
-        # A leader of an earlier version.
+        # The leader runs an older version without ReadIndex messages.
         try:
             async with asyncio.timeout(_BARRIER):
                 ok, index = await self._requests.ask(leader, [READ_INDEX], _BARRIER)
@@ -161,7 +163,7 @@ class Forwarding:
             ) from None
 
     def changed(self) -> None:
-        """Leadership may have moved: what an earlier leader owes is given up."""
+        """Fail the requests to the previous leader if leadership has moved."""
         replica = self._replica
         if replica is None:
             return
@@ -177,7 +179,10 @@ class Forwarding:
                 asyncio.get_running_loop().call_later(_MOMENT, pool.close, why)
 
     def look(self) -> None:
-        """Call it a few times a second: what a silent leader owes, and what is done for a silent server, is given up."""
+        """Fail the requests to a silent leader, and cancel those from a silent standby.
+
+        Call this a few times per second.
+        """
         replica = self._replica
         if replica is None:
             return
@@ -199,10 +204,10 @@ class Forwarding:
         if pool is not None:
             pool.close(why)
 
-    # --- answering ---
+    # --- the leader's side ---
 
     def admit(self, peer: str) -> None:
-        """Raises NotLeaderError unless this server leads and `peer` is a member."""
+        """Raise NotLeaderError unless this server is the leader and `peer` is a member."""
         try:
             self._requests.admit(peer)
         except NotLeader as error:
@@ -219,13 +224,13 @@ class Forwarding:
     async def _handle_small(self, head: bytes, piece: bytes, time_left: float) -> list[bytes]:
         if self.handler is None:
             raise NotLeader("this server does not accept requests yet")
-        answer, limit = bytearray(), asyncio.timeout(time_left)  # nobody waits any more then
+        answer, limit = bytearray(), asyncio.timeout(time_left)  # the standby stops waiting after this
         try:
             async with limit:
                 answer_head, body = await self.handler(head, BufferedBody(piece))
                 async for part in body:
                     answer += part
-        except NotLeader:  # nothing was done
+        except NotLeader:  # the request was not executed
             raise
         except Exception as error:
             if limit.expired():

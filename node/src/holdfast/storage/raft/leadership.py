@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""`HighAvailability` of the `raft` backend: the leader, handing leadership over, and carrying requests to the leader."""
+"""High availability for the `raft` backend: leader status, leadership transfer and request forwarding."""
 
 from __future__ import annotations
 
@@ -17,11 +17,11 @@ from holdfast.storage.types import Body, Event, ForwardHandler, Leader
 
 log = logging.getLogger("holdfast.storage.raft")
 
-_HOLD_OFF = 10.0  # seconds without a campaign after step-down (reference/api.md: Status)
+_HOLD_OFF = 10.0  # time without campaigning after a step-down (reference/api.md: Status)
 
 
 class Leadership:
-    """Implements `HighAvailability`."""
+    """The `raft` backend's implementation of `HighAvailability`."""
 
     def __init__(self, life: RaftLifecycle, requests: Requests) -> None:
         self.node_id = life.settings.node_id
@@ -30,17 +30,17 @@ class Leadership:
         self._leaving: asyncio.Task[None] | None = None
 
     def is_leader(self) -> bool:
-        """See `HighAvailability.is_leader`."""
+        """Return whether this server is the leader and is up to date, so that it may serve requests."""
         running = self._life.replica
         return running is not None and running.leads
 
     @property
     def term(self) -> int:
-        """Current term."""
+        """Return the current term, or 0 if this server is not in a cluster."""
         return self._life.replica.term if self._life.replica is not None else 0
 
     def leader(self) -> Leader | None:
-        """The leader as known here."""
+        """Return the current leader, or None if it is unknown."""
         running = self._life.replica
         if running is None or running.leader_id is None:
             return None
@@ -53,11 +53,11 @@ class Leadership:
         return Leader(leader_id, address, hello.api_addr if hello else "")
 
     def subscribe(self, listener: Callable[[Event], None]) -> None:
-        """See `HighAvailability.subscribe`."""
+        """Register `listener` for all future events. See `HighAvailability.subscribe`."""
         self._life.subscribe(listener)
 
     def set_eligible(self, eligible: bool) -> None:
-        """See `HighAvailability.set_eligible`. A leader that may lead no more hands over, or just stops leading."""
+        """Set whether this server may lead. A leader that becomes ineligible transfers leadership or resigns."""
         self._life.eligible = eligible
         running = self._life.replica
         if running is None:
@@ -78,16 +78,16 @@ class Leadership:
             running.resign()
 
     async def transfer_leadership(self, to: str | None = None, timeout: float = 10.0) -> None:
-        """See `HighAvailability.transfer_leadership`."""
+        """Transfer leadership to `to`, or to the most up-to-date unsealed voter."""
         await translated(self._life.need().transfer(to, timeout))
 
     def can_elect(self) -> bool:
-        """See `HighAvailability.can_elect`."""
+        """Return whether enough servers are reachable to elect a leader soon. See `HighAvailability.can_elect`."""
         running = self._life.replica
         return running is not None and running.majority_connected()
 
     async def step_down(self) -> None:
-        """See `HighAvailability.step_down`."""
+        """Give up leadership, by transfer if possible. See `HighAvailability.step_down`."""
         running = self._life.need()
         if not running.holds_office:
             return
@@ -100,26 +100,26 @@ class Leadership:
             running.hold_off(_HOLD_OFF)
 
     async def stop(self) -> None:
-        """Give up a handover that is under way."""
+        """Cancel a leadership transfer that is in progress."""
         if self._leaving is not None:
             self._leaving.cancel()
             await asyncio.gather(self._leaving, return_exceptions=True)
             self._leaving = None
 
     async def forward(self, head: bytes, body: Body, time_left: float | None) -> tuple[bytes, Body]:
-        """See `HighAvailability.forward`."""
+        """Forward a request to the leader's handler, and return the head and body of the response."""
         return await self._forwarding.forward(head, body, time_left)
 
     def on_forward(self, handler: ForwardHandler) -> None:
-        """See `HighAvailability.on_forward`."""
+        """Register the handler that serves forwarded requests on the leader. See `HighAvailability.on_forward`."""
         self._forwarding.handler = handler
 
     @property
     def revision(self) -> int | None:
-        """See `HighAvailability.revision`."""
+        """Return a number that changes whenever a key that servers cache (`BackendContext.kept`) is written."""
         running = self._life.replica
         return running.written if running is not None and running.leader_answers else None
 
     async def standby_read_barrier(self) -> float:
-        """See `HighAvailability.standby_read_barrier`."""
+        """Wait until this standby has caught up with the leader, so that a read is linearizable."""
         return await self._forwarding.standby_read_barrier()

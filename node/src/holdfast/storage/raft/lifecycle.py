@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A Raft server's life on its directory: start and stop, forming a cluster, joining one; and its listeners."""
+"""The lifecycle of a Raft server: starting, stopping, forming or joining a cluster, and notifying listeners."""
 
 from __future__ import annotations
 
@@ -27,13 +27,13 @@ log = logging.getLogger("holdfast.storage.raft")
 
 
 def exit_now(reason: str) -> None:
-    """End the process at once: nothing more may be promised."""
+    """Exit the process at once, so that nothing more is acknowledged."""
     logging.shutdown()
     os._exit(70)
 
 
 async def _nothing(_: Replica) -> None:
-    """Nobody looks after the cluster."""
+    """Do nothing. This is the default for `RaftLifecycle.periodic`."""
 
 
 async def _refuse(_peer: str, _body: bytes) -> bytes:
@@ -41,25 +41,25 @@ async def _refuse(_peer: str, _body: bytes) -> bytes:
 
 
 class ReplicaListener(Protocol):
-    """Works with the replica while there is one."""
+    """A component that works with the replica while it is running."""
 
     def attach(self, replica: Replica) -> None:
-        """Raft runs."""
+        """Start using `replica`, which is now running."""
 
     def detach(self) -> None:
-        """Raft is about to stop."""
+        """Stop using the replica, which is about to stop."""
 
     def changed(self) -> None:
-        """Leadership or membership may have changed."""
+        """Handle a possible change of leadership or membership."""
 
     def look(self) -> None:
-        """Called a few times a second."""
+        """Do periodic work. This is called a few times per second."""
 
 
 class RaftLifecycle:
-    """`replica` is there while this server is in a cluster.
+    """The owner of this server's `replica`, which is None until the server is in a cluster.
 
-    `serve` answers requests of other servers; `periodic` is called a few times a second while Raft runs.
+    `serve` handles requests from other servers. `periodic` is called a few times per second while Raft runs.
     """
 
     def __init__(self, settings: RaftSettings, on_fatal: Callable[[str], None]) -> None:
@@ -71,19 +71,19 @@ class RaftLifecycle:
         self._on_fatal = on_fatal
         self._attendants: list[ReplicaListener] = []
         self._listeners: list[Callable[[Event], None]] = []
-        self._sockets: list[socket.socket] = []  # of the cluster port, until Raft runs
+        self._sockets: list[socket.socket] = []  # the cluster port's sockets, held until Raft starts
         self._task: asyncio.Task[None] | None = None
         self._led = False
         self._configuration_index = -1
 
     def need(self) -> Replica:
-        """The replica. Raises NotLeader when there is none."""
+        """Return the replica. Raises NotLeader if this server is not in a cluster."""
         if self.replica is None:
             raise NotLeader("this server is not a member of a cluster yet")
         return self.replica
 
     def has_state(self) -> bool:
-        """True when this server has, or should have, a Raft journal."""
+        """Return whether this server has, or should have, a Raft write-ahead log."""
         if self.replica is not None:
             return True
         stands = identity_files.stands(self.settings.path / "identity")
@@ -92,26 +92,26 @@ class RaftLifecycle:
 
     @property
     def leads(self) -> bool:
-        """True when this server leads and its state is complete."""
+        """Return whether this server is the leader and its state is up to date."""
         return self.replica is not None and self.replica.leads
 
     def attend(self, attendant: ReplicaListener) -> None:
-        """From now on `attendant` follows the replica."""
+        """Register a listener for the replica's lifecycle."""
         self._attendants.append(attendant)
 
     # -- events
 
     def subscribe(self, listener: Callable[[Event], None]) -> None:
-        """See `HighAvailability.subscribe`."""
+        """Register `listener` for all future events. See `HighAvailability.subscribe`."""
         self._listeners.append(listener)
 
     def emit(self, event: Event) -> None:
-        """Tell everybody."""
+        """Send `event` to all subscribers."""
         for listener in list(self._listeners):
             listener(event)
 
     def changed(self) -> None:
-        """Leadership or the configuration may have changed."""
+        """Notify the listeners, and emit events if leadership or the configuration has changed."""
         running = self.replica
         if running is None:
             return
@@ -127,10 +127,10 @@ class RaftLifecycle:
             self._configuration_index = index
             self.emit(Event.CONFIGURATION)
 
-    # -- start, stop, found, join
+    # -- start, stop, bootstrap, join
 
     async def start(self) -> None:
-        """Recover what is on disk and run it; a new server only takes its cluster port. Raises StorageError."""
+        """Recover from disk and start Raft. A new server only binds its cluster port. Raises StorageError."""
         folder = self.settings.path / "raft"
         if folder.exists() and not folder.is_dir():
             raise StorageError(
@@ -138,7 +138,7 @@ class RaftLifecycle:
             )
         if self.has_state():
             await self._run()
-        else:  # found out now, not in the middle of a join
+        else:  # bind now, so that a port conflict does not surface in the middle of a join
             self._sockets = await self._listen()
 
     async def _listen(self) -> list[socket.socket]:
@@ -162,7 +162,7 @@ class RaftLifecycle:
         self._sockets = []
 
     async def stop(self) -> None:
-        """Flush and close."""
+        """Flush the log, stop Raft and close the cluster port."""
         if self._task is not None:
             self._task.cancel()
             await asyncio.gather(self._task, return_exceptions=True)
@@ -219,7 +219,7 @@ class RaftLifecycle:
                 await self.periodic(self.replica)
 
     async def bootstrap(self, identity: Identity) -> None:
-        """See `RaftMembership.bootstrap`. What an initialisation that never finished left behind is replaced."""
+        """Form a new cluster with this server as leader, replacing the remains of an unfinished initialisation."""
         if self.has_state():
             if not self._unfinished():
                 raise StorageError("cluster already has state")
@@ -247,7 +247,7 @@ class RaftLifecycle:
         return alone and not running.wrote(key)
 
     async def join(self, identity: Identity, servers: Sequence[Server]) -> None:
-        """See `RaftMembership.join`."""
+        """Start as a learner of an existing cluster, using the identity and servers from the leader's response."""
         if self.has_state():
             raise StorageError("this server already has Raft state, so it cannot join a cluster")
         await self._found(identity, {s.node_id: s.address for s in servers}, None)
@@ -255,12 +255,12 @@ class RaftLifecycle:
     async def _found(
         self, identity: Identity, addresses: dict[str, str], configuration: t.Configuration | None
     ) -> None:
-        """Write the first Raft state and run it. When that fails there is no state again, so that it can be tried again."""
+        """Write the initial Raft state and start Raft. On failure, remove the state so that the caller can retry."""
         try:
             await self._create(identity, addresses, configuration)
             await self._run()
         except StorageError:
-            # Nothing has been promised to anybody: Raft did not run.
+            # Raft never ran, so nothing was acknowledged and the state can be deleted.
             with contextlib.suppress(OSError):
                 identity_files.revoke(self.settings.path / "identity")
                 await asyncio.to_thread(shutil.rmtree, self.settings.path / "raft", ignore_errors=True)

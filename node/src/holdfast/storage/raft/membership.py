@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""`RaftMembership` of the `raft` backend: the servers, forming and joining, changes, autopilot.
+"""Membership for the `raft` backend: listing servers, forming or joining a cluster, changing it, and autopilot.
 
-What concerns the leader itself is done by its successor.
+To remove or demote the leader, leadership is transferred first and the new leader makes the change.
 """
 
 from __future__ import annotations
@@ -38,7 +38,7 @@ _REMOVE, _DEMOTE = "remove", "demote"
 
 
 class Membership:
-    """Implements `RaftMembership`."""
+    """The `raft` backend's implementation of `RaftMembership`."""
 
     def __init__(self, life: RaftLifecycle, requests: Requests) -> None:
         self.node_id = life.settings.node_id
@@ -52,22 +52,22 @@ class Membership:
         life.subscribe(self._note_leadership)
         life.periodic = self._tend
 
-    # -- what is known
+    # -- status
 
     def has_state(self) -> bool:
-        """See `RaftMembership.has_state`."""
+        """Return whether this server has ever formed or joined a cluster, even if it was removed since."""
         return self._life.has_state()
 
     def cluster_id(self) -> str:
-        """The cluster's UUID."""
+        """Return the cluster's UUID, or "" if this server is not in a cluster."""
         return self._life.replica.cluster_id if self._life.replica is not None else ""
 
     def removed(self) -> bool:
-        """True when this server was removed."""
+        """Return whether this server was removed from its cluster."""
         return self._life.replica is not None and self._life.replica.removed
 
     def servers(self) -> tuple[Server, ...]:
-        """The configuration in force."""
+        """Return the servers of the configuration in effect."""
         running = self._life.replica
         if running is None:
             return ()
@@ -84,54 +84,54 @@ class Membership:
         )
 
     def ca_pem(self) -> str:
-        """The cluster's CA certificates."""
+        """Return the cluster's trusted CA certificates (PEM)."""
         running = self._life.replica
         return "\n".join(running.configuration.ca) if running is not None else ""
 
     @property
     def commit_index(self) -> int:
-        """Highest committed index known here."""
+        """Return the highest index that this server knows to be committed."""
         return self._life.replica.commit_index if self._life.replica is not None else 0
 
     @property
     def applied_index(self) -> int:
-        """Highest applied index."""
+        """Return the highest applied index."""
         return self._life.replica.applied_index if self._life.replica is not None else 0
 
     # -- forming and joining
 
     async def bootstrap(self, identity: Identity) -> None:
-        """See `RaftMembership.bootstrap`."""
+        """Form a cluster of one voter and wait until this server leads it. See `RaftMembership.bootstrap`."""
         await self._life.bootstrap(identity)
 
     async def join(self, identity: Identity, servers: Sequence[Server]) -> None:
-        """See `RaftMembership.join`."""
+        """Start as a learner of an existing cluster, using the identity and servers from the leader's response."""
         await self._life.join(identity, servers)
 
     async def flush(self) -> None:
-        """See `RaftMembership.flush`."""
+        """Make the commit index durable now, so that a sealed restart sees everything committed so far."""
         await self._life.need().flushed()
 
     # -- changes
 
     @property
     def reads(self) -> int:
-        """See `RaftMembership.reads`."""
+        """Return the highest data format that this version can read. See `RaftMembership.reads`."""
         return t.FORMAT
 
     @property
     def format(self) -> int:
-        """See `RaftMembership.format`."""
+        """Return the data format that the cluster writes, or 0 without a cluster (docs/decisions/0014)."""
         return self._life.replica.configuration.format if self._life.replica is not None else 0
 
     async def finish_upgrade(self) -> None:
-        """See `RaftMembership.finish_upgrade`."""
+        """Switch the cluster to the highest data format that every server can read."""
         await translated(self._life.need().finish_upgrade())
 
     async def add_server(
         self, node_id: str, address: str, permanent_non_voter: bool, reads: int = 0, public_key: bytes = b""
     ) -> None:
-        """See `RaftMembership.add_server`."""
+        """Add a learner or non-voter, replacing any member with the same ID. See `RaftMembership.add_server`."""
         running = self._life.need()
         old = running.configuration.member(node_id)
         role = t.Role.NON_VOTER if permanent_non_voter else t.Role.LEARNER
@@ -143,7 +143,7 @@ class Membership:
         await translated(running.add(t.Member(node_id, address, role, max(t.BASE, reads), key)))
 
     async def remove_server(self, node_id: str) -> bool:
-        """See `RaftMembership.remove_server`."""
+        """Remove a server, or return False if the ID is unknown. See `RaftMembership.remove_server`."""
         return await self._with_leader_moved(node_id, _REMOVE, self._remove_here)
 
     async def _remove_here(self, node_id: str) -> bool:
@@ -153,12 +153,12 @@ class Membership:
         return await translated(running.remove(node_id))
 
     async def promote(self, node_id: str) -> None:
-        """See `RaftMembership.promote`: from now on autopilot makes it a voter when it has caught up."""
+        """Make a server a learner, which autopilot promotes to voter once it has caught up."""
         running = self._life.need()
         await translated(running.give_role(node_id, t.Role.LEARNER))
 
     async def demote(self, node_id: str) -> None:
-        """See `RaftMembership.demote`."""
+        """Make a server a permanent non-voter. See `RaftMembership.demote`."""
         await self._with_leader_moved(node_id, _DEMOTE, self._demote_here)
 
     async def _demote_here(self, node_id: str) -> bool:
@@ -166,7 +166,7 @@ class Membership:
         return await translated(running.give_role(node_id, t.Role.NON_VOTER))
 
     async def _with_leader_moved(self, node_id: str, verb: str, act: Callable[[str], Awaitable[bool]]) -> bool:
-        """Act here; when the server concerned is this leader, move leadership first and let the new leader act."""
+        """Run `act(node_id)`. If `node_id` is this leader, transfer leadership and have the new leader do it."""
         running = self._life.need()
         if node_id != self.node_id:
             return await act(node_id)
@@ -197,12 +197,12 @@ class Membership:
             self._autopilot.led_since(clock.now())
 
     def autopilot_state(self) -> AutopilotState | None:
-        """See `RaftMembership.autopilot_state`."""
+        """Return the cluster's health, or None unless this server is the leader and knows it."""
         running = self._life.replica
         return self._autopilot.state(running) if running is not None and running.leads else None
 
     def set_autopilot(self, config: AutopilotConfig) -> None:
-        """See `RaftMembership.set_autopilot`."""
+        """Apply these autopilot settings. See `RaftMembership.set_autopilot`."""
         self._autopilot.config = config
 
     async def _tend(self, running: Replica) -> None:

@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Requests between the servers of a cluster, on the connections of Raft: asked of the leader, answered as the leader.
+"""Small requests from a cluster member to the leader, sent over the Raft connections.
 
-An answer is `[True, value]`, `[False, text]` for what was refused, or `[None, text]` when the outcome is unknown.
+A response is `[True, value]` on success, `[False, message]` on rejection, or `[None, message]` if the outcome is
+unknown.
 """
 
 from __future__ import annotations
@@ -18,14 +19,14 @@ from holdfast.storage.types import NotLeader, OutcomeUnknown, StorageError
 
 log = logging.getLogger("holdfast.storage.raft")
 
-NOT_LEADER = "not leader"  # the refusal of a server that does not lead (any more)
+NOT_LEADER = "not leader"  # the rejection from a server that is not the leader
 Handler = Callable[
     [str, list[Any]], Awaitable[Any]
-]  # who asks, and the arguments of the request, to the value of its answer
+]  # (peer ID, arguments) -> response value
 
 
 class Requests:
-    """The handlers by verb, and both ends of a request."""
+    """The client and server side of requests between members, with one handler per verb."""
 
     def __init__(self, life: RaftLifecycle) -> None:
         self._life = life
@@ -33,17 +34,20 @@ class Requests:
         life.serve = self._serve
 
     def on(self, verb: str, handler: Handler) -> None:
-        """From now on `handler` answers to `verb`; it may raise StorageError."""
+        """Register `handler` for requests with `verb`. It may raise StorageError."""
         self._handlers[verb] = handler
 
     async def ask(self, server: str, arguments: list[Any], timeout: float = REQUEST_TIMEOUT) -> tuple[bool | None, Any]:
-        """Ask another server; its answer. Raises TransportError."""
+        """Send a request to `server` and return its response as (ok, value). Raises TransportError."""
         answer = await self._life.need().request(server, msgpack.packb(arguments), timeout)
         ok, value, *_ = msgpack.unpackb(answer)
         return ok, value
 
     def admit(self, peer: str) -> None:
-        """Raises NotLeader unless this server leads and `peer` is a member: its certificate outlives its membership."""
+        """Raise NotLeader unless this server is the leader and `peer` is a member.
+
+        A valid certificate is not enough, because a removed server still has one.
+        """
         if not self._life.leads:
             raise NotLeader(NOT_LEADER)
         if self._life.need().configuration.member(peer) is None:

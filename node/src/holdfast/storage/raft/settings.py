@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What a Raft server is told at its construction."""
+"""The settings of a Raft server."""
 
 from __future__ import annotations
 
@@ -11,10 +11,11 @@ TRANSACTION = 8 * 1024 * 1024  # bytes
 
 @dataclass(frozen=True, slots=True)
 class RaftSettings:
-    """What the configuration says about Raft. Sizes in bytes, times in seconds.
+    """The settings of a Raft server, with sizes in bytes and times in seconds.
 
-    Of the keys that the layers above store two things are told: `kept`, the beginnings of those that can be read while the state
-    is being replaced, and `first_key`, one that is there from a cluster's first write on ("": unknown).
+    Two fields describe the keys that the layers above store:
+    - `kept`: the prefixes of the keys that stay readable while the state is being replaced.
+    - `first_key`: a key that exists from a cluster's first write on, or "" if unknown.
     """
 
     path: Path

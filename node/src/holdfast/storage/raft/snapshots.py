@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""`Snapshots` of the `raft` backend: a consistent copy of the state for the archive, and a state that takes its place."""
+"""Snapshots for the `raft` backend: taking a consistent copy of the state, and restoring one."""
 
 from __future__ import annotations
 
@@ -21,7 +21,8 @@ from holdfast.storage.types import NoSpace, Server, SnapshotSource, StorageError
 
 
 class Source:
-    """Implements `SnapshotSource`: shares everything with the state, so it costs next to nothing until that changes."""
+    """A `SnapshotSource` that shares its data with the live state, so it costs almost nothing until the state changes.
+    """
 
     def __init__(
         self, view: Frozen, index: int, term: int, servers: tuple[Server, ...], configuration_index: int
@@ -33,9 +34,9 @@ class Source:
         self.configuration_index = configuration_index
 
     def entries(self) -> Iterator[tuple[str, bytes]]:
-        """Every key in byte order (code point order of str is byte order of UTF-8) with its value.
+        """Yield every key and value in byte order. For UTF-8, that is the same as the code point order of str.
 
-        Raises Unavailable when a restore takes the state's place meanwhile: both together would not fit into memory.
+        Raises Unavailable if a restore replaces the state meanwhile, because both would not fit in memory.
         """
         try:
             for key, (value, _) in self._view:
@@ -44,12 +45,12 @@ class Source:
             raise Unavailable(f"the snapshot was aborted: {error}; save it again") from None
 
     def close(self) -> None:
-        """Let go of the copy."""
+        """Release the copy."""
         release(self._view)
 
 
 class RaftSnapshots:
-    """Implements `Snapshots`."""
+    """The `raft` backend's implementation of `Snapshots`."""
 
     def __init__(self, life: RaftLifecycle, servers: Callable[[], tuple[Server, ...]]) -> None:
         self._life = life
@@ -57,20 +58,20 @@ class RaftSnapshots:
 
     @property
     def spool(self) -> Path:
-        """See `Snapshots.spool`."""
+        """Return the directory for restore uploads, on the same file system as the data. See `Snapshots.spool`."""
         return self._life.settings.path / "spool"
 
     def spare(self) -> int:
-        """See `Snapshots.spare`."""
+        """Return how many bytes may still be written to the spool directory. See `Snapshots.spare`."""
         disk = os.statvfs(self._life.settings.path)
         return spare(disk.f_bavail * disk.f_frsize, disk.f_blocks * disk.f_frsize)
 
     def fits(self, size: int, entries: int) -> bool:
-        """See `Snapshots.fits`."""
+        """Return whether a state of `size` bytes and `entries` keys fits in memory. See `Snapshots.fits`."""
         return memory_limit.fits(size, entries)
 
     async def open(self) -> SnapshotSource:
-        """See `Snapshots.open`."""
+        """Return a consistent copy of the current state. See `Snapshots.open`."""
         try:
             view, index, term, configuration_index = self._life.need().freeze()
         except ReplacingError as error:
@@ -78,14 +79,14 @@ class RaftSnapshots:
         return Source(view, index, term, self._servers(), configuration_index)
 
     async def restore(self, path: Path, sha256: str, size: int, progress: Callable[[str, int, int], None]) -> int:
-        """See `Snapshots.restore`."""
+        """Replace the whole state on every member with the verified state.bin at `path`. See `Snapshots.restore`."""
         running = self._life.need()
         name = await asyncio.to_thread(_adopt, path, self._life.settings.path / "raft", sha256)
         return await translated(running.restore(name, sha256, size, progress))
 
 
 def _adopt(path: Path, folder: Path, sha256: str) -> str:
-    """Move `path` into `folder` durably (same file system) and return its new name. Raises StorageError."""
+    """Durably move `path` into `folder` on the same file system, and return its new name. Raises StorageError."""
     name = f"restore-{sha256[:16]}-{secrets.token_hex(4)}.state"
     try:
         descriptor = os.open(path, os.O_RDONLY | os.O_CLOEXEC)

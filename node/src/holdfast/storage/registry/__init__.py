@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The backends that a `storage` block can name: one file each, and one line here.
+"""The registry of backends that a `storage` block can name. Each has one module here and one line in `MEMBERS`.
 
-A member imports its backend only when that is opened.
+A module imports its backend only when that backend is opened.
 """
 
 from __future__ import annotations

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""`storage "file"`."""
+"""The configuration of the `storage "file"` block."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ _KEYS: dict[str, Reader] = {"path": lambda value: Path(v.string(value))}
 
 @dataclass(frozen=True, slots=True)
 class FileConfig:
-    """`storage "file"`: a directory of one server."""
+    """The settings of `storage "file"`, which keeps its data in the directory `path`."""
 
     path: Path
     storage_type: ClassVar[str] = "file"
@@ -35,21 +35,21 @@ class FileConfig:
 
     @property
     def directories(self) -> tuple[Path, ...]:
-        """See `StorageConfig.directories`."""
+        """Return the local directories that hold the backend's data. See `StorageConfig.directories`."""
         return (self.path,)
 
     def describe(self) -> str:
-        """See `StorageConfig.describe`."""
+        """Return the description of the storage that the server prints at startup. See `StorageConfig.describe`."""
         return f"file (path: {self.path})"
 
     def open(self, _: BackendContext) -> Backend:
-        """Lock the directory. Raises StorageError."""
+        """Lock the directory and return the backend. Raises StorageError."""
         from holdfast.storage.file import FileStorage
 
         return FileStorage(self.path, DataLock(self.path))
 
     def beside_raft(self, path: Path) -> FileConfig:
-        """See `ShareableConfig.beside_raft`: this directory is every server's, and Raft's is one server's."""
+        """Return these settings, or raise ValueError if Raft's `path` is inside the shared storage directory."""
         if path.resolve().is_relative_to(self.path.resolve()):
             raise ValueError(
                 f"{path} is in the directory of the storage, which all servers share: Raft needs one of its own"
@@ -57,7 +57,7 @@ class FileConfig:
         return self
 
     def shared(self, raft: RaftStorage) -> FencedTable:
-        """See `ShareableConfig.shared`; `path` is on a file system that all servers reach."""
+        """Return the table in `path`, which must be on a file system that all servers share."""
         from holdfast.storage.shared import leads_of
         from holdfast.storage.shared_file import SharedFileTable
 
@@ -65,7 +65,7 @@ class FileConfig:
 
 
 def parse(block: Block, _: Mapping[str, str], warnings: list[str]) -> FileConfig:
-    """See `storage.registry.Parse`."""
+    """Parse and validate a `storage "file"` block. Raises ConfigError."""
     found = scalars(block, _KEYS)
     unknown(block, _KEYS, 'storage "file"', warnings)
     if not found.get("path") or str(found["path"]) in ("", "."):

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""`storage "inmem"`."""
+"""The configuration of the `storage "inmem"` block."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from holdfast.storage.member import BackendContext, RetryJoin
 
 @dataclass(frozen=True, slots=True)
 class InmemConfig:
-    """`storage "inmem"`: nothing survives the process."""
+    """The settings of `storage "inmem"`, whose data is lost when the process exits."""
 
     clustered: ClassVar[bool] = False
     directories: ClassVar[tuple[Path, ...]] = ()
@@ -24,15 +24,15 @@ class InmemConfig:
     retry_join_as_non_voter: ClassVar[bool] = False
 
     def describe(self) -> str:
-        """See `StorageConfig.describe`."""
+        """Return the description of the storage that the server prints at startup. See `StorageConfig.describe`."""
         return "inmem"
 
     def open(self, _: BackendContext) -> InmemStorage:
-        """See `StorageConfig.open`."""
+        """Return a new, empty in-memory backend."""
         return InmemStorage()
 
 
 def parse(block: Block, _: Mapping[str, str], warnings: list[str]) -> InmemConfig:
-    """See `storage.registry.Parse`."""
+    """Parse a `storage "inmem"` block, warning about any keys in it."""
     unknown(block, (), 'storage "inmem"', warnings)
     return InmemConfig()

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""`storage "postgresql"`, with the keys that OpenBao has."""
+"""The configuration of the `storage "postgresql"` block, which takes the same keys as in OpenBao."""
 
 from __future__ import annotations
 
@@ -41,7 +41,7 @@ EXTRA = (
 
 @dataclass(frozen=True, slots=True)
 class PostgresConfig:
-    """`storage "postgresql"`: one server on a database, or several that agree in `settings.ha_table`."""
+    """The settings of `storage "postgresql"`, for one server or for several that elect a leader in `ha_table`."""
 
     settings: PostgresSettings
     storage_type: ClassVar[str] = "postgresql"
@@ -51,18 +51,18 @@ class PostgresConfig:
 
     @property
     def clustered(self) -> bool:
-        """See `StorageConfig.clustered`."""
+        """Return whether other servers connect to this one, so that it needs addresses that they can reach."""
         return bool(self.settings.ha_table)
 
     def describe(self) -> str:
-        """See `StorageConfig.describe`."""
+        """Return the description of the storage that the server prints at startup. See `StorageConfig.describe`."""
         locks = f", ha_table: {self.settings.ha_table}" if self.settings.ha_table else ""
         return f"postgresql (table: {self.settings.table}{locks})"
 
     def table(
         self, leads: Callable[[], tuple[str, int] | None] | None = None, *, certain: bool = True
     ) -> PostgresTable:
-        """The values. Raises StorageError for a connection_url that cannot be read, and where the driver is not installed."""
+        """Return the table of values. Raises StorageError for an invalid connection_url or a missing driver."""
         try:
             from holdfast.storage.postgresql.table import PostgresTable
         except ImportError:
@@ -70,17 +70,17 @@ class PostgresConfig:
         return PostgresTable(self.settings, leads, certain=certain)
 
     def beside_raft(self, _: Path) -> PostgresConfig:
-        """See `ShareableConfig.beside_raft`: the table of locks is not used."""
+        """Return these settings without the lock table, because Raft elects the leader."""
         return PostgresConfig(replace(self.settings, ha_table=""))
 
     def shared(self, raft: RaftStorage) -> FencedTable:
-        """See `ShareableConfig.shared`."""
+        """Return the shared table, which only the leader of `raft` may write. See `ShareableConfig.shared`."""
         from holdfast.storage.shared import leads_of
 
         return self.table(leads_of(raft))
 
     def open(self, surroundings: BackendContext) -> Backend:
-        """As `table`."""
+        """Return the backend, with leader election if `ha_table` is set. Raises like `table`."""
         from holdfast.storage.database import Database
         from holdfast.storage.shared import Shared
 
@@ -95,7 +95,7 @@ class PostgresConfig:
 
 
 def parse(block: Block, environ: Mapping[str, str], warnings: list[str]) -> PostgresConfig:
-    """See `storage.registry.Parse`."""
+    """Parse and validate a `storage "postgresql"` block. Raises ConfigError."""
     found = scalars(block, _KEYS, environment.overrides(environ, _ENVIRONMENT))
     unknown(block, {*_KEYS, *_HA}, 'storage "postgresql"', warnings)
     ha = {"ha_table": "openbao_ha_locks"} | scalars(block, _HA)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""`storage "raft"`: its block, and a Raft server on its data directory."""
+"""The configuration of the `storage "raft"` block, and the code that opens its backend."""
 
 from __future__ import annotations
 
@@ -59,7 +59,10 @@ RETRY_JOIN_FILES = {
 
 @dataclass(frozen=True, slots=True)
 class RaftConfig:
-    """`storage "raft"`. `node_id` may be "": it is then kept in `<path>/node-id`. None: the storage's own default."""
+    """The settings of `storage "raft"`.
+
+    If `node_id` is "", the ID is stored in `<path>/node-id`. A value of None selects the backend's default.
+    """
 
     path: Path
     node_id: str = ""
@@ -78,20 +81,20 @@ class RaftConfig:
 
     @property
     def directories(self) -> tuple[Path, ...]:
-        """See `StorageConfig.directories`."""
+        """Return the local directories that hold the backend's data. See `StorageConfig.directories`."""
         return (self.path,)
 
     def describe(self) -> str:
-        """See `StorageConfig.describe`."""
+        """Return the description of the storage that the server prints at startup. See `StorageConfig.describe`."""
         return f"raft (path: {self.path})"
 
     def open(self, surroundings: BackendContext) -> Backend:
-        """Lock the data directory. Raises StorageError."""
+        """Lock the data directory and return the backend. Raises StorageError."""
         return self.open_raft(surroundings)
 
     def open_raft(self, surroundings: BackendContext) -> RaftStorage:
-        """As `open`."""
-        from holdfast.storage.raft.backend import RaftStorage  # pysyncobj is loaded only where Raft runs
+        """Do the same as `open`, but return the concrete `RaftStorage` type."""
+        from holdfast.storage.raft.backend import RaftStorage  # load pysyncobj only if Raft is used
 
         lock = DataLock(self.path)
         try:
@@ -109,7 +112,7 @@ class RaftConfig:
                 options[name] = value
             elif value is not None:
                 log.warning("configuration", extra={"fields": {"warning": f"{name} has no effect in holdfast"}})
-        if self.max_entry_size and self.max_transaction_size is None:  # one value and its key are a transaction too
+        if self.max_entry_size and self.max_transaction_size is None:  # a transaction must fit one value plus its key
             options["max_transaction_size"] = max(TRANSACTION, 8 * self.max_entry_size)
         return RaftSettings(
             path=self.path,
@@ -130,7 +133,7 @@ _OPTIONS = tuple(field.name for field in dataclasses.fields(RaftConfig) if field
 
 
 def parse(block: Block, environ: Mapping[str, str], warnings: list[str]) -> RaftConfig:
-    """See `storage.registry.Parse`."""
+    """Parse and validate a `storage "raft"` block. Raises ConfigError."""
     env = environment.overrides(environ, environment.RAFT)
     found = scalars(block, RAFT, env)
     unknown(block, {*RAFT, "retry_join"}, 'storage "raft"', warnings)
@@ -144,7 +147,7 @@ def parse(block: Block, environ: Mapping[str, str], warnings: list[str]) -> Raft
 
 
 def _stanzas(block: Block) -> list[Block]:
-    """The stanzas `retry_join`, which OpenBao also takes as JSON in a text. Raises ConfigError."""
+    """Return the `retry_join` stanzas. As in OpenBao, they may be given as a JSON string. Raises ConfigError."""
     text = block.get("retry_join")
     if not isinstance(text, str):
         return as_blocks(block, "retry_join")
@@ -162,7 +165,7 @@ def _stanzas(block: Block) -> list[Block]:
 def _retry_join(block: Block, warnings: list[str]) -> RetryJoin:
     block.fold([*RETRY_JOIN, *RETRY_JOIN_FILES])
     unknown(block, {*RETRY_JOIN, *RETRY_JOIN_FILES}, "retry_join", warnings)
-    found = {key: value for key, value in scalars(block, RETRY_JOIN).items() if value}  # "" and 0: the default
+    found = {key: value for key, value in scalars(block, RETRY_JOIN).items() if value}  # "" and 0 select the default
     for key, target in RETRY_JOIN_FILES.items():
         if block.get(key):
             try:

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""`ha_storage "raft"` beside a storage block."""
+"""The configuration of an `ha_storage "raft"` block combined with a `storage` block."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from holdfast.storage.types import Backend
 
 @dataclass(frozen=True, slots=True)
 class SharedConfig:
-    """Values in `data`; `raft` says who serves."""
+    """The settings for shared storage: `data` holds the values, and `raft` elects the active server."""
 
     data: ShareableConfig
     raft: RaftConfig
@@ -26,15 +26,15 @@ class SharedConfig:
 
     @property
     def directories(self) -> tuple[Path, ...]:
-        """See `StorageConfig.directories`."""
+        """Return the local directories that hold the backend's data. See `StorageConfig.directories`."""
         return (*self.data.directories, *self.raft.directories)
 
     def describe(self) -> str:
-        """See `StorageConfig.describe`."""
+        """Return the description of the storage that the server prints at startup. See `StorageConfig.describe`."""
         return f"{self.data.describe()}, ha_storage {self.raft.describe()}"
 
     def open(self, surroundings: BackendContext) -> Backend:
-        """Lock Raft's directory. Raises StorageError."""
+        """Lock Raft's directory and return the combined backend. Raises StorageError."""
         from holdfast.storage.shared import Shared
 
         raft = self.raft.open_raft(surroundings)
@@ -46,7 +46,7 @@ class SharedConfig:
 
 
 def combine(block: Block, data: StorageConfig, raft: StorageConfig) -> SharedConfig:
-    """The two blocks as one. Raises ConfigError at `block` (ha_storage) for kinds that do not go together."""
+    """Combine the `storage` and `ha_storage` settings. Raises ConfigError, located at `block`, if they conflict."""
     if not isinstance(raft, RaftConfig):
         raise ConfigError(f'{block.where()}: ha_storage has to be "raft"')
     if isinstance(data, RaftConfig):
