@@ -373,7 +373,7 @@ def test_address_and_search_together(
     assert other.post(JOIN, {**search, "leader_api_addr": first.address}).json == {"joined": True}
     group.unseal(other)
     log = other.log.read_text()
-    assert "auto_join was of no use" in log
+    assert "auto_join search failed" in log
     assert "hunter2" not in log
     group.wait_voters(3)
 

@@ -231,8 +231,7 @@ class Keyring:
         return Keyring(self.root_key, [*known, DataKey.new(self.active_term + 1)], self.rotation)
 
     def renewed(self) -> Keyring:
-        """Return a copy with a new root key and a new active key. If only one changed, the old other would reveal it.
-        """
+        """Return a copy with a new root key and a new active key. Either old key would reveal the other's successor."""
         return self.rotated().rooted(Key.random(KEY_SIZE))
 
     def counted(self, encryptions: int) -> Keyring:

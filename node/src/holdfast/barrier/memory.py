@@ -52,7 +52,7 @@ class Key(bytearray):
         key = cls(size)
         with open("/dev/urandom", "rb", buffering=0) as source:  # os.urandom would return `bytes`
             if source.readinto(key) != size:
-                raise OSError("the system's random generator gave too little")
+                raise OSError("the system's random generator returned too few bytes")
         return key
 
     @classmethod

@@ -97,8 +97,8 @@ class Challenger:
             raise ApiError(
                 500,
                 "the key of the cluster's certificate authority is not available on the leader, so no server can join; "
-                "this is so after a forced restore of another cluster's snapshot when all servers were restarted; "
-                "a new one helps: write to sys/storage/raft/tls (holdfast operator raft rotate-tls)",
+                "this happens after a forced restore of another cluster's snapshot when all servers were restarted; "
+                "to create a new CA, write to sys/storage/raft/tls (holdfast operator raft rotate-tls)",
             )
         try:
             await self._add(node_id, address, csr, non_voter, reads)
@@ -149,7 +149,7 @@ class Challenger:
     def _server(self, node_id: str) -> Server | None:
         return next((server for server in self._cluster.servers() if server.node_id == node_id), None)
 
-    def _runs(self, known: Server, address: str) -> bool:
+    def _is_running(self, known: Server, address: str) -> bool:
         """Return whether a member is running: it is connected, or was recently alive at an address other than the
         joiner's.
         """
@@ -168,7 +168,7 @@ class Challenger:
                 400,
                 f"{node_id} is a live member: the server id is that of the leader; give this server another node_id",
             )
-        if known is not None and self._runs(known, address):
+        if known is not None and self._is_running(known, address):
             raise ApiError(
                 400,
                 f"{node_id} is a live member: the server id is already in use by a live server at {known.address}; "

@@ -51,8 +51,7 @@ class JoinFailure:
 
     @classmethod
     def at(cls, client: RemoteClient, reason: str, kind: str, *, trusted: bool, passing: bool = False) -> JoinFailure:
-        """Build a failure at one server. The caller learns the reason only if its certificate was verified (`trusted`).
-        """
+        """Build a failure at one server. The caller learns the reason only if its certificate was verified (`trusted`)."""
         told = reason if trusted else _UNUSABLE
         return cls(client.address, reason, told, kind if trusted else NO_ANSWER, client.endpoint, passing)
 

@@ -29,8 +29,8 @@ from holdfast.telemetry.rate_limit import RateLimitedLog
 _FAILED = "failed to join raft cluster: failed to get raft challenge"
 _NOT_ANSWERED = "failed to join raft cluster: failed to send answer to raft leader node"
 _NOT_COMPLETED = "failed to join raft cluster"
-_FORGED = "its answer was changed on the way, so this server did not join: see what is between the two"
-_PLAIN = "the join goes over http: nobody on the way learns a secret or can change anything, but https hides the addresses too"
+_FORGED = "its answer was changed on the way, so this server did not join: check for a proxy between the two servers"
+_PLAIN = "the join uses plain http: secrets stay protected and tampering is detected, but https would also hide the addresses"
 _RETRY_PAUSE = 2.0  # seconds between two rounds
 _MAX_TEXT = 8_000  # maximum length of the reasons in one log line, since remote servers supply them
 _SETTLE = 2.0  # how long the caller waits for the cluster's data after the challenge is answered
@@ -166,7 +166,7 @@ class Joiner:
             raise
         except SealError as error:
             self.challenge = None
-            self._missed(JoinError(dataclasses.replace(failure, reason=str(error))))
+            self._record_failure(JoinError(dataclasses.replace(failure, reason=str(error))))
             raise ApiError(500, f"{_NOT_COMPLETED}: {error}") from None
 
     def keep_trying(self, candidates: Sequence[JoinParams]) -> None:
@@ -238,14 +238,14 @@ class Joiner:
 
     async def _keep_asking(self) -> None:
         while not self._cluster.has_state():
-            if self._free() and self._wanting() and not self.arriving:
+            if self._free() and self._needs_challenge() and not self.arriving:
                 try:
                     await self._try_all()
                 except Exception as error:  # for example, a thread could not start; the next round may succeed
-                    self._missed(JoinError(JoinFailure("", f"the attempt broke off: {error}", passing=True)))
+                    self._record_failure(JoinError(JoinFailure("", f"the attempt broke off: {error}", passing=True)))
             await asyncio.sleep(_RETRY_PAUSE)
 
-    def _wanting(self) -> bool:
+    def _needs_challenge(self) -> bool:
         """Return whether the loop should fetch a challenge.
 
         It should if there is none, or if the held one may be from the wrong cluster and no unseal keys are entered.
@@ -257,16 +257,16 @@ class Joiner:
         try:
             asked = self._candidates()
             challenge = await self._asker.first(asked, self._closed)
-            if not self._wanting():  # a join through the API was faster
+            if not self._needs_challenge():  # a join through the API was faster
                 return
             self._accept(challenge, asked)
         except JoinError as error:
-            self._missed(error)
+            self._record_failure(error)
             return
         with contextlib.suppress(ApiError):  # it is logged already
             await self._answer_at_once()
 
-    def _missed(self, error: JoinError) -> None:
+    def _record_failure(self, error: JoinError) -> None:
         """Record a failed round, and log it unless the reasons are the same as last time."""
         self._progress.failed(error)
         if str(error) != self._told:
@@ -327,7 +327,7 @@ class Joiner:
         if not kept:
             self.challenge = None  # otherwise no new one would be requested
         if isinstance(error, JoinError):
-            self._missed(error)
+            self._record_failure(error)
         elif error is not None:
             self._logger.error("join: %s", error)
 
@@ -337,7 +337,7 @@ class Joiner:
         except JoinError as error:
             if not (error.passing and self._again):
                 raise
-            self._missed(error)
+            self._record_failure(error)
             await self._complete_later(used)
         await self._arrived(used)
 
@@ -349,7 +349,7 @@ class Joiner:
                 challenge = await self._asker.first(self._again, self._closed)
                 secret = await self._open_later(challenge, used)
             except JoinError as error:
-                self._missed(error)
+                self._record_failure(error)
                 continue
             self.challenge, self.config = challenge, challenge.config
             try:
@@ -357,7 +357,7 @@ class Joiner:
             except JoinError as error:
                 if not error.passing:
                     raise
-                self._missed(error)
+                self._record_failure(error)
 
     async def _complete(self, used: Seal, secret: bytes) -> None:
         """Send the answer, receive the certificate and members, and start Raft as a learner. Raises JoinError."""

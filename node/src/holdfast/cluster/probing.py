@@ -22,10 +22,8 @@ from holdfast.seals.types import Seal, SealConfig, SealError
 from holdfast.storage.types import RaftMembership
 
 _GRACE = 1.0  # seconds
-_FRESH = (
-    540.0  # age at which a challenge is replaced, because it is about to expire on the leader
-)
-_CHANGED = "its answer does not fit the question: something on the way changes messages, or it runs another version"
+_FRESH = 540.0  # age at which a challenge is replaced, because it is about to expire on the leader
+_CHANGED = "its response does not match the request: something on the way changes messages, or it runs another version"
 
 
 @dataclass(slots=True)
@@ -76,7 +74,7 @@ class ChallengeClient:
         asked = _Round(self, candidates, last)
         challenge = await asked.run()
         if vain := asked.vain():
-            self._logger.warning("auto_join was of no use", extra={"fields": {"reasons": str(JoinError(*vain))}})
+            self._logger.warning("auto_join search failed", extra={"fields": {"reasons": str(JoinError(*vain))}})
         return challenge
 
     async def ask(self, client: RemoteClient, non_voter: bool) -> Challenge:
@@ -137,7 +135,7 @@ class _Round:
                 challenges += [challenge for task in done if (challenge := self._result(task)) is not None]
                 challenges.sort(key=lambda challenge: challenge.client.target == self._last)
                 if challenges and (challenges[0].client.target != self._last or not self._tasks):
-                    await self._last_words()
+                    await self._await_searches()
                     return challenges[0]
         finally:
             for task in self._tasks:
@@ -145,7 +143,7 @@ class _Round:
             await asyncio.gather(*self._tasks, return_exceptions=True)
         raise JoinError(*sorted(self._failures, key=lambda failure: (failure.where, failure.reason)))
 
-    async def _last_words(self) -> None:
+    async def _await_searches(self) -> None:
         """Wait briefly for running searches, so that a failed one is logged even though a challenge has arrived."""
         running = [task for task in self._searches if task in self._tasks]
         if not running:

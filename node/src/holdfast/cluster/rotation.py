@@ -134,11 +134,11 @@ class CaRotation:
             ca, holdings = self._ca(), self._cluster.certificates.holdings()
             if ca is not None and not missing(fingerprint(ca.cert_pem), self._servers(), holdings, signed=True):
                 await self._cluster.certificates.trust((ca.cert_pem,))
-            elif ca is not None and (heir := self._known_to_all(fingerprint(ca.cert_pem), holdings)):
+            elif ca is not None and (heir := self._required_leader(fingerprint(ca.cert_pem), holdings)):
                 await self._hand_over(heir)
         return True
 
-    def _known_to_all(self, mark: str, holdings: Mapping[str, CertificateFingerprints]) -> str:
+    def _required_leader(self, mark: str, holdings: Mapping[str, CertificateFingerprints]) -> str:
         """Return the server that must take over as leader to finish the rotation, or "" if this one can.
 
         A server that joined during the rotation has a certificate from the new CA. If it leads, a server that was

@@ -468,9 +468,7 @@ class Recovered:
     commit: int = 1
     snapshot: Snapshot | None = None
     removed: bool = False
-    leader_commit: int = (
-        1  # the highest recorded commit index that a leader sent to this server as a member
-    )
+    leader_commit: int = 1  # the highest recorded commit index that a leader sent to this server as a member
     cluster_id: str = ""
     node_id: str = ""
     warnings: list[str] = field(default_factory=list)

@@ -49,7 +49,7 @@ def prepare() -> None:
 
 
 Target = tuple[object, ...]
-"""Whom a client asks, and how."""
+"""The server that a client contacts, together with its TLS settings."""
 
 
 class RemoteError(Exception):
@@ -91,14 +91,13 @@ class TlsMaterial:
     prefix: str = field(default="leader_", compare=False)
 
     def context(self) -> ssl.SSLContext:
-        """Return a cached client context that verifies the server and needs TLS 1.2 or later. Raises TlsMaterialError.
-        """
+        """Return a cached client context that verifies the server and needs TLS 1.2 or later. Raises TlsMaterialError."""
         try:
             return _context(self)
         except OSError as error:
             reason = error.strerror or type(error).__name__
             raise TlsMaterialError(
-                f"the certificates cannot be read, for they need a temporary file: {reason}"
+                f"the certificates cannot be read, because they need a temporary file: {reason}"
             ) from None
 
     def _context(self) -> ssl.SSLContext:

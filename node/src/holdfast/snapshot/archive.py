@@ -116,14 +116,14 @@ class ArchiveWriter:
         """Add the next chunk of state.bin and return the resulting archive bytes."""
         self._written += len(data)
         if self._written > self._meta.size:
-            raise SnapshotError("the state is larger than was counted")
+            raise SnapshotError("the state is larger than its measured size")
         self._hash.update(data)
         return self._gzip.compress(data)
 
     def sums(self) -> bytes:
         """Return the contents of SHA256SUMS for the caller to seal. All of state.bin must have been added."""
         if self._written != self._meta.size:
-            raise SnapshotError("the state is smaller than was counted")
+            raise SnapshotError("the state is smaller than its measured size")
         return self._sums + f"{self._hash.hexdigest()}  {STATE}\n".encode("ascii")
 
     def finish(self, sealed: bytes) -> bytes:

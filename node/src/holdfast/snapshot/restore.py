@@ -36,7 +36,7 @@ TOO_EARLY = (
     "the snapshot has auth methods or audit devices, which an earlier version would not enforce; nothing was changed. "
     "When every server runs the new version, run 'holdfast operator raft finish-upgrade', and restore it then"
 )
-_GONE = "the upload was broken off by its client, or by the server that it came through; send the snapshot again"
+_GONE = "the upload was interrupted by the client or by the server that forwarded it; send the snapshot again"
 MISMATCH = (
     "could not verify hash file, possibly the snapshot is using a different set of unseal keys; "
     "use the snapshot-force API to bypass this check"
@@ -264,9 +264,7 @@ class _Sink:
     def close(self) -> None:
         try:
             with self._lock:
-                del (
-                    self._reader
-                )  # break the reference cycle through `_state`, which would keep a MiB of output alive
+                del self._reader  # break the reference cycle through `_state`, which would keep a MiB of output alive
                 self._file.close()
         except OSError as error:  # buffered bytes that no longer fit
             if not lacks_room(error):

@@ -85,7 +85,7 @@ def read(path: Path, pause: Callable[[], None] = lambda: None) -> Iterator[tuple
         if (magic := file.read(len(MAGIC))) != MAGIC:
             later = magic.startswith(MAGIC[:-1])
             raise StateFileError(
-                f"{path.name} is " + ("of a version that is newer than this one" if later else "not a state file")
+                f"{path.name} is " + ("from a newer version of holdfast" if later else "not a state file")
             )
         while True:
             head = file.read(_HEAD.size)

@@ -40,13 +40,12 @@ _ITEM = 200  # bytes per cached item in addition to its key and value
 WENT_BACK = "the storage has gone back to an earlier state, which is being loaded; try again"
 _STOPPED = "the server is stopping"
 _FULL = "the disk is nearly full: writes are refused until there is room"
-_UNEXPECTED = "an unexpected error of the storage; see the server's log"
+_UNEXPECTED = "an unexpected storage error occurred; see the server's log"
 _ALL = (Unavailable, NoSpace, NotLeader, OutcomeUnknown)  # errors that affect the whole group, not one transaction
 
 
 class Table(Protocol):
-    """A table of keys and values in a database, sorted by code point. Any call may raise StorageError or Unavailable.
-    """
+    """A table of keys and values in a database, sorted by code point. Any call may raise StorageError or Unavailable."""
 
     @property
     def longest_key(self) -> int:
@@ -273,7 +272,7 @@ class Database:
         for listener in self._listeners:
             listener()
 
-    def _kept(self) -> Cache | None:
+    def _usable_cache(self) -> Cache | None:
         """Return the cache, or None unless this process owns the table. A stale cache is cleared first."""
         owned, epoch = self._table.owned, self._table.epoch
         if not owned or epoch != self._epoch:
@@ -283,7 +282,7 @@ class Database:
 
     async def get(self, key: str) -> Item | None:
         """Return the item at `key`, or None. See `Storage.get`."""
-        cache = self._kept()
+        cache = self._usable_cache()
         if cache is not None:
             found = cache.get(key, _UNKNOWN)
             if found is not _UNKNOWN:
@@ -300,7 +299,7 @@ class Database:
         return await self._table.occupied(prefixes) if prefixes else set()
 
     async def _read(self, keys: Collection[str]) -> dict[str, Item]:
-        kept, found = self._kept(), None
+        kept, found = self._usable_cache(), None
         cache, epoch = self._cache, self._epoch
         marks = cache.reading(keys) if kept is not None else {}
         try:
@@ -308,7 +307,7 @@ class Database:
             found = {key: Item(value, version_of(value)) for key, value in values.items()}
             return found
         finally:
-            self._kept()  # drops the markers if ownership was lost meanwhile
+            self._usable_cache()  # drops the markers if ownership was lost meanwhile
             cache.read(marks, found if self._epoch == epoch else None)
 
     async def scan(self, prefix: str, after: str = "") -> AsyncIterator[list[str]]:
@@ -438,7 +437,7 @@ class Database:
                 transaction.done.set_result(version)
 
     async def _current(self, keys: Collection[str]) -> dict[str, Version]:
-        cache, now, missing = self._kept(), {}, []
+        cache, now, missing = self._usable_cache(), {}, []
         for key in keys:
             item: Any = cache.get(key, _UNKNOWN) if cache is not None else _UNKNOWN
             if item is _UNKNOWN:
@@ -461,7 +460,7 @@ class Database:
             await self._table.write(puts, deletes, epoch)
             known, self.written_at = True, time.monotonic()
         finally:
-            cache.written(changed, known=known and self._kept() is not None and self._epoch == epoch)
+            cache.written(changed, known=known and self._usable_cache() is not None and self._epoch == epoch)
 
 
 def _fail(transaction: _Transaction, error: StorageError) -> None:

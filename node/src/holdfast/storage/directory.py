@@ -37,8 +37,7 @@ class DataLock:
             raise InUse(f"the data directory {path} is in use by another holdfast process") from None
 
     def release(self) -> None:
-        """Unlock the directory. The lock file stays, because deleting it would race with a process that is locking it.
-        """
+        """Unlock the directory. The lock file stays, because deleting it would race with a process that is locking it."""
         os.close(self._descriptor)
 
 
@@ -54,7 +53,7 @@ def sync(directory: Path) -> None:
 def checked_id(text: str) -> str:
     """Return `text` if it is a valid node ID: 1 to 255 bytes without control characters. Raises ValueError."""
     if not text.strip() or _NO_TEXT.search(text) or len(text.encode()) > _LONGEST:
-        raise ValueError(f"the id of a server is a text of 1 to {_LONGEST} bytes without control characters")
+        raise ValueError(f"the id of a server must be a string of 1 to {_LONGEST} bytes without control characters")
     return text
 
 

@@ -223,7 +223,7 @@ class FileTable:
             self._roll_back(connection)
             if not isinstance(failure, NoSpace):
                 # After a failed sync the contents of the disk are unknown, even if a later sync succeeds.
-                self._broken = f"the storage takes no writes since an error of the disk ({failure}); restart the server"
+                self._broken = f"the storage takes no writes after a disk error ({failure}); restart the server"
                 raise OutcomeUnknown(str(failure)) from None
             raise failure from None
 
@@ -232,7 +232,7 @@ class FileTable:
             if connection.in_transaction:
                 connection.execute("ROLLBACK")
         except sqlite3.Error as error:
-            self._broken = f"the storage takes no writes since an error of the disk ({error}); restart the server"
+            self._broken = f"the storage takes no writes after a disk error ({error}); restart the server"
 
     def _failure(self, error: sqlite3.Error) -> StorageError:
         extended = getattr(error, "sqlite_errorcode", 0)

@@ -107,7 +107,7 @@ class Shared:
         ha, good = self.high_availability, 0.0
         while True:
             await asyncio.sleep(_LOOK)
-            why = await self._trouble() if ha.is_leader() else ""
+            why = await self._check_storage() if ha.is_leader() else ""
             now = time.monotonic()
             if not why:
                 good = now
@@ -124,7 +124,7 @@ class Shared:
             except StorageError as error:
                 log.warning("no other server has taken over", extra={"fields": {"reason": str(error)}})
 
-    async def _trouble(self) -> str:
+    async def _check_storage(self) -> str:
         """Return why this leader cannot claim, write or read the storage, or "" if it can."""
         if time.monotonic() - self._data.written_at < _LOOK / 2:
             return ""

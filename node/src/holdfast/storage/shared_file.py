@@ -57,7 +57,7 @@ class SharedFileTable:
         self._term: int | None = None  # the term for which this server writes its own generation
         self._epoch = 0
         self._thread = ThreadPoolExecutor(1, "storage-file")
-        self._alone = asyncio.Lock()
+        self._lock = asyncio.Lock()
 
     @property
     def owned(self) -> bool:
@@ -100,7 +100,7 @@ class SharedFileTable:
                 elif latest != _TAKEN_OVER:  # if equal, an earlier start was interrupted between the two steps
                     raise StorageError(
                         f"{self._path} holds data of servers with ha_storage, and in {of_one_server(self._path).name} data of a "
-                        "server without it; nothing was changed: move that file elsewhere if the servers with ha_storage are right"
+                        "server without it; nothing was changed: to keep the ha_storage data, move that file elsewhere"
                     )
                 set_aside(self._path)
         finally:
@@ -136,7 +136,7 @@ class SharedFileTable:
 
     async def confirm(self) -> None:
         """Claim the directory for the current term if necessary. Raft confirms the leadership itself."""
-        async with self._alone:
+        async with self._lock:
             leads = self._leads()
             if leads is None:
                 raise NotLeader("this server does not lead")
@@ -199,7 +199,7 @@ class SharedFileTable:
 
     async def _current(self) -> State:
         if not self.owned:
-            async with self._alone:
+            async with self._lock:
                 if not self.owned:
                     await self._refresh()
         return self._state
@@ -241,11 +241,11 @@ class SharedFileTable:
     async def write(self, puts: Mapping[str, bytes], deletes: Collection[str], epoch: int) -> None:
         """Write and delete keys atomically and durably. See `Table.write`."""
         change = (puts, deletes)
-        async with self._alone:
+        async with self._lock:
             if epoch != self._epoch or not self.owned:
                 raise NotLeader("this server does not lead")
             try:
-                await self._shorten()
+                await self._compact_log()
                 self._known = await self._run(lambda: self._files.append(change))
                 await self._confirm_leads()
             except NoSpace:
@@ -257,7 +257,7 @@ class SharedFileTable:
                 raise
             self._apply(change)
 
-    async def _shorten(self) -> None:
+    async def _compact_log(self) -> None:
         """Compact the log into a new generation if it is long or disk space is low, provided that the new one fits."""
         name, size, end = self._known.name, self._state.size, self._known.end
         if name is None or end <= min(_LOG + 2 * size, max(_LOG // 64, size)):

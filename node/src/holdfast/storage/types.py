@@ -65,23 +65,25 @@ class MembershipRefused(StorageError):
 
 
 Version = NewType("Version", object)
-"""What a read says of a stored value, and a precondition expects of it. Only equality means anything: two versions of one key are
-equal when nothing has been written to it in between. What it is made of is the backend's own affair (Raft: a log index)."""
+"""An opaque version of a stored value, which reads return and preconditions check.
+
+Only equality is meaningful: two versions of one key are equal if the key was not written in between. Each backend
+chooses the representation; Raft uses a log index.
+"""
 
 ABSENT: Final = Version(None)
-"""The version of a key that is not there."""
+"""The version of a key that does not exist."""
 
 
 class Item(NamedTuple):
-    """A stored value and its version. It is a tuple because every read creates one, and a dataclass costs 3x as much.
-    """
+    """A stored value and its version. It is a tuple because every read creates one, and a dataclass costs 3x as much."""
 
     value: bytes
     version: Version
 
 
 as_item: Final[Callable[[tuple[bytes, object]], Item]] = partial(tuple.__new__, Item)
-"""An `Item` of a value and its version; a third of the cost of the class's own call, on the way of every read."""
+"""A fast constructor of an `Item` from (value, version). Every read uses it, at a third of the usual cost."""
 
 
 class Storage(Protocol):
@@ -494,8 +496,7 @@ class Backend(Storage, Protocol):
 
     @property
     def shared(self) -> bool:
-        """Return whether all servers access the values directly, so that Raft does not replicate them (`ha_storage`).
-        """
+        """Return whether all servers access the values directly, so that Raft does not replicate them (`ha_storage`)."""
 
     async def reserve(self, cluster_id: str) -> None:
         """Reserve shared storage for the Raft cluster `cluster_id`, which is about to be formed.

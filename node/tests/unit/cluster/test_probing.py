@@ -127,14 +127,14 @@ async def test_a_search_in_vain_is_a_reason_in_the_log_while_the_address_answers
     finds(found)
     network.answers[BOTH["leader_api_addr"]] = GOOD
     assert await ask(BOTH) == BOTH["leader_api_addr"]
-    (record,) = [record for record in caplog.records if record.message == "auto_join was of no use"]
+    (record,) = [record for record in caplog.records if record.message == "auto_join search failed"]
     assert vars(record)["fields"] == {"reasons": f"auto_join: {reason} (provider=hosts secret=<hidden>)"}
 
 
 async def test_an_expression_that_cannot_be_used_does_not_hinder_the_address(network: Network, caplog: Any) -> None:
     network.answers[BOTH["leader_api_addr"]] = GOOD
     assert await ask({**BOTH, "auto_join": "secret=hunter2"}) == BOTH["leader_api_addr"]
-    assert "auto_join was of no use" in caplog.text
+    assert "auto_join search failed" in caplog.text
 
 
 async def test_a_search_that_hangs_does_not_hold_up_the_address(

@@ -29,7 +29,7 @@ def test_any_text(tmp_path: Path, node_id: str) -> None:
 
 @pytest.mark.parametrize("node_id", [" ", "a\nb", "a\x7f", "a\0", "é" * 128, "\ud800"])
 def test_what_is_none(tmp_path: Path, node_id: str) -> None:
-    assert "node_id: the id of a server is a text of 1 to 255 bytes" in refusal(
+    assert "node_id: the id of a server must be a string of 1 to 255 bytes" in refusal(
         tmp_path, configuration(node_id), "a.json"
     )
     (tmp_path / "node-id").write_text(f"a{node_id}\x01b", "utf-8", "surrogatepass")

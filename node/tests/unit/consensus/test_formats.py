@@ -78,7 +78,7 @@ def test_an_upgrade_is_finished_when_all_can_read_it_and_not_before() -> None:
     assert membership.change_error(whole, finished, "n1") is None
     back = membership.with_format(finished, "n2", t.FORMAT)
     assert f"server n2 reads formats up to {t.FORMAT}" in (membership.change_error(finished, back, "n1") or "")
-    assert "no way back" in (membership.change_error(finished, whole, "n1") or "")
+    assert "to roll back, restore a snapshot" in (membership.change_error(finished, whole, "n1") or "")
 
 
 def journal(*records: tuple[int, bytes]) -> SimDisk:

@@ -97,7 +97,7 @@ async def test_before_that_it_ends_and_says_why(
     asking.cancel()
     await asyncio.wait({asking})
     assert restorer.status.stage == "failed"
-    assert restorer.status.last_error.startswith("the upload was broken off")
+    assert restorer.status.last_error.startswith("the upload was interrupted")
     assert list((tmp_path / "spool").iterdir()) == []
     snapshots.gate.set()
     assert await restorer.restore(whole(data), True) == 99

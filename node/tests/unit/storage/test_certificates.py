@@ -83,7 +83,7 @@ async def test_a_certificate_that_is_not_for_this_server_is_not_taken(group: Gro
     certificates = one._life.need().certificates
     for wrong, reason in (
         (group.identity("n1").cert_pem, "another server"),  # another key
-        (ClusterCa.generate("cl").sign(certificates.request(), "n1"), "not trusted here"),
+        (ClusterCa.generate("cl").sign(certificates.request(), "n1"), "this server does not trust"),
         (group.ca.sign(certificates.request(), "n2"), "another server"),
     ):
         with pytest.raises(ValueError, match=reason):

@@ -152,7 +152,7 @@ async def test_after_a_sync_that_failed_nothing_is_written_any_more(tmp_path: Pa
     with pytest.raises(OutcomeUnknown, match="disk I/O error"):
         await storage.transaction({}, {"k": b"2"})
     table._writer = inner
-    with pytest.raises(Unavailable, match=r"takes no writes since an error of the disk .*restart the server"):
+    with pytest.raises(Unavailable, match=r"takes no writes after a disk error .*restart the server"):
         await storage.transaction({}, {"k": b"3"})
     assert await value_of(storage, "k") == b"1"
     await storage.stop()

@@ -254,7 +254,7 @@ async def test_an_error_nobody_expected_is_not_told_to_others(pair: Pair) -> Non
         raise RuntimeError("inside")
 
     leader.high_availability.on_forward(fails)
-    with pytest.raises(OutcomeUnknown, match="the server that was asked failed"):
+    with pytest.raises(OutcomeUnknown, match="the server failed to handle the request"):
         await two.high_availability.forward(b"", BufferedBody(b"x"), 5.0)
 
 
@@ -338,7 +338,7 @@ async def test_a_silent_leader_is_given_up(pair: Pair, monkeypatch: pytest.Monke
     await until(lambda: log.pieces == 1)
     assert two._life.replica is not None
     monkeypatch.setattr(two._life.replica.raft.election, "silent", lambda now: True)
-    with pytest.raises(OutcomeUnknown, match="nothing is heard from the leader n1"):
+    with pytest.raises(OutcomeUnknown, match="the leader n1 has stopped responding"):
         await asked
 
 
@@ -488,7 +488,7 @@ async def test_a_standby_that_does_not_catch_up_says_so(pair: Pair, monkeypatch:
     with monkeypatch.context() as patched:
         patched.setattr(replica._questions, "_limit", 0.1)
         patched.setattr(replica.raft.questions, "release", lambda _applied: None)
-        with pytest.raises(NotLeader, match="did not arrive here in time"):
+        with pytest.raises(NotLeader, match="could not confirm in time that it has caught up"):
             await two.high_availability.standby_read_barrier()
     with monkeypatch.context() as patched:
         patched.setattr(type(replica.machine), "replacing", True)
@@ -520,7 +520,7 @@ async def test_a_leader_of_an_earlier_version_is_asked_as_before(pair: Pair, mon
     monkeypatch.setattr("holdfast.storage.raft.forwarding._BARRIER", 0.1)
     with monkeypatch.context() as patched:
         patched.setattr(type(replica), "applied_index", property(lambda self: 0 if self is replica else 9))
-        with pytest.raises(NotLeader, match="did not arrive here within"):
+        with pytest.raises(NotLeader, match="did not catch up with the leader n1 within"):
             await two.high_availability.standby_read_barrier()
     monkeypatch.setattr(type(replica.machine), "replacing", True)
     with pytest.raises(Unavailable, match="the data is being replaced"):

@@ -46,7 +46,7 @@ class Leadership:
         self._members: dict[str, Member] = {}
         self.reads = PendingReads()
         # The voters that confirmed the last read round first. Together with this server they formed a quorum.
-        self._quick: set[str] = set()
+        self._fastest_voters: set[str] = set()
         # When the current read round began, or inf once all followers have been asked.
         self._asked_at = float("-inf")
         self.lease = Lease(raft.timing.lease)
@@ -54,7 +54,7 @@ class Leadership:
         self._transfer_until = 0.0
         self._transfer_named = False
         self._transfer_sent = float("-inf")
-        self._made_way = float("-inf")  # when a full disk last made this server try to transfer leadership
+        self._disk_full_transfer_at = float("-inf")  # when a full disk last made this server try to transfer leadership
         self._snapshots: dict[str, tuple[Snapshot, Sender, float]] = {}
         self._restores: dict[tuple[str, str], Sender] = {}
         self.restore: RestoreFile | None = None
@@ -62,8 +62,7 @@ class Leadership:
 
     @property
     def ready(self) -> bool:
-        """Return whether this term's no-op is applied, so the state is complete and requests may be served (Raft §8).
-        """
+        """Return whether this term's no-op is applied, so the state is complete and requests may be served (Raft §8)."""
         return bool(self.raft.applied >= self.noop_index)
 
     def sync_members(self, now: float) -> None:
@@ -127,7 +126,7 @@ class Leadership:
         if quorum.reached(voters, able) or not quorum.reached(raft.history.latest.voters, able):
             return None
         room = f"only {len(voters & able)} of {len(voters)} voters would have room on their disks"
-        return f"{room}: make some on {', '.join(sorted(voters - able))}, or remove it first"
+        return f"{room}: free some space on {', '.join(sorted(voters - able))}, or remove it first"
 
     def advance_commit(self) -> None:
         """Advance the commit index to the highest entry that is durable on a quorum."""
@@ -160,7 +159,7 @@ class Leadership:
                 if not beat:
                     self._next_seq(now)
                     beat = True
-                self._beat(peer, progress, now)
+                self._send_heartbeat(peer, progress, now)
             if progress.mode is Mode.SNAPSHOT:
                 self._send_snapshot(peer, progress, now)
             else:
@@ -173,7 +172,7 @@ class Leadership:
         self._pump_transfer(now)
         self.confirm_reads()
 
-    def _beat(self, peer: str, progress: Progress, now: float) -> None:
+    def _send_heartbeat(self, peer: str, progress: Progress, now: float) -> None:
         progress.heartbeat_at = now
         self.raft.network.send(peer, Heartbeat(self.term, self.seq))
 
@@ -197,11 +196,11 @@ class Leadership:
         self._next_seq(now)
         self.reads.start(self.seq, self.raft.commit)
         self._asked_at = now
-        enough = quorum.reached(self.raft.history.latest.voters, self._quick | {self.raft.node_id})
+        enough = quorum.reached(self.raft.history.latest.voters, self._fastest_voters | {self.raft.node_id})
         for peer, progress in self.progress.items():
-            if not enough or peer in self._quick:
-                self._beat(peer, progress, now)
-        if enough and not self._quick:  # this is the only voter
+            if not enough or peer in self._fastest_voters:
+                self._send_heartbeat(peer, progress, now)
+        if enough and not self._fastest_voters:  # this is the only voter
             self.confirm_reads()
 
     def _next_seq(self, now: float) -> None:
@@ -226,7 +225,7 @@ class Leadership:
         if needed is not None:
             confirmed = {peer for peer, p in self.progress.items() if p.acked_seq >= needed}
             if quorum.reached(self.raft.history.latest.voters, confirmed | {self.raft.node_id}):
-                self._quick = confirmed & self.raft.history.latest.voters
+                self._fastest_voters = confirmed & self.raft.history.latest.voters
                 self.reads.confirm()
         self.reads.release(self.raft.applied)
 
@@ -418,14 +417,14 @@ class Leadership:
 
     def _make_way(self, now: float) -> None:
         """Transfer leadership because this server's disk is full, provided that a quorum has free space."""
-        if self.transfer_target is not None or now - self._made_way < self.raft.timing.quorum * 10:
+        if self.transfer_target is not None or now - self._disk_full_transfer_at < self.raft.timing.quorum * 10:
             return
         if (
             self.ready
             and self.has_room(now, own=False)
             and any(p.eligible and p.writable for p in self.progress.values())
         ):
-            self._made_way = now
+            self._disk_full_transfer_at = now
             self.begin_transfer(None, now, self.raft.timing.quorum)
 
     def _aim(self, target: str | None, now: float) -> None:

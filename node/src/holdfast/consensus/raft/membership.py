@@ -74,7 +74,7 @@ def change_error(old: Configuration, new: Configuration, leader: str) -> str | N
             f"{new.format}: install a newer version on it"
         )
     if new.format < old.format:
-        return f"the data of the cluster are in format {old.format} already; there is no way back but a snapshot"
+        return f"the data of the cluster are in format {old.format} already; to roll back, restore a snapshot"
     return None
 
 
@@ -87,8 +87,7 @@ def finished(old: Configuration) -> Configuration:
 
 
 def with_format(old: Configuration, node_id: str, reads: int) -> Configuration:
-    """Return `old` with `reads` as the highest format that `node_id` can read. Raises RefusedError for an unknown ID.
-    """
+    """Return `old` with `reads` as the highest format that `node_id` can read. Raises RefusedError for an unknown ID."""
     return _with(old, node_id, format=reads)
 
 

@@ -124,8 +124,7 @@ class Progress:
             self._apply_end, self._apply_began = commit, now
 
     def on_reject(self, prev: int, hint: int) -> None:
-        """Rewind after the follower rejected an append at `prev`. A rejection at or below `match` is stale and ignored.
-        """
+        """Rewind after the follower rejected an append at `prev`. A rejection at or below `match` is stale and ignored."""
         if prev <= self.match:
             return
         if self.mode is Mode.PROBE and prev != self.next - 1:

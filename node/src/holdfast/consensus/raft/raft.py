@@ -127,7 +127,7 @@ class Raft(StateFiles):
             raise NotLeaderError("this server is not the leader")
         if self.kinds[command[0]] > self.history.latest.format:
             raise t.RefusedError(
-                f"this needs format {self.kinds[command[0]]}, and the data of the cluster are in format "
+                f"this operation needs format {self.kinds[command[0]]}, and the data of the cluster are in format "
                 f"{self.history.latest.format}: install the same version on every server and finish the upgrade"
             )
         self._applyCommand(command, callback)

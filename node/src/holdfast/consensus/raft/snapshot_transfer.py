@@ -31,15 +31,15 @@ class Sender:
         self.begun = False  # the receiver has part of the file
         self.full = False  # the receiver reports a full disk
         self._sent_at = float("-inf")
-        self._fallen: int | None = None  # a lower offset than before: the receiver restarted, or the ack is stale
+        self._lower_ack: int | None = None  # a lower offset than before: the receiver restarted, or the ack is stale
 
     def due(self, disk: Disk, now: float, timing: Timing) -> list[Chunk]:
         """Return the chunks to send now."""
         if self.complete:
             return []
         stalled = now - self._sent_at >= timing.resend * 2
-        if stalled and self._fallen is not None:
-            self.acked, self._fallen = self._fallen, None
+        if stalled and self._lower_ack is not None:
+            self.acked, self._lower_ack = self._lower_ack, None
         if self.acked < 0 or self.acked >= self.size:
             # Ask for the receiver's offset, or whether it has verified the whole file by now.
             if not stalled:
@@ -75,9 +75,9 @@ class Sender:
         if 0 <= ack.offset < self.acked:
             # Rewind only if the transfer then stalls. Rewinding at once would turn reordered acknowledgements into a
             # flood of retransmissions.
-            self._fallen = ack.offset
+            self._lower_ack = ack.offset
             return
-        self._fallen = None
+        self._lower_ack = None
         if ack.offset != self.acked:
             if self.acked < 0 or ack.offset > self.sent:
                 self.sent = ack.offset  # the receiver already has more than was sent
@@ -86,7 +86,7 @@ class Sender:
 
     def lost(self) -> None:
         """Forget the receiver's offset after a broken connection, so that it is requested again."""
-        self.acked, self._fallen = -1, None
+        self.acked, self._lower_ack = -1, None
         self._sent_at = float("-inf")
 
 

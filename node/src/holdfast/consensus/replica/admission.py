@@ -37,4 +37,4 @@ def _replaced(raft: Raft, known: t.Member, since: int) -> Refusal:
     index, committed = raft.history.at(raft.commit)
     told = 0 < since < known.since and committed.member(known.node_id) == known
     removal = t.Removed(index, raft.log.term_at(raft.commit)) if told else None
-    return "another server has taken its place", removal
+    return "another server now has its node ID", removal

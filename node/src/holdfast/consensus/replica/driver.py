@@ -160,8 +160,7 @@ class Driver:
             log.warning("the Raft journal goes on")
 
     def _tell(self, lsn: int, error: str) -> bool:
-        """Report a flush result to the event loop. Return False if the loop is closed because the process is exiting.
-        """
+        """Report a flush result to the event loop. Return False if the loop is closed because the process is exiting."""
         try:
             self._loop.call_soon_threadsafe(self._written, lsn, error)
         except RuntimeError:
@@ -177,7 +176,7 @@ class Driver:
         try:
             self.raft.durable(lsn)
         except Exception as failure:  # the work that waited for the flush is half done; see `_step`
-            self.raft.fail(f"a flush could not be followed up: {type(failure).__name__}: {failure}")
+            self.raft.fail(f"a step after a flush failed: {type(failure).__name__}: {failure}")
             return
         self.post()
 

@@ -531,8 +531,7 @@ class Replica:
     # --- leadership ---
 
     async def transfer(self, to: str | None, timeout: float) -> None:
-        """Transfer leadership to `to`, or to the best candidate if it is None. Raises NotLeaderError or RefusedError.
-        """
+        """Transfer leadership to `to`, or to the best candidate if it is None. Raises NotLeaderError or RefusedError."""
         leading = self.raft.leadership
         if leading is None:
             raise NotLeaderError("this server is not the leader")
@@ -584,7 +583,7 @@ class Replica:
 
 
 def _no_answer() -> Exception:
-    return NotLeaderError("the leader did not say how far it is, or that did not arrive here in time")
+    return NotLeaderError("this server could not confirm in time that it has caught up with the leader")
 
 
 def _no_quorum() -> Exception:

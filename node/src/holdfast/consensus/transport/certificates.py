@@ -105,7 +105,7 @@ class Certificates:
         if (new.public_key(), new.subject) != (own.public_key(), own.subject):
             raise ValueError("the new certificate is for another server")
         if not any(_signed(new, authority) for authority in authorities):
-            raise ValueError("the new certificate is of a CA that is not trusted here")
+            raise ValueError("the new certificate is from a CA that this server does not trust")
         await self._change(lambda: transport_credentials.renew(self._folder, certificate))
 
     async def _change(self, write: Callable[[], transport_credentials.Credentials]) -> None:

@@ -35,8 +35,7 @@ class PeerMap:
         self._links[peer] = frozenset(names)
 
     def heard_addresses(self, peer: str, payload: bytes) -> None:
-        """Store the addresses of the servers that `peer` is connected to. Raises WireError unless it is a string map.
-        """
+        """Store the addresses of the servers that `peer` is connected to. Raises WireError unless it is a string map."""
         places = unpack(payload)
         if not isinstance(places, dict) or not _texts(places) or not _texts(places.values()):
             raise WireError("malformed addresses frame")
@@ -53,8 +52,7 @@ class PeerMap:
         return other in links[0] and (one in links[1] or self._node_id == one)
 
     def where(self, peer: str, committed: str) -> str:
-        """Return the next address (host:port) to dial for `peer`, cycling through the committed and the reported ones.
-        """
+        """Return the next address (host:port) to dial for `peer`, cycling through the committed and the reported ones."""
         places = [committed, *sorted({said[peer] for said in self._places.values() if peer in said} - {committed})]
         self._tries[peer] = self._tries.get(peer, -1) + 1
         return places[self._tries[peer] % len(places)]

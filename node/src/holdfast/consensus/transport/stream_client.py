@@ -70,7 +70,9 @@ class ClientConnection(StreamConnection):
         super().connection_made(transport)
         names = common_names(transport)
         if names != [self.peer]:
-            self.fail(StreamError(f"server {', '.join(names) or 'without a name'} answers there", sent=False))
+            self.fail(
+                StreamError(f"a different server ({', '.join(names) or 'unnamed'}) is at that address", sent=False)
+            )
             return
         self.put(frames.FORWARD, self._pool.hello.pack())
 
@@ -93,7 +95,7 @@ class ClientConnection(StreamConnection):
                 self._sender.cancel()
                 self._sender = None
                 self._sent()
-            self._rest()
+            self._release_if_done()
         else:
             self.out_of_turn(kind)
 
@@ -141,7 +143,7 @@ class ClientConnection(StreamConnection):
         else:
             self._sender = None
             self._sent()
-            self._rest()
+            self._release_if_done()
         finally:
             await streams.close(body)
 
@@ -149,7 +151,7 @@ class ClientConnection(StreamConnection):
         self._sending = False
         self.put(frames.END)
 
-    def _rest(self) -> None:
+    def _release_if_done(self) -> None:
         if self._incoming is None and not self._sending and not self.transport.is_closing():
             self._stop_timer()
             self._pool.release(self)
@@ -218,7 +220,7 @@ class Pool:
         """
         if len(head) > MAX_HEAD:
             raise StreamError(
-                f"the head of the request has {len(head)} bytes, and {MAX_HEAD} may be sent on", sent=False
+                f"the head of the request has {len(head)} bytes, but only {MAX_HEAD} can be forwarded", sent=False
             )
         if self._closed:
             raise StreamError(self._closed, sent=False)

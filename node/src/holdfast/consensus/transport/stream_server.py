@@ -137,11 +137,11 @@ class _ServerConnection(StreamConnection):
         elif kind == frames.END and self._body is not None:
             self._body.end()
             self._body = None
-            self._rest()
+            self._update_idle()
         else:
             self.out_of_turn(kind)
 
-    def _rest(self) -> None:
+    def _update_idle(self) -> None:
         now = self._loop.time()
         if self._body is None and self._task is None:
             self.idle_since, self._answered = now, None
@@ -162,17 +162,17 @@ class _ServerConnection(StreamConnection):
         except NotLeaderError as error:
             self.put(frames.ABORT, streams.pack_abort(code, str(error)))
         except TimeoutError:
-            self.put(frames.ABORT, streams.pack_abort(BROKEN, "the time for the request is over"))
+            self.put(frames.ABORT, streams.pack_abort(BROKEN, "the request timed out"))
         except Exception as error:
             log.error(
-                "a request of another server failed",
+                "a request from another server failed",
                 extra={"fields": {"peer": self.peer, "error": type(error).__name__, "reason": str(error)}},
             )
-            self.put(frames.ABORT, streams.pack_abort(BROKEN, "the server that was asked failed"))
+            self.put(frames.ABORT, streams.pack_abort(BROKEN, "the server failed to handle the request"))
         finally:
             self._task = None
             body.discard()
-            self._rest()
+            self._update_idle()
 
     async def _answer(self, head: bytes, body: AsyncIterator[bytes]) -> None:
         if len(head) > MAX_HEAD:

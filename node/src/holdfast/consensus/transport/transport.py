@@ -156,8 +156,8 @@ class Transport:
             if now - said >= _LINKS_EVERY:
                 said = now
                 self._say_links()
-                self._name_unreached(now)
-                self._review(now)
+                self._log_unreachable(now)
+                self._close_stale(now)
             for peer, address in list(self.addresses.items()):
                 if peer == self.hello.node_id or now < self._later.get(peer, now):
                     continue
@@ -192,8 +192,7 @@ class Transport:
         return transport
 
     async def unreachable(self, peer: str, address: str) -> str:
-        """Return why `peer` cannot be reached at `address` (host:port), or "" if it responds with a valid certificate.
-        """
+        """Return why `peer` cannot be reached at `address` (host:port), or "" if it responds with a valid certificate."""
         try:
             transport = await self._connect(asyncio.Protocol, address)
         except (OSError, ssl.SSLError, TimeoutError, ValueError) as error:
@@ -201,7 +200,7 @@ class Transport:
         names, key = common_names(transport), shown_mark(transport)
         transport.close()
         if names != [peer]:
-            return f"server {', '.join(names) or 'without a name'} answers there"
+            return f"a different server ({', '.join(names) or 'unnamed'}) is at that address"
         refused = self._refusal(peer, key, 0)
         return refused[0] if refused else ""
 
@@ -211,7 +210,7 @@ class Transport:
         connected = [many[0].transport.get_extra_info("peername") for many in self._connections.values()]
         return names | {name[0] for name in connected if name}
 
-    def _review(self, now: float) -> None:
+    def _close_stale(self, now: float) -> None:
         """Close stalled connections, and those of peers that were already not admitted at the previous check.
 
         The delay of one check lets responses in flight arrive.
@@ -235,7 +234,11 @@ class Transport:
         payload: bytes = msgpack.packb(sorted(self._connections))
         places: bytes = msgpack.packb({peer: self.peers[peer].address for peer in self._connections})
         met = clone_guard.pack(
-            {peer: self._met(peer) for peer in self._connections if self.peers[peer].life and self._heard(peer)}
+            {
+                peer: self._incarnation_of(peer)
+                for peer in self._connections
+                if self.peers[peer].life and self._heard(peer)
+            }
         )
         for connections in self._connections.values():
             if connections[0].backlog < _BACKLOG:
@@ -243,7 +246,7 @@ class Transport:
                 connections[0].send(ADDRESSES, places)
                 connections[0].send(LIVES, met)
 
-    def _name_unreached(self, now: float) -> None:
+    def _log_unreachable(self, now: float) -> None:
         """Log once when a peer becomes unreachable, and once when it is reachable again."""
         wanted = self.addresses.keys() - {self.hello.node_id}
         for peer in self._unreached.keys() - wanted:
@@ -274,7 +277,7 @@ class Transport:
             hello = Hello.unpack(payload)
             hello.check(connection.peer, self.hello.cluster_id)
             self._pending.discard(connection)
-            refused = self._refusal(connection.peer, connection.key, hello.since) or self._copied(
+            refused = self._refusal(connection.peer, connection.key, hello.since) or self._reject_clone(
                 connection.peer, hello
             )
             if refused is not None:
@@ -310,13 +313,13 @@ class Transport:
             self._links.heard_addresses(connection.peer, payload)
         elif kind == LIVES:
             self._lives.heard(connection.peer, payload)
-            self._turn_away_copies()
+            self._disconnect_clones()
         elif kind <= FORWARD:
             raise codec.WireError(f"frame of kind {kind} out of turn")
         else:
             connection.read_over(f"frame of kind {kind}")
 
-    def _met(self, peer: str) -> tuple[int, float]:
+    def _incarnation_of(self, peer: str) -> tuple[int, float]:
         """Return a connected peer's incarnation number and how many seconds it has been connected."""
         life, now = self.peers[peer].life, asyncio.get_running_loop().time()
         # Connections of a previous incarnation may still be closing.
@@ -328,22 +331,22 @@ class Transport:
         now = asyncio.get_running_loop().time()
         return any(now - connection.heard < clone_guard.SILENT for connection in self._connections.get(peer, ()))
 
-    def _copied(self, peer: str, hello: Hello) -> Refusal | None:
+    def _reject_clone(self, peer: str, hello: Hello) -> Refusal | None:
         """Return a rejection if another process is already running under this peer's ID, otherwise None."""
         there = self._heard(peer)
         known = self.peers[peer].life if there else 0
         if hello.life and ((known and known != hello.life) or self._lives.other(peer, hello.life)):
             where = self.peers[peer].address if there else "another address"
             return (
-                f"a server runs as {peer} at {where}, and this is another one, at {hello.address}: stop the copy",
+                f"{peer} already runs at {where}, and a second server at {hello.address} has its ID: stop the copy",
                 None,
             )
         return None
 
-    def _turn_away_copies(self) -> None:
+    def _disconnect_clones(self) -> None:
         """Disconnect each peer for which other servers have been connected to a different incarnation for longer."""
         for peer, connections in list(self._connections.items()):
-            life, age = self._met(peer)
+            life, age = self._incarnation_of(peer)
             if life and self._lives.other(peer, life, age):
                 for connection in list(connections):
                     connection.refuse(f"another server has run as {peer} for longer: stop the copy")
@@ -374,7 +377,7 @@ class Transport:
             return
         many.remove(connection)
         numbers = [number for number, asked in self._asked.items() if asked is connection]
-        self._unanswered(numbers, f"the connection to {connection.peer} broke")
+        self._fail_requests(numbers, f"the connection to {connection.peer} broke")
         if not many:
             del self._connections[connection.peer]
             self._links.forget(connection.peer)
@@ -387,9 +390,9 @@ class Transport:
     def give_up(self, peer: str, why: str, moment: float) -> None:
         """Fail the outstanding requests to `peer` with `why`, unless it responds within `moment` seconds."""
         numbers = [number for number, asked in self._asked.items() if asked.peer == peer]
-        asyncio.get_running_loop().call_later(moment, self._unanswered, numbers, why)
+        asyncio.get_running_loop().call_later(moment, self._fail_requests, numbers, why)
 
-    def _unanswered(self, numbers: list[int], why: str) -> None:
+    def _fail_requests(self, numbers: list[int], why: str) -> None:
         for number in numbers:
             answer = self._answers.get(number)
             if answer is not None and not answer.done():
@@ -433,7 +436,7 @@ class Transport:
             refused = self._refusal(peer, shown_mark(transport), 0)
             if refused:
                 transport.close()
-                raise OSError(f"who answers at {known} is not heard: {refused[0]}")
+                raise OSError(f"rejected the peer at {known}: {refused[0]}")
 
         pool = Pool(peer, self.hello, dial)
         self._pools.add(pool)

@@ -124,9 +124,9 @@ class DiskSpace:
             self.full = "the disks or the memory of too many voters are"
         else:
             self.full = "the memory is" if on_disk and not self._roomy else "the disk is"
-        self._note(self._open)
+        self._log_change(self._open)
 
-    def _note(self, there_is: bool) -> None:
+    def _log_change(self, there_is: bool) -> None:
         if there_is != self._was_there:
             self._was_there = there_is
             if there_is:

@@ -21,7 +21,7 @@ def what_to_do(node_id: str, configuration: Configuration | None) -> str:
             "this server was the cluster's only voter, so nothing else may hold the data: do not wipe it; restore its directory "
             "from a backup, or a snapshot into a new cluster"
         )
-    others = f"{', '.join(voters)} voted too: " if voters else ""
+    others = f"the other voters are {', '.join(voters)}: " if voters else ""
     return (
         f"{others}if the cluster works without this server, wipe this server and join it again; if not, keep its directory, "
         "which may be the only copy"

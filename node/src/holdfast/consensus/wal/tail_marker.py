@@ -49,12 +49,14 @@ class TailMarkerFile:
         try:
             data = self._disk.read(NAME)
         except FileNotFoundError:
-            raise CorruptionError(f"{NAME} is missing, which says where the Raft journal ends: restore it") from None
+            raise CorruptionError(
+                f"{NAME} is missing (this file records where the Raft journal ends): restore it"
+            ) from None
         except OSError as error:
             raise CorruptionError(f"{NAME} cannot be read: {error.strerror or error}; repair the disk first") from None
         found = [(newest, place) for place in (0, _PLACE) if (newest := _unpack(data[place : place + _PLACE]))]
         if not found:
-            raise CorruptionError(f"{NAME} is damaged, which says where the Raft journal ends: restore it")
+            raise CorruptionError(f"{NAME} is damaged (this file records where the Raft journal ends): restore it")
         self.said, place = max(found)
         self._place = _PLACE - place
         return self.said

@@ -36,8 +36,7 @@ _PATIENCE = 3  # timeout for connecting and for each statement; it must be short
 
 
 class Election:
-    """A `HighAvailability` based on a database lock. While this server leads, standbys redirect clients to `api_addr`.
-    """
+    """A `HighAvailability` based on a database lock. While this server leads, standbys redirect clients to `api_addr`."""
 
     membership = None
 
@@ -56,7 +55,7 @@ class Election:
         self._rests_until = 0.0  # monotonic
         self._seen = 0.0  # monotonic time of the database's last response
         self._told = ""
-        self._alone = asyncio.Lock()  # one check at a time
+        self._poll_lock = asyncio.Lock()  # one check at a time
         self._wake = asyncio.Event()
         self._task: asyncio.Task[None] | None = None
 
@@ -106,7 +105,7 @@ class Election:
 
     async def transfer_leadership(self, to: str | None = None, timeout: float = 10.0) -> None:
         """Release the lock, so that the next server to poll it takes over. `to` is ignored."""
-        await self._make_room(_ASIDE)
+        await self._release_for(_ASIDE)
 
     def can_elect(self) -> bool:
         """Return True, because any running server can take the lock."""
@@ -114,9 +113,9 @@ class Election:
 
     async def step_down(self) -> None:
         """Give up leadership, by transfer if possible. See `HighAvailability.step_down`."""
-        await self._make_room(_HOLD_OFF)
+        await self._release_for(_HOLD_OFF)
 
-    async def _make_room(self, rest: float) -> None:
+    async def _release_for(self, rest: float) -> None:
         if self._leads:
             self._rests_until = time.monotonic() + rest
             self._lose()
@@ -151,20 +150,20 @@ class Election:
 
     async def _look(self) -> None:
         """Check the lock and take, renew or release it. Errors are logged."""
-        async with self._alone:
+        async with self._poll_lock:
             why = ""
             try:
-                why = await self._see()
+                why = await self._update_lock()
             except psycopg.Error as error:
                 why = reason(error)
                 if time.monotonic() - self._seen > _LOCK:  # another server may hold it by now
                     self._leader = None
                     self._lose()
             if why and why != self._told:
-                log.warning("the lock can be neither kept nor taken", extra={"fields": {"reason": why}})
+                log.warning("cannot take or renew the leader lock", extra={"fields": {"reason": why}})
             self._told = why
 
-    async def _see(self) -> str:
+    async def _update_lock(self) -> str:
         """Check and update the lock once. Return the reason why no server can lead, or "" if all is well."""
         holder, api_addr, valid, group, term = (await self._ask(self._sql.look))[0]
         self._seen = time.monotonic()
@@ -194,7 +193,7 @@ class Election:
     def _lose(self) -> None:
         if self._leads:
             self._leads = False
-            log.info("this server holds the lock no more", extra={"fields": {"term": self.term}})
+            log.info("this server no longer holds the lock", extra={"fields": {"term": self.term}})
             self._tell(Event.LEADER_LOST)
 
     def _tell(self, event: Event) -> None:

@@ -38,7 +38,7 @@ def named(table: str) -> tuple[str, str]:
     if not name or (dot and not schema):
         raise ValueError(f'"{table}" is not the name of a table')
     if "\0" in table or "%" in table:
-        raise ValueError(f'"{table}" holds a character that is not possible in the name of a table here')
+        raise ValueError(f'"{table}" contains a character that is not allowed in a table name')
     if max(len((name + LONGEST).encode()), len(schema.encode())) > NAME:
         raise ValueError(f'"{table}" is too long: a name has at most {NAME - len(LONGEST)} bytes')
     return quoted(schema) + "." if dot else "", name

@@ -61,11 +61,11 @@ _OLDER = (
     "restored. What was written since is lost, and the state is loaded anew"
 )
 _POOLER = (
-    "the connection_url leads to a pooler whose connections change between the sessions of the database, as PgBouncer's do with "
+    "the connection_url leads to a pooler that switches database sessions within a connection, as PgBouncer does with "
     "pool_mode = transaction: name the database itself, or a pool with pool_mode = session"
 )
 _ENCODING = (
-    "the database keeps its texts as {}, and holdfast needs UTF8; nothing was changed: make another database with "
+    "the database has the encoding {}, and holdfast needs UTF8; nothing was changed: make another database with "
     "CREATE DATABASE name TEMPLATE template0 ENCODING 'UTF8', and name it in the connection_url"
 )
 
@@ -112,7 +112,7 @@ class PostgresTable:
         self._told = ("", 0.0)  # the last logged error, and until when it is suppressed
         self._term: int | None = None  # the term that this process has claimed
         self._replaced = ""  # the error message once another process has taken over; all access then fails
-        self._alone = asyncio.Lock()  # one fence check at a time
+        self._fence_lock = asyncio.Lock()  # one fence check at a time
         self._look: asyncio.Task[None] | None = None  # the queued fence check that has not started yet
 
     @property
@@ -280,12 +280,12 @@ class PostgresTable:
         """Claim or verify the fence. Callers that arrive during one check share the next one."""
         look = self._look
         if look is None:
-            look = self._look = asyncio.get_running_loop().create_task(self._look_now())
+            look = self._look = asyncio.get_running_loop().create_task(self._check_fence())
             look.add_done_callback(lambda done: done.cancelled() or done.exception())  # all callers may be cancelled
         await asyncio.shield(look)
 
-    async def _look_now(self) -> None:
-        async with self._alone:
+    async def _check_fence(self) -> None:
+        async with self._fence_lock:
             self._look = None  # later callers need a new check
             if self._replaced:
                 raise TakenOver(self._replaced)
@@ -302,7 +302,7 @@ class PostgresTable:
                 rows = await self._ask(self._sql.holder)
                 # Accept a later counter too, because a write with the next name may be in flight.
                 if not rows or rows[0][0] != self._term or not self._ours(rows[0][1]) or rows[0][1] < known:
-                    raise self._missed(rows, known, epoch)
+                    raise self._on_fence_mismatch(rows, known, epoch)
 
     def _name(self) -> str:
         return f"{self._process}.{self._names:0{DIGITS}}"
@@ -318,7 +318,7 @@ class PostgresTable:
     def _claimed(self, term: int, name: str) -> None:
         self._term, self._me, self._unsettled = term, name, False
         self._epoch += 1
-        log.info("the database is ours", extra={"fields": {"term": term, "holder": self._me}})
+        log.info("this server has claimed the database", extra={"fields": {"term": term, "holder": self._me}})
 
     async def _claim_term(self, leads: tuple[str, int] | None) -> None:
         """Claim the fence for the term in which this server leads its cluster. Raises NotLeader."""
@@ -338,7 +338,7 @@ class PostgresTable:
         """Release the reservation of a cluster that was not formed after all."""
         await self._ask(self._sql.give_back, (cluster_id,))
 
-    def _missed(self, rows: Rows, known: str, epoch: int) -> StorageError:
+    def _on_fence_mismatch(self, rows: Rows, known: str, epoch: int) -> StorageError:
         """Handle an unexpected fence, which means a takeover or lost writes, and return the error to raise.
 
         `rows` is the fence. `known` and `epoch` are this process's name and epoch from before the query.
@@ -369,7 +369,7 @@ class PostgresTable:
         if self._leads is not None:
             self._term = None
             return NotLeader("another server leads, or the fence of the database was changed by hand")
-        holder = rows[0][1] if rows else "somebody who removed the fence"
+        holder = rows[0][1] if rows else "an unknown client that removed the fence"
         self._replaced = (
             f"the database was taken over by {holder}: this server is sealed; restart it before it is unsealed again"
         )
@@ -473,7 +473,7 @@ class PostgresTable:
             raise
         self._unsettled = False
         if rows[0][0] != 1:
-            raise self._missed(await self._rows(self._sql.holder), known, epoch)
+            raise self._on_fence_mismatch(await self._rows(self._sql.holder), known, epoch)
         if epoch == self._epoch:
             self._me = name
 
@@ -485,7 +485,7 @@ class PostgresTable:
         name, known, epoch = self._next_name(), self._me, self._epoch
         values = {"name": name, "known": known, "term": self._term, "process": self._process + "."}
         if not await self._rows(self._sql.claim_again, values):
-            return self._missed(await self._rows(self._sql.holder), known, epoch)
+            return self._on_fence_mismatch(await self._rows(self._sql.holder), known, epoch)
         if epoch == self._epoch:
             self._me, self._unsettled = name, False
         return None

@@ -32,7 +32,7 @@ class Autopilot:
     def __init__(self, node_id: str, interval: float) -> None:
         self.config = AutopilotConfig()
         # server -> (its advertised but unreachable address, time of the next attempt)
-        self._unfit: dict[str, tuple[str, float]] = {}
+        self._unreachable: dict[str, tuple[str, float]] = {}
         self._apart: frozenset[tuple[str, str]] = frozenset()  # disconnected pairs of voters, as last logged
         self._node_id = node_id
         self._since = self._began = self._ended = clock.now()  # start of leadership; start and end of the last round
@@ -130,14 +130,14 @@ class Autopilot:
         for member in members:
             node_id, address = member.node_id, watch.announced(member.node_id)
             if address in ("", member.address):
-                self._unfit.pop(node_id, None)
+                self._unreachable.pop(node_id, None)
                 continue
-            before, again = self._unfit.get(node_id, ("", 0.0))
+            before, again = self._unreachable.get(node_id, ("", 0.0))
             if before == address and clock.now() < again:
                 continue
             taken = any(other.address == address and other is not member for other in members)
             if (taken or node_id != self._node_id) and (why := await watch.unreachable(node_id, address)):
-                self._unfit[node_id] = (address, clock.now() + _TRY_AGAIN)
+                self._unreachable[node_id] = (address, clock.now() + _TRY_AGAIN)
                 if before != address:
                     fields = {"peer": node_id, "announced": address, "committed": member.address, "reason": why}
                     log.error(

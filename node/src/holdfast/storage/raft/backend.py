@@ -164,7 +164,7 @@ class RaftStorage:
                 f"the batch is too large; got {size} bytes, max: {self.settings.max_transaction_size} bytes"
             )
         if running.lacking:
-            raise Unavailable(f"the Raft journal waits: {running.lacking}; try again when the server has what it lacks")
+            raise Unavailable(f"the Raft journal waits: {running.lacking}; try again when that resource is available")
         if not running.has_space(size) and not (making_room() and running.has_space.last(size)):
             raise NoSpace(f"{running.has_space.full} nearly full: writes are refused until there is room")
         expected: list[tuple[str, object]] = []

@@ -43,7 +43,7 @@ class Certificates:
         self._told = ""
         self._holdings: dict[str, CertificateFingerprints] = {}
         self._sign: Callable[[str, str], str] = _nobody
-        requests.on(_VERB, self._hear)
+        requests.on(_VERB, self._on_report)
         life.attend(self)
         life.subscribe(self._forget)
 
@@ -69,7 +69,7 @@ class Certificates:
         if event is Event.LEADER_GAINED:
             self._holdings.clear()
 
-    async def _hear(self, peer: str, arguments: list[Any]) -> str:
+    async def _on_report(self, peer: str, arguments: list[Any]) -> str:
         trusted, issuer, request, *_ = arguments
         self._holdings[peer] = CertificateFingerprints(tuple(map(str, trusted)), str(issuer))
         return self._sign(peer, str(request))
@@ -111,7 +111,9 @@ class Certificates:
         except (OSError, ValueError, StorageError, t.ConsensusError, TransportError) as error:
             if str(error) != self._told:
                 self._told = str(error)
-                log.warning("the certificate of the cluster port waits", extra={"fields": {"reason": str(error)}})
+                log.warning(
+                    "cannot update the cluster port's certificate yet", extra={"fields": {"reason": str(error)}}
+                )
 
     async def _tell(self, replica: Replica, holding: list[Any]) -> str:
         """Report this server's certificates to the leader, and return a new certificate or "".
@@ -120,7 +122,7 @@ class Certificates:
         """
         leader = replica.leader_id
         if leader == replica.node_id:
-            return await self._hear(leader, holding) if replica.leads else ""
+            return await self._on_report(leader, holding) if replica.leads else ""
         if leader is None:
             return ""
         ok, value = await self._requests.ask(leader, [_VERB, *holding], _TIMEOUT)

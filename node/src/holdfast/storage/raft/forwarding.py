@@ -84,7 +84,7 @@ class Forwarding:
         """Fail the streamed requests in flight, because Raft is about to stop."""
         self._replica = None
         for leader in list(self._pools):
-            self._give_up(leader, "this server stops")
+            self._give_up(leader, "this server is stopping")
 
     # --- the standby's side ---
 
@@ -158,9 +158,7 @@ class Forwarding:
         except TimeoutError:
             if replica.replacing:
                 raise Unavailable(str(ReplacingError())) from None
-            raise NotLeader(
-                f"what the leader {leader} has committed did not arrive here within {_BARRIER:g} s"
-            ) from None
+            raise NotLeader(f"this server did not catch up with the leader {leader} within {_BARRIER:g} s") from None
 
     def changed(self) -> None:
         """Fail the requests to the previous leader if leadership has moved."""
@@ -187,7 +185,7 @@ class Forwarding:
         if replica is None:
             return
         if self._leader is not None and replica.leader_silent:
-            why = f"nothing is heard from the leader {self._leader}"
+            why = f"the leader {self._leader} has stopped responding"
             replica.give_up(self._leader, why)
             self._give_up(self._leader, why)
         for pool in self._pools.values():
@@ -234,10 +232,10 @@ class Forwarding:
             raise
         except Exception as error:
             if limit.expired():
-                raise OutcomeUnknown("the time for the request is over") from None
+                raise OutcomeUnknown("the request timed out") from None
             fields = {"error": type(error).__name__, "reason": str(error)}
-            log.error("a request of another server failed", extra={"fields": fields})
-            raise OutcomeUnknown("the server that was asked failed") from None
+            log.error("a request from another server failed", extra={"fields": fields})
+            raise OutcomeUnknown("the server failed to handle the request") from None
         if len(answer) > _LONG:
             raise OutcomeUnknown(f"the request was carried out, but its answer has {len(answer)} bytes")
         return [answer_head, bytes(answer)]

@@ -69,7 +69,7 @@ class RaftLifecycle:
         self.serve: Callable[[str, bytes], Awaitable[bytes]] = _refuse
         self.periodic: Callable[[Replica], Awaitable[None]] = _nothing
         self._on_fatal = on_fatal
-        self._attendants: list[ReplicaListener] = []
+        self._replica_listeners: list[ReplicaListener] = []
         self._listeners: list[Callable[[Event], None]] = []
         self._sockets: list[socket.socket] = []  # the cluster port's sockets, held until Raft starts
         self._task: asyncio.Task[None] | None = None
@@ -97,7 +97,7 @@ class RaftLifecycle:
 
     def attend(self, attendant: ReplicaListener) -> None:
         """Register a listener for the replica's lifecycle."""
-        self._attendants.append(attendant)
+        self._replica_listeners.append(attendant)
 
     # -- events
 
@@ -115,7 +115,7 @@ class RaftLifecycle:
         running = self.replica
         if running is None:
             return
-        for attendant in self._attendants:
+        for attendant in self._replica_listeners:
             attendant.changed()
         leads = running.leads
         if leads != self._led:
@@ -169,7 +169,7 @@ class RaftLifecycle:
             self._task = None
         self._close_sockets()
         if self.replica is not None:
-            for attendant in self._attendants:
+            for attendant in self._replica_listeners:
                 attendant.detach()
             await self.replica.stop()
             self.replica = None
@@ -202,7 +202,7 @@ class RaftLifecycle:
             remedy = f"; make room in {settings.path} and start the server again" if lacks_room(error) else ""
             raise StorageError(f"Raft cannot start: {named}{error.strerror or error}{remedy}") from None
         self.replica = new
-        for attendant in self._attendants:
+        for attendant in self._replica_listeners:
             attendant.attach(new)
         new.on_request(self.serve)
         new.set_eligible(self.eligible)
@@ -214,7 +214,7 @@ class RaftLifecycle:
             await asyncio.sleep(self.settings.autopilot_update_interval)
             if self.replica is not None:
                 self.replica.look()
-                for attendant in self._attendants:
+                for attendant in self._replica_listeners:
                     attendant.look()
                 await self.periodic(self.replica)
 

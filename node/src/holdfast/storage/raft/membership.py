@@ -210,4 +210,4 @@ class Membership:
             try:
                 await self._autopilot.round(running)
             except (StorageError, t.ConsensusError) as error:
-                log.info("autopilot waits", extra={"fields": {"reason": str(error)}})
+                log.info("autopilot postponed a change", extra={"fields": {"reason": str(error)}})

@@ -20,9 +20,7 @@ from holdfast.storage.types import NotLeader, OutcomeUnknown, StorageError
 log = logging.getLogger("holdfast.storage.raft")
 
 NOT_LEADER = "not leader"  # the rejection from a server that is not the leader
-Handler = Callable[
-    [str, list[Any]], Awaitable[Any]
-]  # (peer ID, arguments) -> response value
+Handler = Callable[[str, list[Any]], Awaitable[Any]]  # (peer ID, arguments) -> response value
 
 
 class Requests:

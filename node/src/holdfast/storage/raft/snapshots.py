@@ -21,8 +21,7 @@ from holdfast.storage.types import NoSpace, Server, SnapshotSource, StorageError
 
 
 class Source:
-    """A `SnapshotSource` that shares its data with the live state, so it costs almost nothing until the state changes.
-    """
+    """A `SnapshotSource` that shares its data with the live state, so it costs almost nothing until the state changes."""
 
     def __init__(
         self, view: Frozen, index: int, term: int, servers: tuple[Server, ...], configuration_index: int

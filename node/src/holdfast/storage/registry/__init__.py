@@ -13,7 +13,7 @@ from holdfast.storage.member import StorageConfig
 from holdfast.storage.registry import file, inmem, postgresql, raft
 
 Parse = Callable[[Block, Mapping[str, str], list[str]], StorageConfig]
-"""(block, environment, warnings to add to) to checked settings. Raises ConfigError."""
+"""A parser that takes (block, environment, list of warnings to extend) and returns settings. Raises ConfigError."""
 
 MEMBERS: dict[str, Parse] = {
     "raft": raft.parse,

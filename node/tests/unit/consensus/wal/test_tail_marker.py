@@ -85,7 +85,9 @@ def test_without_the_file_nobody_knows_whether_the_journal_is_whole() -> None:
     disk, _ = journal(60)
     pristine = disk.read(NAME)
     disk.remove(NAME)
-    with pytest.raises(WalError, match="newest is missing, which says where the Raft journal ends: restore it"):
+    with pytest.raises(
+        WalError, match=r"newest is missing \(this file records where the Raft journal ends\): restore it"
+    ):
         replay.recover(disk, SEGMENT)
     disk.create(NAME, len(pristine))
     with pytest.raises(WalError, match="newest is damaged"):

@@ -102,9 +102,7 @@ def test_a_missing_driver_names_the_extra(monkeypatch: pytest.MonkeyPatch) -> No
 async def test_a_database_with_another_encoding_is_refused_untouched(postgres: Postgres, encoding: str) -> None:
     name = f"in_{encoding.lower()}"
     run(postgres, f"CREATE DATABASE {name} TEMPLATE template0 ENCODING '{encoding}' LC_COLLATE 'C' LC_CTYPE 'C'")
-    with pytest.raises(
-        StorageError, match=f"keeps its texts as {encoding}, and holdfast needs UTF8; .*CREATE DATABASE"
-    ):
+    with pytest.raises(StorageError, match=f"has the encoding {encoding}, and holdfast needs UTF8; .*CREATE DATABASE"):
         await database(PostgresSettings(postgres.url(name))).start()
     async with await psycopg.AsyncConnection.connect(postgres.url(name)) as connection:
         found = await connection.execute("SELECT count(*) FROM pg_tables WHERE schemaname = 'public'")
