@@ -60,7 +60,7 @@ def snapshots_take_the_configuration_in_force(patch: Patch) -> None:
 
 @mutant("configurations")
 def an_installation_keeps_the_configuration_of_the_tail(patch: Patch) -> None:
-    new = "self.history = membership.History(snapshot.configuration_index, snapshot.configuration)"
+    new = "self.history = membership.ConfigurationHistory(snapshot.configuration_index, snapshot.configuration)"
     kept = "self.history.append(snapshot.configuration_index, snapshot.configuration)"
     edit(patch, StateFiles, "_on_install", new, kept)
 

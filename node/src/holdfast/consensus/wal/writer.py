@@ -238,7 +238,7 @@ class Wal:
     # --- called in the WAL thread ---
 
     def try_write(self, batch: Batch) -> bool:
-        """Write a batch like `write`, but return False if a resource is temporarily short.
+        """Write a batch like `write`. The result is False if a resource is temporarily short.
 
         `lacking` then describes the shortage, and the caller must retry the same batch later.
         """
