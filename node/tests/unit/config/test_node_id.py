@@ -33,5 +33,5 @@ def test_what_is_none(tmp_path: Path, node_id: str) -> None:
         tmp_path, configuration(node_id), "a.json"
     )
     (tmp_path / "node-id").write_text(f"a{node_id}\x01b", "utf-8", "surrogatepass")
-    with pytest.raises(StorageError, match="text"):
+    with pytest.raises(StorageError, match=r"must be a string|is not text"):
         node_id_of(tmp_path, "")

@@ -80,7 +80,7 @@ def test_steps_that_take_long_are_told_with_their_stack(run: Run) -> None:
 
     found = run(in_a_task)
     assert len(found) == 2
-    assert all("test_steps.py" in stack for stack in found)
+    assert all("test_watchdog.py" in stack for stack in found)
 
 
 def test_a_protocol_is_watched_too(run: Run) -> None:

@@ -22,7 +22,11 @@ def test_the_only_voter_is_never_to_be_wiped(found: Configuration) -> None:
 
 @pytest.mark.parametrize(
     ("found", "named"),
-    [(configuration("abc"), "the other voters are b, c: "), (configuration("bc"), "b, c"), (None, "")],
+    [
+        (configuration("abc"), "the other voters are b, c: "),
+        (configuration("bc"), "the other voters are b, c"),
+        (None, ""),
+    ],
 )
 def test_otherwise_only_while_the_cluster_works_without_it(found: Configuration | None, named: str) -> None:
     said = what_to_do("a", found)
