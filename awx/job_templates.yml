@@ -77,7 +77,7 @@ controller_templates:
     survey_enabled: true
     survey_spec: '{{ lookup(''ansible.builtin.file'', ''surveys/grow.json'') | from_json }}'
   - name: holdfast - shrink
-    description: Remove servers, the leader too if need be, one safe step at a time.
+    description: Remove servers, including the leader if necessary, one safe step at a time.
     playbook: shrink.yml
     project: holdfast
     inventory: holdfast
@@ -185,7 +185,7 @@ controller_templates:
     survey_enabled: false
     survey_spec: {}
   - name: holdfast - rekey
-    description: Replace the unseal shares and the keys of the cluster, such as after a keeper has left.
+    description: Replace the unseal keys and the data key, for example after a key holder has left.
     playbook: rekey.yml
     project: holdfast
     inventory: holdfast

@@ -3,7 +3,7 @@
 ---
 controller_workflows:
   - name: holdfast - upgrade with approval
-    description: Save a snapshot, ask somebody, upgrade all servers, and look at the result. The name of the snapshot is handed on.
+    description: Save a snapshot, wait for approval, upgrade all servers, and show the status. Later jobs get the snapshot's name.
     workflow_nodes:
       - identifier: snapshot
         unified_job_template:

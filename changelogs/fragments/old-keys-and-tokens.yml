@@ -29,3 +29,4 @@ bugfixes:
   - node - the log no longer reports a restore after a rekey, and an unsealed server no longer warns that it stays sealed.
   - node - the configuration accepts ``mode = 0640`` in an audit block, ``2.0`` as an integer, and ``tls_skip_verify`` with an ``http``
     address.
+  - node - with PostgreSQL storage, enabling or tuning an auth method takes effect immediately instead of after a restart.

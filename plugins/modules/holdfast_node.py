@@ -47,6 +47,7 @@ options:
       reports that rollback is unsafe.
     type: bool
     default: true
+    aliases: [rollback]
     version_added: 0.2.0
   seen:
     description: The result of an earlier task with O(state=planned) in the same run. If that task had the same options and found nothing
@@ -467,7 +468,7 @@ JOIN = {
 SPEC = {
     "state": text("present", "present", "planned", "restarted", "previous", "absent"),
     "restart": SWITCH,
-    "way_back": {"type": "bool", "default": True},
+    "way_back": {"type": "bool", "default": True, "aliases": ["rollback"]},
     "seen": {"type": "dict"},
     "instance": text("default"),
     **dict.fromkeys(("node_id", "api_addr", "cluster_addr", "listen_address", "cluster_listen_address", "group"), TEXT),

@@ -1,10 +1,10 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Writes wrapper playbooks, surveys and job templates of awx/ from one table, JOBS.
+"""Generate the wrapper playbooks, surveys and job templates in awx/ from the table JOBS.
 
     python3 -m tools.generate.awx_jobs [--check]
 
-With --check nothing is written, and the status is 1 when something would be.
+With --check, write nothing and exit with 1 if a file is out of date.
 """
 
 from __future__ import annotations
@@ -23,18 +23,18 @@ HEAD = "# SPDX-License-Identifier: GPL-3.0-or-later\n# Written by tools/generate
 
 
 class Question(t.NamedTuple):
-    """A question of a survey. An integer has its bounds, a choice its values (the first is the default)."""
+    """A survey question. An integer question has `bounds`. A multiple-choice question has `choices`, and the first is its default."""
 
     variable: str
     name: str
     about: str = ""
     required: bool = True
-    bounds: tuple[int, int, int] | None = None  # least, most, default
+    bounds: tuple[int, int, int] | None = None  # minimum, maximum, default
     choices: tuple[str, ...] = ()
     secret: bool = False
 
     def spec(self) -> dict[str, t.Any]:
-        """In the form of the API; what is optional and unanswered arrives as an empty string."""
+        """Return the question in the format of AWX's API. An unanswered optional question reaches the playbook as an empty string."""
         kind = "integer" if self.bounds else "multiplechoice" if self.choices else "password" if self.secret else "text"
         least, most, default = self.bounds or (int(self.required and not self.choices), 1024, self.choices[0] if self.choices else "")
         return {
@@ -52,7 +52,7 @@ class Question(t.NamedTuple):
 
 
 class Job(t.NamedTuple):
-    """A job template. C(playbook): the collection's, when it has another name. C(check): it only predicts."""
+    """A job template. `playbook` is set if its name differs from the job's. `check` runs it in check mode."""
 
     about: str
     questions: tuple[Question, ...] = ()
@@ -61,7 +61,7 @@ class Job(t.NamedTuple):
     check: bool = False
 
 
-WAIT = Question("holdfast_wait_timeout", "Longest wait", "Seconds.", bounds=(10, 1200, 120))
+WAIT = Question("holdfast_wait_timeout", "Wait timeout", "Seconds.", bounds=(10, 1200, 120))
 FILE = "On a path that is mounted into the execution environment"
 NEW = (
     Question("holdfast_secret_shares", "Unseal shares", "Number to generate for a new cluster.", bounds=(1, 255, 5)),
@@ -78,7 +78,7 @@ JOBS = {
     "unseal": Job("Unseal the servers that a reboot has left sealed.", (WAIT,), timeout=1500),
     "grow": Job("Let the new hosts of the inventory join.", (WAIT,)),
     "shrink": Job(
-        "Remove servers, the leader too if need be, one safe step at a time.",
+        "Remove servers, including the leader if necessary, one safe step at a time.",
         (
             Question(
                 "holdfast_remove",
@@ -89,8 +89,8 @@ JOBS = {
             Question("holdfast_wipe", "Stop and wipe them", choices=("true", "false")),
             Question(
                 "holdfast_force",
-                "Allow steps that leave no majority of healthy voters",
-                "Only when the servers that are counted as dead never come back.",
+                "Allow steps that leave no quorum of healthy voters",
+                "Use this only if the unreachable servers will never come back.",
                 choices=("false", "true"),
             ),
             WAIT,
@@ -114,7 +114,7 @@ JOBS = {
             Question(
                 "holdfast_finish_upgrade",
                 "Finish the upgrade",
-                "Then no server can go back to the version before.",
+                "A rollback is impossible afterwards.",
                 choices=("false", "true"),
             ),
             WAIT,
@@ -126,12 +126,12 @@ JOBS = {
         "Replace the cluster's data with that of a snapshot.",
         (
             Question(
-                "holdfast_snapshot_file", "File", f"{FILE}; empty in a workflow: the snapshot that a job before has saved.", required=False
+                "holdfast_snapshot_file", "File", f"{FILE}; empty in a workflow: the snapshot that an earlier job saved.", required=False
             ),
             Question(
                 "holdfast_restore_shares_file",
                 "Keys of the snapshot's cluster",
-                "Only for a snapshot of another cluster: the file that its build kept.",
+                "The key file that was valid for the snapshot, if it differs from this cluster's.",
                 required=False,
             ),
             Question(
@@ -140,18 +140,18 @@ JOBS = {
                 "Only for a snapshot of another cluster of OpenBao or Vault, which must be gone: its leases are revoked.",
                 choices=("false", "true"),
             ),
-            Question("holdfast_confirm", "Name of the cluster", "Its data will be replaced: write its name."),
+            Question("holdfast_confirm", "Name of the cluster", "Enter it to confirm that its data will be replaced."),
         ),
         timeout=3600,
     ),
     "seal": Job("Seal all servers at once, after a break-in. Nobody can read their data until they are unsealed.", timeout=600),
-    "rekey": Job("Replace the unseal shares and the keys of the cluster, such as after a keeper has left.", timeout=600),
+    "rekey": Job("Replace the unseal keys and the data key, for example after a key holder has left.", timeout=600),
     "status": Job("Show the cluster.", timeout=600),
 }
 
 
 def node(name: str, follows: str = "", job: str = "", approval: str = "") -> dict[str, t.Any]:
-    """A step of a workflow: a job template of ours, or an approval; C(follows) comes when it went well."""
+    """Return a workflow node for a job or an approval. `follows` is the node that runs after it succeeds."""
     step = (
         {"name": approval, "type": "workflow_approval", "timeout": 86400}
         if approval
@@ -164,7 +164,7 @@ def node(name: str, follows: str = "", job: str = "", approval: str = "") -> dic
 WORKFLOWS = [
     {
         "name": "holdfast - upgrade with approval",
-        "description": "Save a snapshot, ask somebody, upgrade all servers, and look at the result. The name of the snapshot is handed on.",
+        "description": "Save a snapshot, wait for approval, upgrade all servers, and show the status. Later jobs get the snapshot's name.",
         "workflow_nodes": [
             node("snapshot", "approval", job="snapshot"),
             node("approval", "upgrade", approval="Upgrade the cluster?"),
@@ -189,7 +189,7 @@ SCHEDULES = [
 
 
 def files() -> dict[str, str]:
-    """The content of each file, by its name in awx/."""
+    """Return the content of each file by its name in awx/."""
     made, templates = {}, []
     for name, job in JOBS.items():
         playbook = (job.playbook or name).replace(" ", "_")

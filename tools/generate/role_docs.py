@@ -50,6 +50,7 @@ The playbooks set these role variables themselves, and reject them in the invent
 # The type and description of role variables that are not module options.
 MORE = {
     "holdfast_node": {
+        "rollback": ("bool", "Another name for C(holdfast_node_way_back). It wins if both are set."),
         "become": ("bool", "Whether the task on the host needs to become another user."),
     },
     "holdfast_pki": {

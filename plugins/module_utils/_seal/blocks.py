@@ -46,6 +46,11 @@ class Protection(t.NamedTuple):
     key_id: str = ""
 
 
+def is_disabled(value: object) -> bool:
+    """Return whether the value of a seal's `disabled` setting is true, in any spelling that the servers accept."""
+    return str(value).lower() in ("true", "t", "1")
+
+
 def describe(configuration: str) -> Blocks:
     """Return the seal blocks of a configuration that this collection has written."""
     blocks: Blocks = {}
@@ -53,7 +58,7 @@ def describe(configuration: str) -> Blocks:
         values = dict(re.findall(r'^  (\w+) = "?(.*?)"?$', body, re.MULTILINE))
         keys = {values.get(f"{name}_id", ""): values[name] for name in ("current_key", "previous_key") if values.get(name)}
         blocks[seal_type] = Block(
-            disabled=values.get("disabled", "").lower() in ("true", "t", "1"),
+            disabled=is_disabled(values.get("disabled")),
             fingerprints={key_id: _fingerprint(key) for key_id, key in keys.items()},
             key_name=values.get("key_name", ""),
         )

@@ -12,6 +12,7 @@ import os
 import time
 import typing as t
 
+from ansible_collections.holdfast.raft.plugins.module_utils._seal.blocks import is_disabled
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.hosts import Member, refuse_taken
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.paths import ControllerPaths
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.unmanaged import group_of, refusal
@@ -133,7 +134,7 @@ class Plan:
         """Return the seals that the cluster is migrating away from, or has already left."""
         seal = self.given.value("holdfast_seal")
         blocks = seal.items() if isinstance(seal, dict) else ()
-        return [name for name, block in blocks if isinstance(block, dict) and str(block.get("disabled")).lower() == "true"]
+        return [name for name, block in blocks if isinstance(block, dict) and is_disabled(block.get("disabled"))]
 
     @functools.cached_property
     def rotates_seal_key(self) -> bool:

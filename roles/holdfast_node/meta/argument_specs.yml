@@ -251,6 +251,9 @@ argument_specs:
           - systemd
           - process
         default: auto
+      holdfast_node_rollback:
+        type: bool
+        description: Another name for C(holdfast_node_way_back). It wins if both are set.
       holdfast_node_become:
         type: bool
         description: Whether the task on the host needs to become another user.

@@ -4,7 +4,7 @@
   holdfast.raft.holdfast_node:
     state: "{{ holdfast_node_state | default(omit, true) }}"
     restart: "{{ holdfast_node_restart }}"
-    way_back: "{{ holdfast_node_way_back }}"
+    way_back: "{{ holdfast_node_rollback | default(holdfast_node_way_back) }}"
     instance: "{{ holdfast_node_instance | default(omit, true) }}"
     node_id: "{{ holdfast_node_id | default(inventory_hostname, true) }}"
     api_addr: "{{ holdfast_node_api_addr | default(ansible_host, true) | default(inventory_hostname, true) }}"

@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Commands that accept boolean flags in Go's syntax."""
+"""Command line options in Go's syntax, as bao and vault have them: `-format=json` and `-force=true`."""
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator, Sequence
 
 import click
@@ -51,3 +52,25 @@ def _without_values(flags: dict[str, str], arguments: Sequence[str]) -> Iterator
             raise click.UsageError(f"{name} is true or false, not {value}")
         elif flags[name]:
             yield flags[name]
+
+
+_SHORT = re.compile(r"(-[A-Za-z])=(?!(?:true|false)\Z)(.*)", re.DOTALL | re.IGNORECASE)
+_SINGLE_DASH = re.compile(r"-[A-Za-z][A-Za-z0-9-]+(=.*)?", re.DOTALL)
+
+
+def normalise(arguments: Sequence[str]) -> list[str]:
+    """Rewrite `-name` and `-name=value` with two dashes, and `-n=value` as `-n value`.
+
+    Arguments after `--` are unchanged.
+
+    `-f=true` is also unchanged, because only the command knows whether it is a flag.
+    """
+    out: list[str] = []
+    for position, argument in enumerate(arguments):
+        if argument == "--":
+            return out + list(arguments[position:])
+        if short := _SHORT.fullmatch(argument):
+            out += short.groups()
+            continue
+        out.append("-" + argument if _SINGLE_DASH.fullmatch(argument) else argument)
+    return out

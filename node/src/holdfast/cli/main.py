@@ -11,8 +11,7 @@ import click
 
 from holdfast import __version__
 from holdfast.cli import stdio
-from holdfast.cli.arguments import normalise
-from holdfast.cli.flags import any_format
+from holdfast.cli.flags import any_format, normalise
 
 _COMMANDS = {
     "audit": "holdfast.cli.audit:audit",

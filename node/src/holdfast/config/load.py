@@ -12,9 +12,8 @@ from holdfast.config.build import build, fold
 from holdfast.config.tree import Config
 from holdfast.config.validate import validate
 from holdfast.hcl.block import Block, from_plain, merge
-from holdfast.hcl.commas import without_last_commas
 from holdfast.hcl.errors import ConfigError
-from holdfast.hcl.parser import parse_hcl
+from holdfast.hcl.parser import parse_hcl, without_last_commas
 
 _ONE = ("storage", "backend", "ha_storage", "ha_backend")  # For these blocks, the last file replaces the earlier ones.
 

@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Conversion of HCL text into blocks."""
+"""Conversion of HCL text into blocks, and support for the trailing commas that HCL 1 allows in JSON."""
 
 from __future__ import annotations
 
+import re
 from typing import Any
 
 from holdfast.hcl.block import Block
@@ -47,3 +48,11 @@ def _value(value: Any, source: str, line: int) -> Any:
             to_block(item, source, line) if isinstance(item, Object) else _value(item, source, line) for item in value
         ]
     return value
+
+
+_COMMA = re.compile(r'"[^"\\]*(?:\\.[^"\\]*)*"?|,(?=\s*[\]}])', re.DOTALL)
+
+
+def without_last_commas(text: str) -> str:
+    """Return the text without trailing commas. Line numbers do not change."""
+    return _COMMA.sub(lambda match: "" if match[0] == "," else match[0], text)

@@ -14,14 +14,13 @@ from typing import Any
 from holdfast.core.request import PREFIX, AuthRequirement, BodyFormat, Request, ServedBy
 from holdfast.core.router import Route
 from holdfast.http import forwarding
-from holdfast.http.asgi import Receive, Scope, Send
 from holdfast.http.body import Disconnected, pieces
 from holdfast.http.budget import ANONYMOUS_LIMIT, LARGE
 from holdfast.http.context import Context
 from holdfast.http.envelope import encode, encode_in_turns, errors
 from holdfast.http.failures import reply_for, unexpected
 from holdfast.http.headers import CommonHeaders
-from holdfast.http.message import Redirect, Reply, Stream
+from holdfast.http.message import Receive, Redirect, Reply, Scope, Send, Stream
 from holdfast.http.proxies import Proxies
 from holdfast.http.request import decode, prepare, request_id
 from holdfast.http.time_limit import TimeLimit

@@ -12,8 +12,8 @@ from urllib.parse import parse_qsl
 from holdfast.core.request import MAX_FIELDS
 from holdfast.eventloop.time_slice import TimeSlicer
 from holdfast.http import stepwise
-from holdfast.http.asgi import Receive
 from holdfast.http.complexity import JsonLimits, TooComplex, TooDeep, check, is_plain
+from holdfast.http.message import Receive
 from holdfast.http.stepwise import MAX_SPACE, JsonSyntaxError
 from holdfast.logical import numbers
 from holdfast.logical.numbers import Number

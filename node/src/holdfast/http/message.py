@@ -1,10 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Encoded responses, which are the same for an HTTP client and for a standby."""
+"""Encoded responses, which are the same for an HTTP client and for a standby, and the ASGI types that carry them."""
 
 from __future__ import annotations
 
-from collections.abc import AsyncIterator
+from collections.abc import AsyncIterator, Awaitable, Callable, Mapping, MutableMapping
 from dataclasses import dataclass, field
+from typing import Any
 
 JSON = b"application/json"
 Headers = tuple[tuple[bytes, bytes], ...]
@@ -52,3 +53,8 @@ class Redirect(Exception):
     def __init__(self, reply: Reply) -> None:
         super().__init__(str(reply.status))
         self.reply = reply
+
+
+Scope = MutableMapping[str, Any]
+Receive = Callable[[], Awaitable[Mapping[str, Any]]]
+Send = Callable[[MutableMapping[str, Any]], Awaitable[None]]

@@ -8,8 +8,8 @@ from typing import Any
 
 import pytest
 
-from holdfast.cli.arguments import normalise
 from holdfast.cli.client import Client, ClientError, Settings
+from holdfast.cli.flags import normalise
 from holdfast.cli.main import run
 from holdfast.cli.output import table
 from holdfast.cli.status import leader_rows, seal_rows

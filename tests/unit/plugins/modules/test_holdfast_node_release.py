@@ -75,7 +75,7 @@ def test_a_server_without_a_way_back_stays_down(host: Host) -> None:
     with pytest.raises(ModuleFailed, match=r"and stays down. It was not rolled back, .+ start failed: it is broken. Correct that"):
         host.run("restarted", **newer)
     assert host.calls() == ["check", "stop", "start"]
-    assert not host.run("previous", cluster_name="broken at start", way_back=False, _given=None)["changed"]
+    assert not host.run("previous", cluster_name="broken at start", rollback=False, _given=None)["changed"]
     assert "broken at start" in (host.root / "config" / "a" / "openbao.hcl").read_text()
 
 

@@ -9,7 +9,7 @@ import json
 from collections import Counter
 from typing import Any
 
-from holdfast.hcl.commas import without_last_commas
+from holdfast.hcl.parser import without_last_commas
 from holdfast.hcl.syntax import HclError, Object
 from holdfast.hcl.syntax import parse as parse_items
 

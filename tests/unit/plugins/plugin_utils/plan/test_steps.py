@@ -256,3 +256,8 @@ def test_check_mode_saves_no_backup_in_a_directory_that_it_did_not_create(tmp_pa
     assert planned(check_mode=True) == ([str(directory)], False)
     directory.mkdir()
     assert planned(check_mode=True) == ([], True)
+
+
+@pytest.mark.parametrize(("value", "disabled"), [(True, True), ("True", True), (1, True), ("t", True), (False, False), (None, False)])
+def test_the_plan_reads_a_disabled_seal_as_the_servers_do(value: t.Any, disabled: bool) -> None:
+    assert plan(holdfast_seal={"transit": {"disabled": value}}).described()["leaves_a_seal"] is disabled
