@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Cores on in-memory storage, with a fake cluster behind them, and a thin adapter that speaks in HTTP's shapes."""
+"""Fixtures for cores on in-memory storage with a fake cluster, and a thin client that imitates the HTTP layer."""
 
 from __future__ import annotations
 
@@ -52,7 +52,7 @@ async def _decode(request: Request) -> dict[str, Any]:
 
 
 class Node:
-    """A core and a client of it; `call` returns what HTTP would answer: status and body."""
+    """A core with a client for it. `call` returns the status and body that the HTTP layer would send."""
 
     def __init__(self, core: HoldfastCore, storage: Any, cluster: FakeCluster | None) -> None:
         self.core = core
@@ -98,32 +98,32 @@ class Node:
         return status, json.loads(json.dumps(envelope))
 
     async def done(self, method: str, path: str, body: Any = None, token: str | None = None, **more: Any) -> Any:
-        """The body of an answer that has to be a success."""
+        """Send a request that must succeed and return the response body."""
         status, answer = await self.call(method, path, body, token, **more)
         assert status < 300, (path, answer)
         return answer
 
     async def token_with(self, policy: str) -> str:
-        """A token whose only policy has this text."""
+        """Return a token whose only policy is `policy`."""
         name = f"p{zlib.crc32(policy.encode())}"
         await self.done("PUT", f"sys/policies/acl/{name}", {"policy": policy})
         made = await self.done("POST", "auth/token/create", {"policies": [name], "no_default_policy": True})
         return str(made["auth"]["client_token"])
 
     async def stored(self, prefix: str = "") -> dict[str, bytes]:
-        """What lies below `prefix` in the storage, as it lies there."""
+        """Return the raw stored values below `prefix`."""
         items = {key: await self.storage.get(key) async for page in self.storage.scan(prefix) for key in page}
         return {key: item.value for key, item in items.items() if item is not None}
 
     async def followed(self) -> None:
-        """Wait until the core has loaded what is stored, or is sealed."""
+        """Wait until the core has loaded the stored state or is sealed."""
         if self.core.known._task is not None:
             await self.core.known._task
         if self.core._loader is not None:
             await self.core._loader.wait(10)
 
     async def replaced(self) -> None:
-        """A restore or an installed snapshot has replaced the state; returns when the core has followed."""
+        """Signal that a restore or an installed snapshot replaced the state, and wait until the core has reloaded it."""
         assert self.cluster is not None
         self.cluster.emit(Event.STATE_REPLACED)
         await self.followed()
@@ -162,7 +162,7 @@ def make_node(
 
 
 async def restarted(node: Node, **options: Any) -> Node:
-    """The same storage and membership in a new process."""
+    """Return a new node with the same storage and membership, as after a process restart."""
     if node.cluster is not None:
         node.cluster.listeners.clear()
     core = HoldfastCore(
@@ -184,25 +184,25 @@ async def restarted(node: Node, **options: Any) -> Node:
 
 @pytest.fixture
 def new_node() -> Callable[..., Node]:
-    """Makes nodes."""
+    """Return a function that creates a node."""
     return make_node
 
 
 @pytest.fixture
 def restart() -> Callable[[Node], Awaitable[Node]]:
-    """Restarts nodes."""
+    """Return a function that restarts a node."""
     return restarted
 
 
 @pytest.fixture
 def backend() -> Callable[[], Storage]:
-    """What `dev` and `leader` store in; a module may have its tests run on several."""
+    """Return the storage backend of `dev` and `leader`. A module can override this to run its tests on several."""
     return InmemStorage
 
 
 @pytest.fixture
 async def dev(backend: Callable[[], Storage]) -> Any:
-    """An unsealed development node."""
+    """Provide an unsealed development node."""
     node = make_node(raft=False, backend=backend)
     answer = await start_dev(node.core)
     node.keys, node.token = answer["keys"], answer["root_token"]
@@ -212,7 +212,7 @@ async def dev(backend: Callable[[], Storage]) -> Any:
 
 @pytest.fixture
 async def leader(backend: Callable[[], Storage]) -> Any:
-    """A cluster of one, unsealed and active."""
+    """Provide the unsealed, active leader of a one-node cluster."""
     node = make_node("raft1", backend=backend)
     await node.init()
     await node.unseal()
@@ -222,7 +222,7 @@ async def leader(backend: Callable[[], Storage]) -> Any:
 
 @pytest.fixture
 async def cluster(new_node: Callable[..., Any]) -> Any:
-    """A leader with five shares, three needed."""
+    """Provide a leader with five unseal keys and a threshold of three."""
     node = new_node("raft1")
     await node.init()
     await node.unseal()
@@ -232,7 +232,7 @@ async def cluster(new_node: Callable[..., Any]) -> Any:
 
 @pytest.fixture
 async def three(leader: Any) -> Any:
-    """A leader with two more voters (fake ones)."""
+    """Provide a leader with two additional fake voters."""
     for name in ("raft2", "raft3"):
         await leader.cluster.add_server(name, f"{name}.test:8201", False)
         await leader.cluster.promote(name)
@@ -241,7 +241,7 @@ async def three(leader: Any) -> Any:
 
 @pytest.fixture
 def pocket(new_node: Callable[..., Node]) -> Callable[..., Awaitable[Any]]:
-    """Makes nodes with a seal of `key` that needs no shares."""
+    """Return a function that creates an auto-unseal node whose seal uses `key`."""
 
     async def make(node_id: str, key: bytes = b"\7" * 32) -> Any:
         node = new_node(node_id, seals=ConfiguredSeals(PocketSettings((key,))))
@@ -253,7 +253,7 @@ def pocket(new_node: Callable[..., Node]) -> Callable[..., Awaitable[Any]]:
 
 @pytest.fixture
 async def standby(leader: Any, new_node: Callable[..., Any]) -> AsyncIterator[Any]:
-    """An unsealed server that follows `leader`."""
+    """Provide an unsealed server that follows `leader`."""
     node = new_node("raft2")
     await leader.cluster.add_server("raft2", "raft2.test:8201", False)
     await leader.cluster.promote("raft2")
@@ -266,7 +266,7 @@ async def standby(leader: Any, new_node: Callable[..., Any]) -> AsyncIterator[An
 
 
 class Clocks:
-    """The wall clock and the one that it is checked by."""
+    """Offsets for the wall clock and for the monotonic clock that it is checked against."""
 
     def __init__(self) -> None:
         self.passed = self.leapt = 0.0
@@ -274,7 +274,7 @@ class Clocks:
 
 @pytest.fixture
 def clocks(monkeypatch: pytest.MonkeyPatch) -> Clocks:
-    """Add to `passed` for time that goes by, and to `leapt` for a wall clock that is wrong."""
+    """Patch both clocks. Add to `passed` to let time pass, or to `leapt` to make only the wall clock jump."""
     made, wall, other = Clocks(), time.time, clock.now
     monkeypatch.setattr(time, "time", lambda: wall() + made.passed + made.leapt)
     monkeypatch.setattr(clock, "now", lambda: other() + made.passed)

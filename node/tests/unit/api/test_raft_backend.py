@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Membership and autopilot endpoints: recorded texts, and what is better than OpenBao. What they refuse: test_raft_input.py."""
+"""Tests of the membership and autopilot endpoints. Invalid input is covered in test_raft_input.py."""
 
 from __future__ import annotations
 
@@ -19,8 +19,10 @@ async def test_remove_peer(three: Any) -> None:
 
 
 @pytest.mark.parametrize("token", ["s.dr-secret", 5])
-async def test_a_dr_operation_token_is_no_token(three: Any, token: Any, caplog: pytest.LogCaptureFixture) -> None:
-    """It changes nothing but a warning, and replaces no X-Vault-Token."""
+async def test_a_dr_operation_token_is_ignored_with_a_warning(
+    three: Any, token: Any, caplog: pytest.LogCaptureFixture
+) -> None:
+    """The parameter only causes a warning. It does not replace X-Vault-Token."""
     wish = {"server_id": "raft3", "dr_operation_token": token}
     for empty in ("", None):
         status, _ = await three.call("POST", RAFT + "remove-peer", {"server_id": "nobody", "dr_operation_token": empty})
@@ -38,7 +40,7 @@ async def test_a_dr_operation_token_is_no_token(three: Any, token: Any, caplog: 
     assert "dr-secret" not in json.dumps(body) + caplog.text
 
 
-async def test_the_last_voter_stays(leader: Any) -> None:
+async def test_the_last_voter_cannot_be_removed_or_demoted(leader: Any) -> None:
     await leader.cluster.add_server("raft2", "raft2.test:8201", False)
     for path in ("remove-peer", "demote"):
         status, body = await leader.call("POST", RAFT + path, {"server_id": "raft1"})

@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What the requests of sys/storage/raft refuse, one row a fact; nothing has changed then. Numbers as in node/tests/facts.md.
+"""Invalid requests to sys/storage/raft, which must change nothing. The numbers refer to node/tests/facts.md.
 
-The parameters of `join`, of its challenge and of its answer are in test_join_input.py, the archives of snapshots in test_snapshot.py.
+test_join_input.py covers the parameters of `join`, its challenge and its answer. test_snapshot.py covers snapshot
+archives.
 """
 
 from __future__ import annotations
@@ -94,7 +95,7 @@ async def test_refused_requests_change_nothing(three: Any, path: str, body: dict
     assert await state() == before
 
 
-def test_every_parameter_has_a_row() -> None:
+def test_every_parameter_has_an_invalid_input_case() -> None:
     named = {(path, name) for _, path, body, _ in REFUSED for name in body}
     for route in ROUTES:
         path = route.path.removeprefix(RAFT)
@@ -114,8 +115,8 @@ SHORT = [route.path.removeprefix(RAFT) for route in ROUTES]
 
 
 @pytest.mark.parametrize("route", ROUTES, ids=[f"1.1 {path}" for path in SHORT])
-async def test_operations_that_a_path_does_not_have(leader: Any, route: Route) -> None:
-    """A listing has another path, which ends in a slash."""
+async def test_unsupported_operations_are_refused(leader: Any, route: Route) -> None:
+    """LIST and SCAN return 404 instead of 405, because they address another path, which ends in a slash."""
     for verb, operation in VERBS.items():
         if operation not in route.handlers:
             listing = route.form is not BodyFormat.BARE and verb in ("LIST", "SCAN")
@@ -123,8 +124,8 @@ async def test_operations_that_a_path_does_not_have(leader: Any, route: Route) -
 
 
 @pytest.mark.parametrize("route", ROUTES, ids=[f"0.3 {path}" for path in SHORT])
-async def test_who_needs_a_token(leader: Any, route: Route) -> None:
-    """Only what a server needs that is no member yet works without one."""
+async def test_only_the_join_endpoints_need_no_token(leader: Any, route: Route) -> None:
+    """Only the endpoints that a server needs in order to join work without a token."""
     free = SHORT[ROUTES.index(route)] in ("join", "join-status", "bootstrap", "bootstrap/challenge", "bootstrap/answer")
     assert (route.token is AuthRequirement.NONE) is free
     for verb, operation in VERBS.items():
@@ -136,8 +137,8 @@ async def test_who_needs_a_token(leader: Any, route: Route) -> None:
 @pytest.mark.parametrize(
     "path", ["snapshot-auto/config", "snapshot-auto/config/daily", "snapshot-auto/status/daily", "x"]
 )
-async def test_1_11_what_there_is_not(leader: Any, path: str) -> None:
-    """Scheduled snapshots are Vault Enterprise's."""
+async def test_1_11_unsupported_paths_return_404(leader: Any, path: str) -> None:
+    """Scheduled snapshots exist only in Vault Enterprise."""
     for verb in VERBS:
         answer = await leader.call(verb, RAFT + path)
         assert answer == (404, {"errors": ["1 error occurred:\n\t* unsupported path\n\n"]})

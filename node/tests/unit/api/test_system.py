@@ -18,7 +18,7 @@ from tests.stores import Slow
 
 @pytest.fixture(params=[InmemStorage, Slow])
 def backend(request: pytest.FixtureRequest) -> Any:
-    """Also on storage that suspends at every call."""
+    """Run each test also on a storage backend that suspends at every call."""
     return request.param
 
 
@@ -133,7 +133,7 @@ async def test_check_and_set_of_policies(dev: Any) -> None:
     assert await put("a") == required
     assert await put("a", cas=-1) == "check-and-set parameter set to -1 on existing entry"
     assert await put("a", cas=2) == "check-and-set parameter did not match the current version"
-    assert await put("a", cas=1) == ""  # which ends the requirement
+    assert await put("a", cas=1) == ""  # this write turns the requirement off
     assert await put("a") == ""
     assert await put("b", cas=0) == ""
     assert await put("response-wrapping") == 'cannot update "response-wrapping" policy'
@@ -192,7 +192,7 @@ async def test_a_token_limited_to_one_raft_path(leader: Any) -> None:
     for path in ("secret/data/a", "sys/storage/raft/autopilot/state", "nowhere/x", "sys/nothing"):
         assert await leader.call("GET", path, token=token) == (403, WRAPPED)
     assert await leader.call("GET", "sys/storage/raft/snapshot", token=token) == (403, WRAPPED)
-    assert (await leader.call("GET", "sys/storage/raft/snapshot"))[0] == 404  # nothing to take snapshots with, here
+    assert (await leader.call("GET", "sys/storage/raft/snapshot"))[0] == 404  # this fixture has no snapshot support
 
 
 async def test_a_changed_policy_takes_effect_at_once(dev: Any) -> None:
@@ -215,7 +215,7 @@ async def test_capabilities(dev: Any) -> None:
     assert (await dev.call("POST", "sys/capabilities-self", {}))[0] == 400
 
 
-async def test_ui_mounts_and_rights(dev: Any) -> None:
+async def test_ui_mounts_respect_permissions(dev: Any) -> None:
     token = await limited(dev, 'path "secret/data/team/*" { capabilities = ["read"] }')
     assert (await dev.call("GET", "sys/internal/ui/mounts/secret/data/x", token=token))[0] == 200
     stranger = await limited(dev, 'path "other/*" { capabilities = ["read"] }', "other")
@@ -229,10 +229,10 @@ async def test_ui_mounts_and_rights(dev: Any) -> None:
     _, body = await dev.call("GET", "sys/internal/ui/mounts", token="")
     assert body["data"] == {"auth": {}, "secret": {}}
     _, body = await dev.call("GET", "sys/internal/ui/mounts", token=token)
-    assert set(body["data"]["secret"]) == {"secret/", "cubbyhole/", "sys/"}  # two of them by the default policy
+    assert set(body["data"]["secret"]) == {"secret/", "cubbyhole/", "sys/"}  # the default policy grants two of them
 
 
-async def test_routing_texts(dev: Any) -> None:
+async def test_routing_error_messages(dev: Any) -> None:
     status, body = await dev.call("GET", "nowhere/x")
     assert (status, body) == (404, {"errors": ['no handler for route "nowhere/x". route entry not found.']})
     assert (await dev.call("GET", "sys/nothing"))[1] == {"errors": ["1 error occurred:\n\t* unsupported path\n\n"]}
@@ -268,7 +268,7 @@ async def test_key_status_and_auth(dev: Any) -> None:
         (NoSpace("no space left"), 507),
     ],
 )
-async def test_what_storage_errors_mean(
+async def test_storage_errors_map_to_http_statuses(
     dev: Any, monkeypatch: pytest.MonkeyPatch, error: Exception, status: int
 ) -> None:
     await dev.call("POST", "sys/mounts/kv1", {"type": "kv"})
@@ -302,7 +302,7 @@ async def test_what_storage_errors_mean(
     ],
 )
 async def test_a_denied_path_is_denied_in_every_form(dev: Any, method: str, path: str, rule: str) -> None:
-    """What is routed is what was checked."""
+    """The ACL check and the router see the same normalised path."""
     every = '["create", "read", "update", "delete", "list", "sudo"]'
     admin = {"policy": 'path "x" { capabilities = ["read"] }'}
     assert (await dev.call("PUT", "sys/policies/acl/admin", admin))[0] == 204
@@ -341,8 +341,8 @@ async def test_tuning_a_mount_many_times_at_once_loses_nothing(dev: Any) -> None
     assert (body["data"]["description"], body["data"]["max_lease_ttl"]) == ("ours", 7200)
 
 
-async def test_a_mount_that_everybody_saw_is_hidden_again(dev: Any) -> None:
-    """`bao secrets tune -listing-visibility=` sends an empty text; null means the same."""
+async def test_listing_visibility_can_be_reset(dev: Any) -> None:
+    """`bao secrets tune -listing-visibility=` sends an empty string. Null has the same meaning."""
     assert (await dev.call("POST", "sys/mounts/seen", {"type": "kv"}))[0] == 204
     for nothing in ("", None):
         for visibility, shown in (("unauth", True), (nothing, False)):
@@ -351,7 +351,7 @@ async def test_a_mount_that_everybody_saw_is_hidden_again(dev: Any) -> None:
             assert ("seen/" in body["data"]["secret"]) is shown
 
 
-async def test_mounts_are_found_whatever_follows(dev: Any) -> None:
+async def test_mounts_are_found_by_path_prefix(dev: Any) -> None:
     mounts = dev.core.unsealed().mounts
     assert (await dev.call("POST", "sys/mounts/a/long/path/of/a/mount", {"type": "kv"}))[0] == 204
     for path, found in (

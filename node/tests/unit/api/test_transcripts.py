@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Answers of a real OpenBao 2.6.2 that only exist with Raft storage, replayed; api/test_transcripts.py has the others."""
+"""Replays of responses recorded from OpenBao 2.6.2 that require Raft storage."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from typing import Any
 
 from tests.transcripts import FREE, Replay, needs_raft, records
 
-# Here addresses, versions and times are those of fake servers, and what a middle layer does not add is left out.
+# Addresses, versions and times come from fake servers here. Fields that only the HTTP layer adds are left out.
 OWN = FREE | {
     "address", "leader_address", "leader_cluster_address", "api_address", "cluster_address", "hostname", "last_contact",
     "upgrade_version",
@@ -22,7 +22,7 @@ def player(node: Any) -> Replay:
     return Replay(call, node.keys, node.token, OWN)
 
 
-async def test_a_sealed_server(new_node: Any) -> None:
+async def test_a_sealed_server_responds_as_recorded(new_node: Any) -> None:
     node = new_node("raft1")
     (before,), (after,) = (list(filter(needs_raft, records(scenario))) for scenario in ("uninitialised", "sealed"))
     assert await player(node).play(before) == []
@@ -32,7 +32,7 @@ async def test_a_sealed_server(new_node: Any) -> None:
 
 
 async def test_join_errors(new_node: Any) -> None:
-    """Ours begin with OpenBao's sentence, and go on with the reason."""
+    """Our errors start with OpenBao's message and add the reason."""
     node, done = new_node("raft2"), 0
     for record in records("join errors", server="raft2"):
         if isinstance(record["request"]["body"], dict):
@@ -45,7 +45,7 @@ async def test_join_errors(new_node: Any) -> None:
     await node.core.shutdown()
 
 
-async def test_a_cluster(leader: Any) -> None:
+async def test_a_cluster_responds_as_recorded(leader: Any) -> None:
     for name in ("raft2", "raft3"):
         await leader.cluster.add_server(name, f"{name}.test:8201", False)
     replay = player(leader)
@@ -57,6 +57,7 @@ async def test_a_cluster(leader: Any) -> None:
 
 async def test_policies_for_the_cluster(three: Any) -> None:
     replay = player(three)
-    chosen = [record for record in records("kv") if record["request"]["path"] != "sys/storage/raft/snapshot"]  # HTTP's
+    # served by the HTTP layer
+    chosen = [record for record in records("kv") if record["request"]["path"] != "sys/storage/raft/snapshot"]
     found = [item for record in chosen for item in await replay.play(record) if needs_raft(record)]
     assert found == []

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The device `file` and its thread: rights, torn lines, pipes, and a target that hangs."""
+"""Tests of the `file` audit device and its writer thread: permissions, partial lines, pipes and hanging targets."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ def sink(path: Path | str, **options: str) -> Sink:
 
 
 @pytest.mark.parametrize(("options", "mode"), [({}, 0o600), ({"mode": "0750"}, 0o640), ({"mode": "0000"}, 0o664)])
-async def test_rights(tmp_path: Path, options: dict[str, str], mode: int) -> None:
+async def test_file_permissions(tmp_path: Path, options: dict[str, str], mode: int) -> None:
     path = tmp_path / "log"
     path.touch()
     path.chmod(0o664)
@@ -31,7 +31,7 @@ async def test_rights(tmp_path: Path, options: dict[str, str], mode: int) -> Non
     assert path.stat().st_mode & 0o7777 == mode
 
 
-async def test_lines_go_to_the_file_that_is_there_after_a_close(tmp_path: Path) -> None:
+async def test_the_file_is_reopened_after_a_close(tmp_path: Path) -> None:
     path, before = tmp_path / "new" / "log", set(threading.enumerate())
     log = sink(path)
     assert await asyncio.gather(*(log.write([b"%d" % n, b"\n"]) for n in range(3))) == [""] * 3
@@ -97,7 +97,7 @@ class Hanging:
         self.batches.append(lines)
 
 
-async def test_nobody_waits_long_for_a_target_that_hangs(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_writes_to_a_hanging_target_time_out(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(writer, "PATIENCE", 0.05)
     log = writer.Writer(target := Hanging())
     first = log.write([b"1\n"])
@@ -112,7 +112,7 @@ async def test_nobody_waits_long_for_a_target_that_hangs(monkeypatch: pytest.Mon
     assert target.batches == [b"1\n", b"4\n"]
 
 
-async def test_what_waits_is_bounded_and_written_at_once() -> None:
+async def test_the_write_queue_is_bounded_and_written_in_one_batch() -> None:
     log = writer.Writer(target := Hanging())
     first, megabyte = log.write([b"1\n"]), b"x" * 2**20
     await asyncio.to_thread(target.entered.wait, 60)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""AppRole where no recorded answer can tell: time, addresses, requests at the same time, what is left in the storage."""
+"""AppRole behaviour that recordings cannot show: expiry, client addresses, concurrency and storage cleanup."""
 
 from __future__ import annotations
 
@@ -45,19 +45,19 @@ async def secret_keys(node: Any) -> int:
     return sum("/secret_id" in key or "/accessor" in key for key in await node.stored("auth/"))
 
 
-async def test_of_logins_at_once_as_many_succeed_as_there_are_uses(node: Any) -> None:
+async def test_concurrent_logins_do_not_exceed_the_use_count(node: Any) -> None:
     body = await credentials(node, num_uses=3)
     answers = await asyncio.gather(*(node.call("POST", LOGIN, body, "") for _ in range(20)))
     assert sorted(status for status, _ in answers) == [200] * 3 + [400] * 17
     assert await secret_keys(node) == 0
 
 
-async def test_of_two_roles_that_want_one_id_one_gets_it(node: Any) -> None:
+async def test_only_one_of_several_concurrent_roles_gets_a_role_id(node: Any) -> None:
     answers = await asyncio.gather(*(node.call("POST", f"{ROLE}{n}", {"role_id": "same"}) for n in range(4)))
     assert sorted(status for status, _ in answers) == [204, 400, 400, 400]
 
 
-async def test_another_id_ends_the_old_one(node: Any) -> None:
+async def test_a_new_role_id_invalidates_the_old_one(node: Any) -> None:
     body = await credentials(node)
     await node.done("POST", ROLE + "/role-id", {"role_id": "new\n"})
     assert (await node.call("POST", LOGIN, body, ""))[0] == 400
@@ -65,7 +65,7 @@ async def test_another_id_ends_the_old_one(node: Any) -> None:
     assert sum("/role_id/" in key for key in await node.stored("auth/")) == 1
 
 
-async def test_a_secret_id_ends_on_time_and_is_removed_later(node: Any, clocks: Any) -> None:
+async def test_a_secret_id_expires_on_time_and_is_removed_later(node: Any, clocks: Any) -> None:
     ending, lasting = await credentials(node, ttl=600), await credentials(node)
     clocks.passed += 590
     await node.done("POST", LOGIN, ending, "")
@@ -79,7 +79,7 @@ async def test_a_secret_id_ends_on_time_and_is_removed_later(node: Any, clocks: 
     await node.done("POST", LOGIN, lasting, "")
 
 
-async def test_a_clock_that_leaps_removes_nothing(node: Any, clocks: Any) -> None:
+async def test_tidy_removes_nothing_after_a_clock_jump(node: Any, clocks: Any) -> None:
     body = await credentials(node, ttl=600)
     clocks.leapt = 86_400
     assert (await node.call("POST", "auth/approle/tidy/secret-id"))[0] == 202
@@ -87,7 +87,7 @@ async def test_a_clock_that_leaps_removes_nothing(node: Any, clocks: Any) -> Non
     await node.done("POST", LOGIN, body, "")
 
 
-async def test_a_secret_id_of_ones_own_can_be_set_again_when_it_has_ended(node: Any, clocks: Any) -> None:
+async def test_a_custom_secret_id_can_be_reused_after_it_expires(node: Any, clocks: Any) -> None:
     await node.done("POST", ROLE + "/custom-secret-id", {"secret_id": "mine\r\n", "ttl": 5})
     clocks.passed += 5
     await node.done("POST", ROLE + "/custom-secret-id", {"secret_id": "mine"})
@@ -95,7 +95,7 @@ async def test_a_secret_id_of_ones_own_can_be_set_again_when_it_has_ended(node: 
     assert await secret_keys(node) == 2
 
 
-async def test_a_role_takes_its_secret_ids_with_it(node: Any) -> None:
+async def test_deleting_a_role_deletes_its_secret_ids(node: Any) -> None:
     bodies = await asyncio.gather(*(credentials(node) for _ in range(250)))
     await node.done("DELETE", ROLE)
     assert [key.rpartition("/")[2] for key in await node.stored("auth/")] == ["salt"]
@@ -103,7 +103,7 @@ async def test_a_role_takes_its_secret_ids_with_it(node: Any) -> None:
     assert (await node.call("POST", LOGIN, bodies[0], ""))[0] == 400
 
 
-async def test_what_an_interrupted_removal_leaves_is_tidied(node: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_tidy_cleans_up_after_an_interrupted_removal(node: Any, monkeypatch: pytest.MonkeyPatch) -> None:
     async def away(*_: Any) -> None:
         raise Unavailable("away")
 
@@ -148,7 +148,9 @@ async def test_an_accessor_counts_for_its_own_role_only(node: Any) -> None:
         ({"token_bound_cidrs": "0.0.0.0/0"}, {}, "10.0.0.1", "unknown"),
     ],
 )
-async def test_a_bound_token_and_its_children(node: Any, role: Any, secret: Any, inside: str, outside: str) -> None:
+async def test_cidr_binding_of_a_token_and_its_children(
+    node: Any, role: Any, secret: Any, inside: str, outside: str
+) -> None:
     await node.done(
         "PUT", "sys/policies/acl/parent", {"policy": 'path "auth/token/create" { capabilities = ["update"] }'}
     )
@@ -160,7 +162,7 @@ async def test_a_bound_token_and_its_children(node: Any, role: Any, secret: Any,
         await node.done("GET", "auth/token/lookup-self", None, one, address=inside)
 
 
-async def test_a_request_from_elsewhere_costs_no_use(node: Any) -> None:
+async def test_a_request_from_outside_the_bound_cidrs_consumes_no_use(node: Any) -> None:
     await node.done("POST", ROLE, {"token_bound_cidrs": "10.0.0.1", "token_num_uses": 1})
     token = await token_of(node)
     assert (await node.call("GET", "auth/token/lookup-self", None, token))[0] == 403
@@ -168,7 +170,7 @@ async def test_a_request_from_elsewhere_costs_no_use(node: Any) -> None:
     assert (await node.call("GET", "auth/token/lookup-self", None, token, address="10.0.0.1"))[0] == 403
 
 
-def test_only_a_bound_token_is_stored_so_that_an_earlier_version_does_not_know_it() -> None:
+def test_only_cidr_bound_tokens_use_the_newer_storage_format() -> None:
     entry = TokenEntry("a", "", [], "auth/approle/login", "approle", 0.0)
     assert entry.to_bytes().startswith(b'{"format":2,')
     assert b"bound_cidrs" not in entry.to_bytes()
@@ -177,7 +179,7 @@ def test_only_a_bound_token_is_stored_so_that_an_earlier_version_does_not_know_i
     assert TokenEntry.from_bytes(entry.to_bytes()) == entry
 
 
-async def test_the_networks_of_a_role_count_as_they_are_now(node: Any) -> None:
+async def test_login_checks_the_current_cidrs_of_the_role(node: Any) -> None:
     body = await credentials(node, cidr_list="10.0.0.0/8")
     await node.done("POST", ROLE, {"secret_id_bound_cidrs": "10.1.0.0/16"})
     assert (await node.call("POST", LOGIN, body, "", address="10.2.0.1"))[0] == 400
@@ -187,7 +189,7 @@ async def test_the_networks_of_a_role_count_as_they_are_now(node: Any) -> None:
 @pytest.mark.parametrize(
     ("role", "leases"),
     [
-        ({}, [100, 100, 100, 30]),  # the mount's
+        ({}, [100, 100, 100, 30]),  # the mount's TTLs apply
         ({"token_ttl": 110, "token_max_ttl": 250}, [110, 110, 70, None]),
         ({"token_period": 100, "token_max_ttl": 150}, [100, 100, 100, 100]),
         ({"token_period": 100, "token_explicit_max_ttl": 200}, [100, 100, 20, None]),
@@ -206,7 +208,7 @@ async def test_renewals(node: Any, clocks: Any, role: Any, leases: list[int | No
 
 
 @pytest.mark.parametrize("spelled", ["admin", "Admin", "ADMIN"])
-async def test_a_name_has_no_case_for_policies_either(node: Any, spelled: str) -> None:
+async def test_role_names_are_case_insensitive_in_policies(node: Any, spelled: str) -> None:
     await node.done("POST", "auth/approle/role/admin")
     token = await node.token_with(
         'path "auth/approle/role/+/secret-id" { capabilities = ["update"] }\n'
@@ -240,7 +242,7 @@ async def test_a_login_while_its_method_is_disabled_leaves_no_token(node: Any) -
     assert await node.stored("auth/") == {}
 
 
-async def test_the_end_of_an_earlier_mount_leaves_the_tokens_of_a_later_one(node: Any) -> None:
+async def test_retiring_an_old_mount_keeps_the_tokens_of_its_successor(node: Any) -> None:
     opened = node.core.unsealed()
     earlier = opened.mounts.auth["approle/"].entry
     await node.done("DELETE", "sys/auth/approle")
@@ -248,7 +250,7 @@ async def test_the_end_of_an_earlier_mount_leaves_the_tokens_of_a_later_one(node
     await node.done("POST", ROLE, {"role_id": "web"})
     token = await token_of(node)
     wrapped = (await node.done("POST", ROLE + "/secret-id", wrap=60))["wrap_info"]["token"]
-    await opened._retire(earlier)  # as a new leader does that finds the unmount unfinished
+    await opened._retire(earlier)  # as a new leader does when it finds the unmount unfinished
     await node.done("POST", "sys/wrapping/unwrap", None, wrapped)
     await node.done("GET", "auth/token/lookup-self", None, token)
 
@@ -280,7 +282,7 @@ async def test_bad_input_changes_nothing(node: Any, path: str, body: Any, text: 
 
 
 async def test_a_use_and_its_token_are_one_commit(node: Any, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Else a leader that goes in between leaves a program with neither."""
+    """With two commits, a leader failure in between would consume the secret ID without issuing a token."""
     body, real = await credentials(node, num_uses=1), node.storage.transaction
 
     async def without_tokens(expected: Any, puts: Any, *more: Any) -> Any:
@@ -294,7 +296,7 @@ async def test_a_use_and_its_token_are_one_commit(node: Any, monkeypatch: pytest
     assert [(await node.call("POST", LOGIN, body, ""))[0] for _ in range(2)] == [200, 400]
 
 
-async def test_nobody_hears_that_a_method_is_gone_while_its_tokens_work(
+async def test_disabling_a_method_does_not_succeed_while_its_tokens_work(
     node: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     async def away(*_: Any, **__: Any) -> None:

@@ -1,8 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Answers of a real OpenBao 2.6.2 about auth methods, lockouts and response wrapping, replayed in order.
+"""Replay of OpenBao 2.6.2 responses about auth methods, lockouts and response wrapping, in recorded order.
 
-A record is method, path, body, options, status and answer. Options: `token`, `wrap`; `keep` names values of the answer, which later
-requests have as `<name>`; `ours` is status and first error or warning where docs/compatibility.md says that they differ.
+A record consists of method, path, body, options, status and response. The options are:
+- `token` and `wrap`: the request's token and wrapping TTL.
+- `keep`: values of the response that later requests refer to as `<name>`.
+- `ours`: our status and first error or warning, where docs/compatibility.md documents a difference.
 """
 
 from __future__ import annotations
@@ -22,9 +24,9 @@ FREE = frozenset({"creation_time", "last_renewal_time", "ttl", "keys", "current_
 
 
 @pytest.mark.parametrize("scenario", sorted(RECORDS))
-async def test_as_recorded(dev: Any, scenario: str, monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_logins_respond_as_recorded(dev: Any, scenario: str, monkeypatch: pytest.MonkeyPatch) -> None:
     now = time.time()
-    monkeypatch.setattr(time, "time", lambda: now)  # what is left of a lease is compared
+    monkeypatch.setattr(time, "time", lambda: now)  # the remaining lease time is compared
     known: dict[str, str] = {}
     found = []
 

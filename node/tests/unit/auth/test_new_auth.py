@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What a new auth method needs: one file like `Door` below, and one line in the registry."""
+"""Proof that a new auth method needs only one class, like `Door` below, and one line in the registry."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ from holdfast.storage.types import ABSENT
 
 
 class Door(AuthMethod):
-    """Who knows the word that was set for a name is let in."""
+    """An auth method that accepts a login with the password that was set for the name."""
 
     kind = "door"
     gives = Authentication(("ops",), lifetime=TokenLifetime(60))
@@ -57,7 +57,7 @@ async def door(dev: Any, monkeypatch: pytest.MonkeyPatch) -> Any:
     return dev
 
 
-async def test_a_login_brings_a_token_with_its_policies(door: Any) -> None:
+async def test_a_login_returns_a_token_with_its_policies(door: Any) -> None:
     await door.call("PUT", "sys/policies/acl/ops", {"policy": 'path "secret/data/a" { capabilities = ["read"] }'})
     await door.call("POST", "secret/data/a", {"data": {"x": 1}})
     assert (await door.call("POST", "auth/front/word/ann", {"word": "open"}))[0] == 204
@@ -74,7 +74,7 @@ async def test_a_login_brings_a_token_with_its_policies(door: Any) -> None:
     assert (about["data"]["path"], about["data"]["display_name"]) == ("auth/front/login/ann", "front-ann")
 
 
-async def test_what_is_refused(door: Any) -> None:
+async def test_invalid_logins_are_refused(door: Any) -> None:
     await door.call("POST", "auth/front/word/ann", {"word": "open"})
     for body in ({}, {"word": "shut"}):
         status, answer = await door.call("POST", "auth/front/login/ann", body, token="")
@@ -117,7 +117,7 @@ async def test_disabling_it_revokes_its_tokens_and_removes_its_data(door: Any) -
     assert (await door.call("POST", "auth/front/login/ann", {"word": "open"}))[0] == 404
 
 
-async def test_it_is_there_after_a_restart(door: Any, restart: Any) -> None:
+async def test_the_method_survives_a_restart(door: Any, restart: Any) -> None:
     await door.call("POST", "auth/front/word/ann", {"word": "open"})
     again = await restart(door)
     await again.unseal(door.keys)
@@ -136,10 +136,11 @@ async def test_a_token_without_an_expiry_or_with_root_is_not_issued(door: Any, m
     assert (status, body["errors"]) == (400, ["auth methods cannot create root tokens"])
 
 
-async def test_a_standby_that_becomes_the_leader_meanwhile_asks_for_the_token(
+async def test_a_standby_that_becomes_leader_during_a_request_checks_the_token(
     leader: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    # A standby leaves the question to the leader. When it leads itself by the time that the body is there, it is the leader.
+    # A standby leaves the token check to the leader. If it becomes the leader before the body arrives, it must do the
+    # check itself.
     monkeypatch.setitem(AUTH, "door", Door)
     assert (await leader.call("POST", "sys/auth/front", {"type": "door"}))[0] == 204
     for path, status in (("auth/front/word/eve", 403), ("auth/front/login/eve", 400)):
@@ -154,7 +155,7 @@ async def test_a_standby_that_becomes_the_leader_meanwhile_asks_for_the_token(
 
 
 class Kiosk(Door):
-    """A door where the path of the login sets the word."""
+    """A variant of `Door` in which the login path sets the password and so needs a token."""
 
     kind = "kiosk"
     routes = Routes(MountRoute("login/:name", {READ: Door._is_set, UPDATE: Door._set}, "The word of a name."))
@@ -173,7 +174,7 @@ async def test_a_path_that_is_no_login_any_more_needs_a_token(
         assert (await door.call("POST", "sys/auth/front", {"type": "kiosk"}))[0] == 204
 
     await door.pipeline.head(request)
-    if late:  # after the token was asked for, too
+    if late:  # after the token check, too
         door.pipeline.audit.devices.append(SimpleNamespace(request=change, response=_nothing))
     else:
         await change()

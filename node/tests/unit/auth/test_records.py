@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What auth methods store is what a real OpenBao 2.6.2 has stored for the same requests."""
+"""Tests that auth methods store the same records as OpenBao 2.6.2 does for the same requests."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ def view_of(node: Any, kind: str) -> Any:
 
 
 def shape(stored: dict[str, str]) -> list[Any]:
-    """Without what is random: of hashes, keys and times the length of a hash and the type stay."""
+    """Return the records with random values (hashes, keys, times) reduced to their length or type."""
     found = []
     for key, text in stored.items():
         record = json.loads(text) if key != "salt" else {"length": len(text)}
@@ -27,7 +27,7 @@ def shape(stored: dict[str, str]) -> list[Any]:
     return sorted(found)
 
 
-async def test_the_same_keys_and_fields(dev: Any) -> None:
+async def test_stored_keys_and_fields_match_openbao(dev: Any) -> None:
     for path, body in RECORDED["made by"]:
         assert (await dev.call("POST", path, body))[0] in (200, 204)
     for kind, theirs in RECORDED["stored"].items():
@@ -36,7 +36,7 @@ async def test_the_same_keys_and_fields(dev: Any) -> None:
         assert shape(ours) == shape(theirs)
 
 
-async def test_logins_with_what_openbao_has_stored(dev: Any) -> None:
+async def test_logins_work_with_records_stored_by_openbao(dev: Any) -> None:
     for kind, theirs in RECORDED["stored"].items():
         assert (await dev.call("POST", f"sys/auth/{kind}", {"type": kind}))[0] == 204
         await view_of(dev, kind).transaction({}, {key: text.encode() for key, text in theirs.items()})

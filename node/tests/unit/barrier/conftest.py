@@ -15,7 +15,7 @@ FIXTURES = Path(__file__).parents[2] / "fixtures"
 
 @pytest.fixture(scope="session")
 def archive() -> dict[str, bytes]:
-    """Name and content of every member of the recorded snapshot."""
+    """Return the content of each member of the recorded snapshot, by name."""
     with tarfile.open(FIXTURES / "openbao-2.6.2.snap", "r:gz") as archive:
         found = {}
         for member in archive:
@@ -27,14 +27,14 @@ def archive() -> dict[str, bytes]:
 
 @pytest.fixture(scope="session")
 def facts() -> dict[str, Any]:
-    """What is known of the snapshot: keys, threshold, secrets."""
+    """Return the snapshot's known keys, threshold and secrets."""
     loaded: dict[str, Any] = json.loads((FIXTURES / "openbao-2.6.2.snap.json").read_text())
     return loaded
 
 
 @pytest.fixture(scope="session")
 def entries(archive: dict[str, bytes]) -> dict[str, bytes]:
-    """Key and stored value of every StorageEntry in state.bin."""
+    """Return the stored value of each StorageEntry in state.bin, by key."""
     state = archive["state.bin"]
     found = {}
     position = 0

@@ -35,7 +35,7 @@ async def test_storage_sees_ciphertext_only(barrier: Barrier, storage: InmemStor
     assert barrier.encryptions == 1
 
 
-async def test_a_value_moved_to_another_key_does_not_open(barrier: Barrier, storage: InmemStorage) -> None:
+async def test_a_value_moved_to_another_key_does_not_decrypt(barrier: Barrier, storage: InmemStorage) -> None:
     await barrier.transaction({}, {"a": b"1"})
     stored = await storage.get("a")
     assert stored is not None
@@ -74,7 +74,7 @@ async def test_view_is_relative(barrier: Barrier) -> None:
     assert await view.get("k") is None
 
 
-async def test_closed(barrier: Barrier) -> None:
+async def test_a_closed_barrier_refuses_access(barrier: Barrier) -> None:
     await barrier.transaction({}, {"a": b"1"})
     barrier.close()
     with pytest.raises(BarrierSealed, match="Vault is sealed"):

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Keys that leave nothing behind."""
+"""Tests of `Key`, which zeroes its memory and does not reveal its content."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from holdfast.barrier.memory import Key
 
 
 @pytest.mark.parametrize("size", [1, 2, 3, 16, 31, 32, 33, 43])
-def test_text_forms(size: int) -> None:
+def test_base64_and_hex_round_trip(size: int) -> None:
     data = random.randbytes(size)
     text = base64.b64encode(data)
     assert Key(data).base64() == text
@@ -21,12 +21,12 @@ def test_text_forms(size: int) -> None:
 
 
 @pytest.mark.parametrize("text", ["", "A", "AAA", "AA=A", "AA==AAAA", "!!!!", "AAAA====", "====", "AAAAé==="])
-def test_what_is_no_base64(text: str) -> None:
+def test_invalid_base64_is_refused(text: str) -> None:
     with pytest.raises(ValueError):  # noqa: PT011
         Key.from_base64(text)
 
 
-def test_a_key_is_zeroed_when_nobody_has_it_any_more() -> None:
+def test_a_key_is_zeroed_when_it_is_deleted() -> None:
     key = Key(b"secret")
     seen = memoryview(key)
     assert bytes(seen) == b"secret"
@@ -34,7 +34,7 @@ def test_a_key_is_zeroed_when_nobody_has_it_any_more() -> None:
     assert bytes(seen) == bytes(6)
 
 
-def test_keys_are_compared_and_shown_without_telling() -> None:
+def test_keys_compare_by_value_and_repr_hides_them() -> None:
     assert Key(b"ab") == b"ab"
     assert Key(b"ab") != b"ac"
     assert Key(b"ab") != "ab"

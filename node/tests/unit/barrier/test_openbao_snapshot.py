@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A snapshot of a real OpenBao 2.6.2 opens with its shares: our formats are its formats."""
+"""Tests that a snapshot from OpenBao 2.6.2 decrypts with its unseal keys, which proves that the formats match."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ def test_any_three_shares_verify_the_archive(archive: dict[str, bytes], facts: d
         decrypt(shamir.combine(shares[:2]), archive["SHA256SUMS.sealed"])
 
 
-async def test_the_whole_chain_down_to_a_secret(entries: dict[str, bytes], facts: dict[str, Any]) -> None:
+async def test_unseal_keys_decrypt_the_keyring_and_a_secret(entries: dict[str, bytes], facts: dict[str, Any]) -> None:
     storage = InmemStorage()
     await storage.transaction({}, entries)
     config = seal.SealConfig.from_bytes(entries[seal.SEAL_CONFIG_KEY])

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Shamir sharing: field laws, every sufficient subset, and the refusals."""
+"""Tests of Shamir's secret sharing: field laws, every sufficient subset of shares, and invalid input."""
 
 from __future__ import annotations
 

@@ -76,8 +76,8 @@ def test_bad_addresses(address: str) -> None:
         Client(Settings(address=address))
 
 
-def test_the_scheme_in_upper_case() -> None:
-    """What depends on it, such as the refusal of a way from https to http, looks at the lower case."""
+def test_the_scheme_is_normalised_to_lower_case() -> None:
+    """Checks such as the refusal to redirect from https to http compare the scheme in lower case."""
     assert Client(Settings(address="HTTPS://Host:1")).settings.address == "https://Host:1"
 
 

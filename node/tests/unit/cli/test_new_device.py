@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What a new audit device needs: one file like `Lines` below, and one line in the registry."""
+"""Proof that a new audit device needs only one class, like `Lines` below, and one line in the registry."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ from holdfast.node import Node, NodeError
 
 
 class Lines:
-    """Opens its file for each batch."""
+    """An audit target that opens its file for each batch."""
 
     def __init__(self, options: Mapping[str, str]) -> None:
         if "to" not in options:

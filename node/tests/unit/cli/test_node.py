@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A node's pid file, the retry_join loop, and a backend that only its own file and one line know of."""
+"""Tests of a node's pid file, its shutdown during `retry_join`, and the registration of a new storage backend."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ def test_pid_file(tmp_path: Path) -> None:
 
 @dataclass(frozen=True, slots=True)
 class DummyConfig:
-    """All that a new backend's file has to hold: its settings, `parse` and `open`."""
+    """The minimum that a new backend must provide: its settings, `parse` and `open`."""
 
     colour: str
     clustered: ClassVar[bool] = False
@@ -103,7 +103,7 @@ def test_an_unknown_backend_is_refused_with_the_known_ones(tmp_path: Path, monke
         load_config(path)
 
 
-async def test_a_server_that_stops_waits_for_no_stranger_that_a_join_has_asked(tmp_path: Path) -> None:
+async def test_shutdown_does_not_wait_for_an_unanswered_join_request(tmp_path: Path) -> None:
     asked = asyncio.Event()
 
     async def silent(_: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""On the host of a server the command line needs no settings."""
+"""Tests that the CLI finds the local server without any settings."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ def instance(folder: Path, name: str, port: int) -> None:
     )
 
 
-def test_the_only_server_or_the_default_one(folder: Path) -> None:
+def test_the_only_or_the_default_instance_is_used(folder: Path) -> None:
     assert Settings.from_environment().address == "https://127.0.0.1:8200"
     instance(folder, "a", 1)
     found = Settings.from_environment()
@@ -40,7 +40,7 @@ def test_the_only_server_or_the_default_one(folder: Path) -> None:
     assert Settings.from_environment().address == "https://vault1:3"
 
 
-def test_what_is_set_counts(folder: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_explicit_settings_take_precedence(folder: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     instance(folder, "default", 3)
     assert Settings.from_environment(ca_cert="/mine").ca_bytes == ""
     assert Settings.from_environment(address="https://other").ca_bytes == ""
@@ -48,7 +48,7 @@ def test_what_is_set_counts(folder: Path, monkeypatch: pytest.MonkeyPatch) -> No
     assert Settings.from_environment().address == "https://other"
 
 
-def test_a_configuration_that_says_nothing(folder: Path) -> None:
+def test_an_unusable_configuration_falls_back_to_the_default_address(folder: Path) -> None:
     (folder / "default").mkdir()
     for text in ("api_addr = ", 'listener "tcp" {}\n', 'api_addr = "{{ GetPrivateIP }}:8200"\n'):
         (folder / "default" / "holdfast.hcl").write_text(text)

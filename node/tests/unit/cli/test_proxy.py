@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""By which proxy the command line asks a server."""
+"""Tests of how the CLI chooses and uses an HTTP proxy."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ HTTP, HTTPS = "http://vault.example:8200", "https://vault.example:8200"
     ("http://localhost:8200", {"HTTP_PROXY": "p:1"}, ""),
     ("http://127.0.0.1:8200", {"VAULT_HTTP_PROXY": "p:1"}, "http://p:1"),
 ])  # fmt: skip
-def test_whom_to_ask(url: str, environ: dict[str, str], proxy: str) -> None:
+def test_the_proxy_is_chosen_from_the_environment(url: str, environ: dict[str, str], proxy: str) -> None:
     assert proxy_for(url, environ) == proxy
 
 
@@ -72,7 +72,7 @@ def proxy(monkeypatch: pytest.MonkeyPatch) -> Iterator[str]:
     server.server_close()
 
 
-def test_a_request_by_way_of_it(proxy: str) -> None:
+def test_requests_go_through_the_proxy(proxy: str) -> None:
     assert Client(Settings(address=HTTP)).get("sys/seal-status") == {"sealed": False}
     with pytest.raises(ClientError, match=f"cannot reach {HTTPS} by way of the proxy {proxy}") as caught:
         Client(Settings(address=HTTPS)).get("sys/seal-status")
@@ -84,7 +84,7 @@ def test_a_request_by_way_of_it(proxy: str) -> None:
     ]
 
 
-def test_a_proxy_that_is_none(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_an_unsupported_proxy_is_refused_without_leaking_its_password(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("VAULT_HTTP_PROXY", "socks5://me:planted@127.0.0.1:1")
     with pytest.raises(ClientError, match="is no proxy that can be used") as caught:
         Client(Settings(address=HTTP)).get("sys/seal-status")

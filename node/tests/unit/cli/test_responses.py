@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What commands read from their arguments, and how they print answers."""
+"""Tests of how commands parse their arguments and print responses."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ from holdfast.cli.responses import NotFound, Printer
 from holdfast.cli.yaml import yaml_text
 
 
-def test_pairs(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_key_value_arguments_are_parsed(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     (tmp_path / "text").write_text("line\n")
     (tmp_path / "json").write_text('{"n": 1.10, "a": "x"}')
     monkeypatch.setattr("sys.stdin", io.TextIOWrapper(io.BytesIO(b"typed")))
@@ -36,14 +36,14 @@ def test_pairs(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     ("a=@{binary}", "is not text"),
     ("@{list}", "holds no JSON object"),
 ])  # fmt: skip
-def test_bad_pairs(tmp_path: Path, word: str, reason: str) -> None:
+def test_invalid_key_value_arguments_are_refused(tmp_path: Path, word: str, reason: str) -> None:
     (tmp_path / "binary").write_bytes(b"\xff\xfe")
     (tmp_path / "list").write_text("[1]")
     with pytest.raises(click.ClickException, match=reason):
         pairs.parse([word.format(binary=tmp_path / "binary", list=tmp_path / "list")])
 
 
-def test_go_text() -> None:
+def test_values_are_formatted_as_in_go() -> None:
     assert go_text({"b": [1, None, "x"], "a": {"c": True}}) == "map[a:map[c:true] b:[1 <nil> x]]"
 
 
@@ -54,12 +54,12 @@ def test_go_text() -> None:
     {"address": "127.0.0.1:8201", "version": "0.2.0", "secret/": "x", "1": "key", "id": "3a4b6857-0ac6-449f-9200-121eb4251184"},
     "alone", [], {},
 ])  # fmt: skip
-def test_yaml_is_read_as_it_was_meant(value: Any) -> None:
+def test_yaml_output_round_trips(value: Any) -> None:
     assert yaml.safe_load(yaml_text(value)) == value
 
 
 def test_yaml_as_bao_lays_it_out() -> None:
-    """Scripts look for lines."""
+    """The layout matters because scripts search the output for whole lines."""
     value = {
         "leader": "https://n1:8200",
         "n": 1,
@@ -77,7 +77,7 @@ AUTH = {
 }  # fmt: skip
 
 
-def test_an_answer(capsys: Any) -> None:
+def test_printing_a_response(capsys: Any) -> None:
     Printer().answer({"lease_duration": 90, "data": {"ttl": 5400, "k": "v"}, "warnings": ["look"]})
     shown = capsys.readouterr()
     assert shown.out.split("\n")[2:] == [
@@ -102,7 +102,7 @@ def test_an_answer(capsys: Any) -> None:
     ("2026-12-25T18:23:05.123456789Z", "2026-12-25 18:23:05.123456789 +0000 UTC"),
     ("2026-12-25T18:23:05-03:30", "2026-12-25 18:23:05 -0330 -0330"),
 ])  # fmt: skip
-def test_a_wrapped_answer(capsys: Any, time: str, shown: str) -> None:
+def test_printing_a_wrapped_response(capsys: Any, time: str, shown: str) -> None:
     info = {"token": "s.w", "accessor": "acc", "ttl": 120, "creation_time": time, "creation_path": "a/b"}
     Printer().answer({"data": None, "wrap_info": info})
     assert capsys.readouterr().out.splitlines()[2:] == [
@@ -124,7 +124,9 @@ def test_a_wrapped_answer(capsys: Any, time: str, shown: str) -> None:
     ("login password=planted username=ann", "need -method=userpass"),
     ("unwrap", "say which wrapping token"),
 ])  # fmt: skip
-def test_logins_that_are_not_sent(capsys: Any, monkeypatch: Any, tmp_path: Path, words: str, reason: str) -> None:
+def test_invalid_login_arguments_fail_before_any_request(
+    capsys: Any, monkeypatch: Any, tmp_path: Path, words: str, reason: str
+) -> None:
     monkeypatch.setattr("os.environ", {"HOME": str(tmp_path), "BAO_ADDR": "http://127.0.0.1:1"})
     assert run(words.split()) == 1
     shown = capsys.readouterr().err
@@ -132,7 +134,7 @@ def test_logins_that_are_not_sent(capsys: Any, monkeypatch: Any, tmp_path: Path,
     assert "planted" not in shown
 
 
-def test_nothing_in_a_listing(capsys: Any) -> None:
+def test_an_empty_listing_is_not_found(capsys: Any) -> None:
     answers: tuple[dict[str, Any] | None, ...] = (None, {"data": {}}, {"data": {"keys": []}})
     for answer in answers:
         with pytest.raises(NotFound, match="No value found at a/b"):
@@ -140,7 +142,7 @@ def test_nothing_in_a_listing(capsys: Any) -> None:
         assert capsys.readouterr().out == "{}\n"
 
 
-def test_places() -> None:
+def test_kv_paths_for_both_versions() -> None:
     assert KvPath("secret/", "a/b", 2).path("metadata") == "secret/metadata/a/b"
     assert KvPath("secret/", "", 2).path("metadata") == "secret/metadata"
     assert KvPath("one/", "a", 1).path("data") == "one/a"
@@ -165,7 +167,7 @@ def test_flags_with_values() -> None:
 
 
 def test_exit_codes_of_usage(capsys: Any) -> None:
-    """Seen of `bao`."""
+    """The exit codes match those observed with `bao`."""
     assert [run(words) for words in ([], ["nonsense"], ["kv"], ["kv", "nonsense"], ["kv", "get"], ["-h"])] == [
         127,
         127,

@@ -108,7 +108,7 @@ async def test_a_leader_that_restarted_between_the_phases(
     await current[0].core.shutdown()
 
 
-async def test_retry_goes_on_until_there_is_a_leader(new_node: NewNode, monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_retry_continues_until_there_is_a_leader(new_node: NewNode, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("holdfast.cluster.joiner._RETRY_PAUSE", 0.01)
     first, second = new_node("raft1"), new_node("raft2")
     async with serving(first) as server:
@@ -188,7 +188,9 @@ async def test_a_wiped_server_rejoins_as_a_learner(cluster: Any, new_node: NewNo
     await node.core.shutdown()
 
 
-async def test_a_server_with_data_asks_nobody_and_a_former_member_is_told(cluster: Any, new_node: NewNode) -> None:
+async def test_a_server_with_data_sends_no_join_and_a_former_member_gets_an_error(
+    cluster: Any, new_node: NewNode
+) -> None:
     stranger = new_node("other")
     await stranger.init(1, 1)
     async with serving(cluster) as server:
@@ -212,7 +214,7 @@ async def test_a_server_with_data_asks_nobody_and_a_former_member_is_told(cluste
     await former.core.shutdown()
 
 
-async def test_texts_of_challenge_and_answer(cluster: Any) -> None:
+async def test_error_messages_of_challenge_and_answer(cluster: Any) -> None:
     challenge, answer = "sys/storage/raft/bootstrap/challenge", "sys/storage/raft/bootstrap/answer"
 
     async def refused(path: str, body: dict[str, Any]) -> str:
@@ -255,7 +257,7 @@ async def test_answer_demands_a_csr_and_a_sane_address(cluster: Any) -> None:
     assert set(cluster.cluster.world.servers) == {"raft1"}
 
 
-async def test_tls_is_verified_and_the_server_name_always_counts(
+async def test_tls_and_the_server_name_are_always_verified(
     cluster: Any, new_node: NewNode, tmp_path: Path, caplog: Any
 ) -> None:
     pem, context = certificate(tmp_path, "leader.example")

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Somebody between joiner and leader, or in the joiner's place: what a challenge is good for, for whom, how often and how long."""
+"""Tests that a join challenge is bound to one server, one use and a time limit, despite tampering or impersonation."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ Change = Callable[[dict[str, Any]], None]
 
 
 class Relay:
-    """Between a joiner and the leader `node`. `changes`: of a message, 1 to 4, on its way."""
+    """A proxy between a joiner and the leader `node`. `changes` maps a message number (1 to 4) to a change to apply."""
 
     def __init__(self, node: Any, changes: dict[int, Change] | None = None) -> None:
         self._node = node
@@ -45,7 +45,7 @@ class Relay:
 
 
 def leaves(value: Any, *path: Any) -> Iterator[tuple[Any, ...]]:
-    """Where the fields of a message are."""
+    """Yield the path of every field in a message."""
     items = value.items() if isinstance(value, dict) else enumerate(value) if isinstance(value, list) else ()
     yield from (leaf for key, item in items for leaf in leaves(item, *path, key))
     if not isinstance(value, dict | list):
@@ -53,7 +53,7 @@ def leaves(value: Any, *path: Any) -> Iterator[tuple[Any, ...]]:
 
 
 def other(name: Any, value: Any) -> Any:
-    """Something else that is as good by itself."""
+    """Return a different value that is also valid for the field `name`."""
     if name == "csr":
         return new_request("raft2")[1]
     if name in ("ca_pem", "cert_pem"):
@@ -69,7 +69,7 @@ def other(name: Any, value: Any) -> Any:
 
 
 async def joined(node: Any, relay: Relay, keys: list[str]) -> tuple[int, str]:
-    """Join through the relay and enter the shares: the first answer that is no 200, with its text."""
+    """Join through the relay and enter the unseal keys. Return the status and error of the first failed response."""
     async with Server(relay) as server:
         answers = [(JOIN, {"leader_api_addr": server.url}), *(("sys/unseal", {"key": key}) for key in keys)]
         for path, body in answers:
@@ -81,9 +81,7 @@ async def joined(node: Any, relay: Relay, keys: list[str]) -> tuple[int, str]:
 
 
 @pytest.mark.parametrize("number", [1, 2, 3, 4])
-async def test_whoever_changes_any_field_of_a_message_ends_the_join(
-    cluster: Any, new_node: NewNode, number: int
-) -> None:
+async def test_tampering_with_any_message_field_aborts_the_join(cluster: Any, new_node: NewNode, number: int) -> None:
     honest, first = Relay(cluster), new_node("raft2")
     assert (await joined(first, honest, cluster.keys[:3]))[0] == 200
     await cluster.call("POST", "sys/storage/raft/remove-peer", {"server_id": "raft2"})
@@ -108,8 +106,8 @@ async def test_whoever_changes_any_field_of_a_message_ends_the_join(
         await cluster.cluster.remove_server("raft2")
 
 
-async def test_a_challenge_for_somebody_else_opens_nowhere(cluster: Any, new_node: NewNode) -> None:
-    """A stranger without shares asks for a challenge in its own name, or with its own key, and has the victim open it."""
+async def test_a_challenge_issued_to_another_server_is_rejected(cluster: Any, new_node: NewNode) -> None:
+    """An attacker without unseal keys requests a challenge with its own name or key, and has the victim decrypt it."""
     for name in ("evil", "raft2"):
         stranger = Candidate(cluster, name)
         _, made = await stranger.challenge()
@@ -126,8 +124,8 @@ async def test_a_challenge_for_somebody_else_opens_nowhere(cluster: Any, new_nod
         await node.core.shutdown()
 
 
-async def test_an_answer_counts_once(cluster: Any) -> None:
-    """A removed server came back with its old answer, without shares or token."""
+async def test_an_answer_cannot_be_replayed(cluster: Any) -> None:
+    """Otherwise a removed server could rejoin by replaying its answer, without unseal keys or a token."""
     joiner = Candidate(cluster)
     _, made = await joiner.challenge()
     body = joiner.answer(made["data"])
@@ -139,7 +137,7 @@ async def test_an_answer_counts_once(cluster: Any) -> None:
     assert set(cluster.cluster.world.servers) == {"raft1"}
 
 
-async def test_a_challenge_is_good_for_ten_minutes(
+async def test_a_challenge_expires_after_ten_minutes(
     cluster: Any, new_node: NewNode, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     joiner, node, began = Candidate(cluster), new_node("raft2"), clock.now()
@@ -151,14 +149,14 @@ async def test_a_challenge_is_good_for_ten_minutes(
         status, reply = await joiner.send(joiner.answer(made["data"]))
         assert (status, reply["errors"]) == (400, ["invalid answer given: its challenge is older than 10 minutes"])
         first = relay.seen[1]
-        await node.unseal(cluster.keys)  # the shares have taken three hours
+        await node.unseal(cluster.keys)  # entering the unseal keys took three hours
         await eventually(lambda: not node.core.sealed())
         assert relay.seen[1] != first, "it has asked anew by itself"
     await node.core.shutdown()
 
 
 async def test_the_id_of_a_live_member_is_refused_in_both_phases(cluster: Any, new_node: NewNode) -> None:
-    """Such a join took the member's vote away."""
+    """Such a join would take the member's vote away."""
     joiner = Candidate(cluster)
     _, made = await joiner.challenge()
     member = new_node("raft2")
@@ -173,11 +171,11 @@ async def test_the_id_of_a_live_member_is_refused_in_both_phases(cluster: Any, n
     await member.core.shutdown()
 
 
-async def test_shares_are_for_the_join_that_they_were_entered_for(cluster: Any, new_node: NewNode) -> None:
+async def test_unseal_keys_apply_only_to_the_join_they_were_entered_for(cluster: Any, new_node: NewNode) -> None:
     node = new_node("raft2")
     async with serving(cluster) as first, serving(cluster) as second:
         assert "leader_api_addr" not in (await node.call("GET", "sys/seal-status"))[1]
-        for server in (first, second):  # no share yet: the second takes the place of the first
+        for server in (first, second):  # no unseal key was entered yet, so the second join replaces the first
             assert (await node.call("POST", JOIN, {"leader_api_addr": server.url}))[0] == 200
             assert (await node.call("GET", "sys/seal-status"))[1]["leader_api_addr"] == server.url
         await node.call("PUT", "sys/unseal", {"key": cluster.keys[0]})
@@ -191,7 +189,7 @@ async def test_shares_are_for_the_join_that_they_were_entered_for(cluster: Any, 
         assert (body["progress"], body["leader_api_addr"]) == (0, first.url)
 
 
-async def test_a_join_over_http_is_warned_of(cluster: Any, new_node: NewNode, tmp_path: Path, caplog: Any) -> None:
+async def test_a_join_over_http_logs_a_warning(cluster: Any, new_node: NewNode, tmp_path: Path, caplog: Any) -> None:
     caplog.set_level(logging.INFO)
     pem, context = certificate(tmp_path)
     for tls in (context, None):
@@ -207,8 +205,8 @@ async def test_a_join_over_http_is_warned_of(cluster: Any, new_node: NewNode, tm
             assert levels == ([logging.INFO] if tls else [logging.INFO, logging.WARNING])
 
 
-async def test_a_seal_without_shares_opens_only_its_own_challenge(pocket: Callable[..., Awaitable[Any]]) -> None:
-    """Such a server answers by itself, so whoever may ask it to join decides what it opens."""
+async def test_an_auto_seal_decrypts_only_its_own_challenge(pocket: Callable[..., Awaitable[Any]]) -> None:
+    """An auto-unseal server answers without an operator, so any caller of `join` chooses the data that it decrypts."""
     first, second = await pocket("raft1"), await pocket("raft2")
     await first.call("PUT", "sys/init", {})
     await eventually(lambda: first.core.active_since())

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Joins that somebody turns against the joiner, and joins that fail half way."""
+"""Tests of joins with a malicious leader and of joins that fail halfway."""
 
 from __future__ import annotations
 
@@ -24,7 +24,10 @@ JOIN = "sys/storage/raft/join"
 
 
 class Thief:
-    """Answers joiners with sealed values of the cluster that it has a copy of, in turn; `bound`: these were sealed for the joiner."""
+    """A fake leader that offers encrypted values from a copy of the cluster as challenges, one after another.
+
+    With `bound`, the values are encrypted for the joiner.
+    """
 
     def __init__(self, cluster: Any, *blobs: bytes, bound: bool = False) -> None:
         self.blobs = list(blobs)
@@ -46,7 +49,7 @@ class Thief:
 
 
 async def last_share(node: Any, keys: list[str]) -> tuple[int, str]:
-    """What the third of three shares is answered with."""
+    """Enter three unseal keys and return the response to the last one."""
     for key in keys[:2]:
         assert (await node.call("PUT", "sys/unseal", {"key": key}))[0] == 200
     status, body = await node.call("PUT", "sys/unseal", {"key": keys[2]})
@@ -54,8 +57,8 @@ async def last_share(node: Any, keys: list[str]) -> tuple[int, str]:
 
 
 @pytest.mark.parametrize("blob", ["core/hsm/barrier-unseal-keys", "unbound", "short", "long", "empty"])
-async def test_what_is_no_challenge_is_not_answered(cluster: Any, new_node: NewNode, blob: str) -> None:
-    """A copy of a snapshot's barrier-unseal-keys, passed as challenge, came back as the root key."""
+async def test_a_forged_challenge_is_not_answered(cluster: Any, new_node: NewNode, blob: str) -> None:
+    """Otherwise, passing a snapshot's barrier-unseal-keys as the challenge would return the root key."""
     kek = shamir.combine([bytes.fromhex(key) for key in cluster.keys[:3]])
     stored = await cluster.storage.get(blob)
     made = {"short": bytes(23), "long": bytes(25), "empty": b"", "unbound": encrypt(kek, bytes(24))}
@@ -74,7 +77,7 @@ async def test_what_is_no_challenge_is_not_answered(cluster: Any, new_node: NewN
     await node.core.shutdown()
 
 
-async def test_a_redirect_to_nowhere_is_named(new_node: NewNode, caplog: Any) -> None:
+async def test_an_invalid_redirect_is_reported(new_node: NewNode, caplog: Any) -> None:
     async def liar(_path: str, _body: dict[str, Any]) -> tuple[int, Any, dict[str, str]]:
         return 307, {}, {"Location": "http://["}
 
@@ -86,7 +89,7 @@ async def test_a_redirect_to_nowhere_is_named(new_node: NewNode, caplog: Any) ->
     assert "the server redirects to no usable address" in reasons(caplog)
 
 
-async def test_an_answer_that_is_nested_without_end_is_named(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_a_too_deeply_nested_response_is_reported(monkeypatch: pytest.MonkeyPatch) -> None:
     client = await RemoteClient.open("http://127.0.0.1:1", TlsMaterial())
     monkeypatch.setattr(client, "_send", lambda *_: (200, {}, b'{"data":' * 20_000))
     with pytest.raises(RemoteError, match="not that of a server of this API"):
@@ -105,8 +108,8 @@ async def test_a_second_challenge_is_checked_like_the_first(cluster: Any, new_no
     await node.core.shutdown()
 
 
-async def test_a_join_whose_second_phase_fails_here_can_be_tried_again(cluster: Any, new_node: NewNode) -> None:
-    """Its cluster port was taken: the server counted as a member for the life of the process, and the shares were blamed."""
+async def test_a_join_whose_second_phase_fails_locally_can_be_retried(cluster: Any, new_node: NewNode) -> None:
+    """A local failure, such as a cluster port in use, must not leave the server as a member or blame the unseal keys."""
     node = new_node("raft2")
     join = node.cluster.join
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What `join` refuses of its parameters, one row a fact; each row also on an initialised server."""
+"""Invalid parameters of `join`. Each case also runs against an initialised server."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ UNUSABLE = "no usable answer (unreachable, not TLS, or its certificate is not tr
 
 
 class Vault:
-    """A provider whose search fails and says more than it should."""
+    """A provider whose search fails with an error that reveals too much."""
 
     keys: ClassVar[Mapping[str, bool]] = {"secret_access_key": True, "region": False}
 
@@ -39,7 +39,7 @@ def provider(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setitem(PROVIDERS, "vault", Vault)
 
 
-OWN = [  # the request alone is at fault: said in full
+OWN = [  # errors in the request itself are returned in full
     ({}, "leader_api_addr is missing: give the API address of a server of the cluster, or auto_join"),
     ({"leader_api_addr": "", "auto_join": ""}, "leader_api_addr is missing"),
     ({"leader_api_addr": "  ", "auto_join": " "}, "leader_api_addr is missing"),
@@ -67,7 +67,7 @@ OWN = [  # the request alone is at fault: said in full
     ({"leader_api_addr": NOWHERE, "leader_client_cert": "x", "leader_client_key": "hunter2"}, "leader_client_cert is"),
     ({"auto_join": "provider=vault", "leader_ca_cert": "bad"}, "auto_join: leader_ca_cert is not a PEM certificate"),
 ]
-NETWORK = [  # what a stranger could learn of the network is in the log alone
+NETWORK = [  # details about the network are only logged, because the caller is unauthenticated
     ({"leader_api_addr": NOWHERE}, f"{NOWHERE}: {UNUSABLE}", f"{NOWHERE}: connection refused"),
     ({"leader_api_addr": "http://[::1]:1"}, f"http://[::1]:1: {UNUSABLE}", "http://[::1]:1: "),
     (
@@ -90,7 +90,7 @@ NETWORK = [  # what a stranger could learn of the network is in the log alone
 
 @pytest.mark.parametrize("retry", [False, True])
 @pytest.mark.parametrize(("body", "text"), OWN)
-async def test_what_can_never_succeed_is_said_after_the_known_sentence(
+async def test_permanent_errors_are_appended_to_openbaos_message(
     new_node: NewNode, caplog: Any, body: dict[str, Any], text: str, retry: bool
 ) -> None:
     node = new_node("raft2")
@@ -104,7 +104,7 @@ async def test_what_can_never_succeed_is_said_after_the_known_sentence(
 
 
 @pytest.mark.parametrize(("body", "told", "logged"), NETWORK)
-async def test_what_a_stranger_could_learn_is_in_the_log(
+async def test_network_details_are_logged_but_not_returned(
     new_node: NewNode, caplog: Any, body: dict[str, Any], told: str, logged: str
 ) -> None:
     node = new_node("raft2")
@@ -173,13 +173,13 @@ async def test_a_key_that_does_not_belong_to_the_certificate(new_node: NewNode, 
         assert (status, answer["errors"]) == (400, ["leader_client_key does not belong to leader_client_cert"])
 
 
-async def test_without_raft(new_node: NewNode) -> None:
+async def test_join_fails_without_raft_storage(new_node: NewNode) -> None:
     node = new_node(raft=False)
     assert await node.call("POST", JOIN, {}) == (500, {"errors": ["raft backend not in use"]})
     assert (await node.call("POST", JOIN, {"auto_join_scheme": "ftp"}))[0] == 400
 
 
-async def test_other_verbs(new_node: NewNode) -> None:
+async def test_unsupported_methods_return_405(new_node: NewNode) -> None:
     node = new_node("raft2")
     for verb in ("GET", "DELETE", "LIST"):
         assert (await node.call(verb, JOIN))[0] == 405
@@ -195,8 +195,8 @@ OF_ANOTHER_TYPE = [
 
 
 @pytest.mark.parametrize(("path", "name", "value"), OF_ANOTHER_TYPE)
-async def test_the_leader_refuses_parameters_of_another_type(cluster: Any, path: str, name: str, value: Any) -> None:
-    """raft-api 1.8; the order of the texts for what is missing is in test_join.py."""
+async def test_the_leader_refuses_parameters_of_the_wrong_type(cluster: Any, path: str, name: str, value: Any) -> None:
+    """Covers raft-api 1.8. test_join.py checks the order of the errors for missing parameters."""
     joiner = Candidate(cluster)
     _, found = await joiner.challenge()
     good = joiner.answer(found["data"])

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Joins that are tried again: one loop a server, what `join-status` tells meanwhile, and a leader lost between the phases."""
+"""Tests of join retries: the single retry loop, `join-status`, and the loss of the leader between the phases."""
 
 from __future__ import annotations
 
@@ -45,7 +45,7 @@ async def until(node: Any, condition: Callable[[dict[str, Any]], bool]) -> dict[
 
 
 def flaky(node: Any, path: str, failures: int, status: int = 500, text: str = NO_LEADER) -> Server:
-    """`node` behind HTTP; the first calls whose path ends in `path` fail."""
+    """Serve `node` over HTTP, failing the first `failures` requests whose path ends in `path`."""
     left = [failures]
 
     async def answer(asked: str, body: dict[str, Any]) -> tuple[int, Any, dict[str, str]]:
@@ -89,7 +89,7 @@ async def test_status_until_a_leader_comes_up(new_node: NewNode, caplog: Any) ->
     await first.core.shutdown()
 
 
-async def test_a_refusal_has_its_class_when_the_server_is_trusted(new_node: NewNode, tmp_path: Path) -> None:
+async def test_a_refusal_is_classified_when_the_server_is_trusted(new_node: NewNode, tmp_path: Path) -> None:
     pem, context = certificate(tmp_path)
     node = new_node("raft2")
     async with refusing(400, "in use by a live server", context) as refuses, refusing(503, "Vault is sealed") as plain:
@@ -118,10 +118,10 @@ async def test_there_is_one_loop_for_the_last_retry_and_the_stanzas(new_node: Ne
         )
         assert first.asked <= 2  # it was given up
         asked = stanza.asked, second.asked
-        # a join that fails ends neither
+        # A failed join stops neither of them.
         assert (await node.call("POST", JOIN, {"leader_api_addr": "http://127.0.0.1:1"}))[0] == 500
         await eventually(lambda: stanza.asked > asked[0] + 1 and second.asked > asked[1] + 1)
-        # reset ends the retry, not the stanzas
+        # A reset stops the requested retry, but not the configured stanzas.
         assert (await node.call("PUT", "sys/unseal", {"reset": True}))[0] == 200
         await asyncio.sleep(0.05)
         asked = stanza.asked, second.asked
@@ -131,7 +131,7 @@ async def test_there_is_one_loop_for_the_last_retry_and_the_stanzas(new_node: Ne
 
 
 class Changing:
-    """Finds `found`, which changes."""
+    """A provider that returns `found`, which the test changes."""
 
     keys: ClassVar[Mapping[str, bool]] = {"token": True}
     found: ClassVar[list[str]] = []
@@ -161,10 +161,10 @@ async def test_every_round_searches_again(
     await node.core.shutdown()
 
 
-async def test_a_leader_lost_between_the_phases_is_asked_again_without_new_shares(
+async def test_phase_two_is_retried_after_leader_loss_without_new_unseal_keys(
     cluster: Any, new_node: NewNode, caplog: Any
 ) -> None:
-    """Phase two answered 500 during a change of leaders: `retry_join` did not try again by itself."""
+    """`retry_join` retries by itself if phase two returns 500 during a leader change."""
     node = new_node("raft2")
     async with flaky(cluster, "bootstrap/answer", 2) as server:
         node.core.keep_joining([parse({"leader_api_addr": server.url})])
@@ -188,7 +188,7 @@ async def test_a_retry_leaves_a_held_challenge_and_the_shares_alone(cluster: Any
     await node.core.shutdown()
 
 
-async def test_a_join_without_retry_tells_who_gave_the_shares(cluster: Any, new_node: NewNode) -> None:
+async def test_a_join_without_retry_reports_failure_to_the_key_holder(cluster: Any, new_node: NewNode) -> None:
     node = new_node("raft2")
     async with flaky(cluster, "bootstrap/answer", 1) as server:
         assert (await node.call("POST", JOIN, {"leader_api_addr": server.url}))[0] == 200
@@ -245,10 +245,10 @@ async def test_reset_ends_an_answer_that_is_tried_again(
 
 
 @pytest.mark.parametrize(("code", "text"), [(500, NO_LEADER), (400, "no cluster_addr provided")])
-async def test_a_server_without_shares_tries_again_until_it_is_in(
+async def test_an_auto_unseal_server_retries_until_it_has_joined(
     pocket: Any, caplog: Any, code: int, text: str
 ) -> None:
-    """Its challenge was kept after a failed answer, so nobody asked for another."""
+    """After a failed answer, the server drops its challenge and requests a new one."""
     first, second = await pocket("raft1"), await pocket("raft2")
     await first.call("PUT", "sys/init", {})
     await eventually(lambda: first.core.active_since())
@@ -262,7 +262,7 @@ async def test_a_server_without_shares_tries_again_until_it_is_in(
         await node.core.shutdown()
 
 
-async def test_a_caller_that_goes_leaves_no_challenge_that_nobody_answers(pocket: Any) -> None:
+async def test_a_cancelled_join_leaves_no_unanswered_challenge(pocket: Any) -> None:
     first, second = await pocket("raft1"), await pocket("raft2")
     await first.call("PUT", "sys/init", {})
     await eventually(lambda: first.core.active_since())
@@ -287,7 +287,7 @@ async def test_a_caller_that_goes_leaves_no_challenge_that_nobody_answers(pocket
         await node.core.shutdown()
 
 
-async def test_another_seal_and_another_cluster_are_a_mismatch(
+async def test_a_different_seal_or_cluster_is_reported_as_a_mismatch(
     pocket: Any, new_node: NewNode, tmp_path: Path, caplog: Any
 ) -> None:
     first, other, shares = await pocket("raft1"), await pocket("raft2", b"\10" * 32), new_node("raft3")
@@ -307,7 +307,7 @@ async def test_another_seal_and_another_cluster_are_a_mismatch(
         await node.core.shutdown()
 
 
-async def test_every_kind_of_server_tells_its_status(cluster: Any, new_node: NewNode, dev: Any) -> None:
+async def test_servers_in_every_state_report_their_join_status(cluster: Any, new_node: NewNode, dev: Any) -> None:
     joined, sealed = new_node("raft2"), new_node("raft3")
     async with serving(cluster) as server:
         for node in (joined, sealed):
@@ -329,7 +329,7 @@ async def test_every_kind_of_server_tells_its_status(cluster: Any, new_node: New
 
 
 def slow(node: Any) -> Server:
-    """`node` behind HTTP, later than any other server."""
+    """Serve `node` over HTTP with a delay, so that it responds after any other server."""
 
     async def answer(asked: str, body: dict[str, Any]) -> tuple[int, Any, dict[str, str]]:
         await asyncio.sleep(0.05)
@@ -339,7 +339,7 @@ def slow(node: Any) -> Server:
 
 
 async def test_another_cluster_that_always_answers_first_does_not_keep_a_server_out(pocket: Any) -> None:
-    """Anybody may ask for a join with `retry`, beside the stanzas of the configuration."""
+    """Any client can request a join with `retry`, in addition to the configured stanzas."""
     right, wrong, node = await pocket("raft1"), await pocket("raft1", b"\10" * 32), await pocket("raft2")
     for first in (right, wrong):
         await first.call("PUT", "sys/init", {})
@@ -353,8 +353,8 @@ async def test_another_cluster_that_always_answers_first_does_not_keep_a_server_
         await first.core.shutdown()
 
 
-async def test_shares_that_do_not_open_a_challenge_bring_another_one(cluster: Any, new_node: NewNode) -> None:
-    """It was kept until the process ended, whatever cluster it came from and however old it was."""
+async def test_a_challenge_that_the_unseal_keys_cannot_decrypt_is_replaced(cluster: Any, new_node: NewNode) -> None:
+    """The challenge may be stale or from another cluster, so the server must not keep it."""
     wrong, node = new_node("raft1"), new_node("raft2")
     await wrong.init(1, 1)
     await wrong.unseal()
@@ -373,7 +373,7 @@ async def test_shares_that_do_not_open_a_challenge_bring_another_one(cluster: An
 async def test_a_round_that_ends_late_leaves_a_held_challenge_and_the_shares_alone(
     cluster: Any, new_node: NewNode
 ) -> None:
-    """It ended the loop: nobody was asked any more."""
+    """The retry loop must also keep running."""
     node, late = new_node("raft2"), asyncio.Event()
 
     async def answer(asked: str, body: dict[str, Any]) -> tuple[int, Any, dict[str, str]]:
@@ -393,7 +393,7 @@ async def test_a_round_that_ends_late_leaves_a_held_challenge_and_the_shares_alo
     await node.core.shutdown()
 
 
-async def test_a_round_that_breaks_off_is_not_the_last(
+async def test_retries_continue_after_an_unexpected_error(
     cluster: Any, new_node: NewNode, monkeypatch: pytest.MonkeyPatch, caplog: Any
 ) -> None:
     node = new_node("raft2")

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A join asks an address of anybody's choice: whatever is there, nobody else waits for it."""
+"""Tests that a join to an unresponsive address blocks no other request."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ JOIN = "sys/storage/raft/join"
 
 @asynccontextmanager
 async def hanging(piece: bytes = b"", pause: float = 0.01) -> AsyncIterator[str]:
-    """The address of a server that never comes to the end of its answer; it sends `piece` again and again."""
+    """Yield the address of a server that never finishes its response and sends `piece` repeatedly."""
 
     async def serve(_: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         try:
@@ -40,7 +40,7 @@ async def hanging(piece: bytes = b"", pause: float = 0.01) -> AsyncIterator[str]
 
 
 async def asking(node: Any, address: str, **options: Any) -> asyncio.Task[Any]:
-    """A join that waits for `address`."""
+    """Start a join and return its task once it is waiting for `address`."""
     task = asyncio.create_task(node.call("POST", JOIN, {"leader_api_addr": address, **options}))
     await eventually(lambda: bool(task.done() or node.core._joiner._asking is not None))
     await asyncio.sleep(0.02)
@@ -48,7 +48,7 @@ async def asking(node: Any, address: str, **options: Any) -> asyncio.Task[Any]:
     return task
 
 
-async def test_init_wins_over_a_join_that_is_still_asking(new_node: NewNode) -> None:
+async def test_init_wins_over_a_pending_join(new_node: NewNode) -> None:
     node = new_node("raft1")
     async with hanging() as address:
         joining = await asking(node, address)
@@ -72,14 +72,14 @@ async def test_a_sealed_server_and_a_new_join_do_not_wait_for_an_earlier_one(clu
             {"joined": True},
         )
         assert "another join was asked for" in (await asyncio.wait_for(second, 5))[1]["errors"][0]
-        third = await asking(node, address)  # the challenge that is held stays while it asks
+        third = await asking(node, address)  # the held challenge is kept while this join waits
         await asyncio.wait_for(node.unseal(cluster.keys), 10)
         await asyncio.wait_for(third, 5)
         await eventually(lambda: not node.core.sealed())
     await node.core.shutdown()
 
 
-async def test_a_join_ends_when_its_caller_goes(new_node: NewNode) -> None:
+async def test_a_join_is_cancelled_with_its_request(new_node: NewNode) -> None:
     node = new_node("raft1")
     async with hanging() as address:
         task = await asking(node, address)
@@ -91,7 +91,7 @@ async def test_a_join_ends_when_its_caller_goes(new_node: NewNode) -> None:
 
 
 def busy() -> bool:
-    """Whether a thread of a join is at work."""
+    """Return whether any join thread is working."""
     from holdfast.remote import client as remote_client
 
     return remote_client._THREADS._work_queue.qsize() > 0 or any(
@@ -100,7 +100,7 @@ def busy() -> bool:
 
 
 def idle(thread: threading.Thread) -> bool:
-    """Whether a thread of the pool waits for work."""
+    """Return whether a thread of the pool is waiting for work."""
     import sys
 
     frame = sys._current_frames().get(thread.ident or 0)
@@ -112,7 +112,7 @@ def idle(thread: threading.Thread) -> bool:
 
 
 @pytest.mark.parametrize("piece", [b"", b"x", b"HTTP/1.1 200 OK\r\nA: b\r\n", b"HTTP/1.1 200 OK\r\n\r\n{"])
-async def test_an_answer_that_does_not_end_has_a_deadline(
+async def test_an_endless_response_hits_the_deadline(
     new_node: NewNode, monkeypatch: pytest.MonkeyPatch, piece: bytes
 ) -> None:
     monkeypatch.setattr("holdfast.remote.client.DEADLINE", 0.2)
@@ -137,7 +137,7 @@ async def test_a_held_challenge_refuses_init_until_it_is_dropped(cluster: Any, n
     await node.core.shutdown()
 
 
-async def test_two_inits_at_once(new_node: NewNode) -> None:
+async def test_only_one_of_several_concurrent_inits_succeeds(new_node: NewNode) -> None:
     node = new_node("raft1")
     body = {"secret_shares": 1, "secret_threshold": 1}
     answers = await asyncio.gather(*(node.call("PUT", "sys/init", body) for _ in range(3)))
@@ -145,7 +145,7 @@ async def test_two_inits_at_once(new_node: NewNode) -> None:
     await node.core.shutdown()
 
 
-async def test_retry_join_asks_all_at_once(
+async def test_retry_join_contacts_all_addresses_concurrently(
     cluster: Any, new_node: NewNode, monkeypatch: pytest.MonkeyPatch, caplog: Any
 ) -> None:
     monkeypatch.setattr("holdfast.cluster.joiner._RETRY_PAUSE", 0.01)
@@ -157,13 +157,13 @@ async def test_retry_join_asks_all_at_once(
         await eventually(node.core.joining)
         asked = server.asked
         await asyncio.sleep(0.05)
-        assert server.asked == asked  # nothing is asked while the shares are awaited
+        assert server.asked == asked  # no requests are sent while the server waits for unseal keys
         await node.unseal(cluster.keys)
         await eventually(lambda: not node.core.sealed())
     await node.core.shutdown()
 
 
-async def test_retry_join_says_why_once_and_gives_way_to_init(
+async def test_retry_join_logs_each_reason_once_and_yields_to_init(
     new_node: NewNode, monkeypatch: pytest.MonkeyPatch, caplog: Any
 ) -> None:
     monkeypatch.setattr("holdfast.cluster.joiner._RETRY_PAUSE", 0.01)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What a new provider of addresses for `auto_join` needs: one file like `Listed` below, and one line in the registry."""
+"""Proof that a new `auto_join` provider needs only one class, like `Listed` below, and one line in the registry."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from holdfast.discovery.types import DiscoveryError, Finder
 
 
 class Listed:
-    """The addresses stand in the expression."""
+    """A finder that takes its addresses from the expression itself."""
 
     def __init__(self, hosts: list[str]) -> None:
         self._hosts = hosts
@@ -80,7 +80,7 @@ async def test_every_address_becomes_a_client() -> None:
         ("nonsense", "auto_join: the expression must have the form key=value", ""),
     ],
 )
-async def test_refusals_and_what_a_stranger_is_told(expression: str, text: str, told: str) -> None:
+async def test_provider_errors_and_their_public_messages(expression: str, text: str, told: str) -> None:
     with pytest.raises(JoinError) as caught:
         await parse({"auto_join": expression}).found()
     assert text in str(caught.value)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""One round of phase one: whom it asks, which answer wins, and what class a failure has."""
+"""Tests of one round of a join's first phase: the addresses contacted, the winning response and the error classes."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ Answers = dict[str, Any]
 
 
 class Hosts:
-    """`found` of the class is what every search finds, or why it fails."""
+    """A provider whose searches return the class attribute `found`, or raise it if it is an exception."""
 
     keys: ClassVar[Mapping[str, bool]] = {"secret": True}
     found: ClassVar[list[str] | Exception] = []
@@ -47,7 +47,7 @@ class Hosts:
 
 
 class Network:
-    """Answers for addresses: a dict is `data`, an exception is raised, None never answers."""
+    """A fake network with a response per address: a dict is returned as `data`, an exception is raised, None hangs."""
 
     def __init__(self) -> None:
         self.answers: Answers = {}
@@ -84,7 +84,7 @@ def network(monkeypatch: pytest.MonkeyPatch) -> Network:
 
 @pytest.fixture
 def finds(monkeypatch: pytest.MonkeyPatch) -> Callable[..., None]:
-    """Sets what `provider=hosts` finds."""
+    """Return a function that sets the result of `provider=hosts`."""
     monkeypatch.setitem(PROVIDERS, "hosts", Hosts)
 
     def find(found: list[str] | Exception, *, hang: bool = False) -> None:
@@ -95,7 +95,7 @@ def finds(monkeypatch: pytest.MonkeyPatch) -> Callable[..., None]:
 
 
 async def ask(*candidates: dict[str, Any]) -> str:
-    """The address whose challenge wins."""
+    """Return the address whose challenge wins."""
     cluster: Any = SimpleNamespace(node_id="n9", cluster_addr="n9:8201")
     asker = ChallengeClient(cluster, "shamir", logging.getLogger("holdfast.test"))
     return (await asker.first([parse(candidate) for candidate in candidates])).client.address
@@ -111,7 +111,7 @@ async def test_address_and_search_make_one_list_without_repeats(network: Network
     assert sorted(network.asked) == ["https://10.0.0.1:8200", "https://10.0.0.2:8200", "https://10.0.0.3:8300"]
 
 
-async def test_all_are_asked_at_once_and_the_others_are_cut(network: Network, finds: Any) -> None:
+async def test_all_addresses_are_probed_concurrently_and_the_losers_cancelled(network: Network, finds: Any) -> None:
     finds(["10.0.0.2", "10.0.0.3"])
     network.answers |= {"https://10.0.0.1:8200": None, "https://10.0.0.2:8200": None, "https://10.0.0.3:8200": GOOD}
     assert await ask(BOTH) == "https://10.0.0.3:8200"
@@ -121,7 +121,7 @@ async def test_all_are_asked_at_once_and_the_others_are_cut(network: Network, fi
 @pytest.mark.parametrize(
     ("found", "reason"), [([], "no server was found"), (DiscoveryError("access is denied"), "access is denied")]
 )
-async def test_a_search_in_vain_is_a_reason_in_the_log_while_the_address_answers(
+async def test_a_failed_search_is_only_logged_if_the_address_responds(
     network: Network, finds: Any, caplog: pytest.LogCaptureFixture, found: Any, reason: str
 ) -> None:
     finds(found)
@@ -146,7 +146,7 @@ async def test_a_search_that_hangs_does_not_hold_up_the_address(
     assert await asyncio.wait_for(ask(BOTH), 5) == BOTH["leader_api_addr"]
 
 
-async def test_all_reasons_in_a_fixed_order(network: Network, finds: Any) -> None:
+async def test_errors_are_listed_in_a_fixed_order(network: Network, finds: Any) -> None:
     finds(["10.0.0.2", "10.0.0.1"])
     with pytest.raises(JoinError) as caught:
         await ask(BOTH, {"leader_api_addr": "http://n1.test"}, {"leader_api_addr": "nonsense"})
@@ -159,7 +159,7 @@ async def test_all_reasons_in_a_fixed_order(network: Network, finds: Any) -> Non
     assert caught.value.told.count("no usable answer") == 3
 
 
-async def test_more_servers_than_are_asked_at_once(network: Network, finds: Any) -> None:
+async def test_the_number_of_probed_servers_is_limited(network: Network, finds: Any) -> None:
     finds([f"10.0.1.{number}" for number in range(MOST + 3)])
     with pytest.raises(JoinError, match="3 more servers were found"):
         await ask({"auto_join": "provider=hosts"})
@@ -192,7 +192,7 @@ async def test_more_servers_than_are_asked_at_once(network: Network, finds: Any)
         ),
     ],
 )
-async def test_classes(network: Network, scheme: str, answer: Any, kind: str, told: str) -> None:
+async def test_failures_are_classified(network: Network, scheme: str, answer: Any, kind: str, told: str) -> None:
     network.answers[f"{scheme}://[fd00::1]:8200"] = answer
     with pytest.raises(JoinError) as caught:
         await ask({"leader_api_addr": f"{scheme}://[fd00::1]:8200"})

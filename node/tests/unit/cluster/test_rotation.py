@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The CA of the cluster port, when clocks are wrong and disks are full."""
+"""Tests of the cluster port's CA and its rotation with wrong clocks and full disks."""
 
 from __future__ import annotations
 
@@ -18,8 +18,8 @@ from tests.certificates import issue, shake_hands
 
 
 @pytest.mark.parametrize(("authority", "member"), [(1, -1), (-1, 1), (-1, -1)])
-def test_times_do_not_keep_members_apart(tmp_path: Path, authority: float, member: float) -> None:
-    """One that was away while certificates were renewed, or a wrong clock, stopped the cluster. Who is removed is out anyway."""
+def test_certificate_dates_are_ignored_between_members(tmp_path: Path, authority: float, member: float) -> None:
+    """A wrong clock or a missed renewal must not stop the cluster. Removed members are rejected regardless of dates."""
     ca = issue(tmp_path, "ca", ca=True, hours=authority)
     found = [issue(tmp_path, name, ca, hours=member) for name in ("n1", "n2")]
     one, two = (Credentials("cl", item.cert.stem, ca.pem, item.cert, item.key, {}) for item in found)
@@ -31,7 +31,7 @@ async def nobody(to: str) -> None:
 
 
 class Cluster:
-    """A cluster that trusts what it is told to."""
+    """A fake cluster that trusts whichever CAs it is given."""
 
     node_id = "n1"
 
@@ -65,7 +65,7 @@ class Cluster:
 
 
 async def test_a_ca_that_cannot_be_stored_is_stored_later(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Each try made another one, and three entries of the journal with it, on a disk that was full."""
+    """Retries reuse the same CA. A new one for each attempt would add log entries to a disk that is already full."""
     monkeypatch.setattr(rotation, "_PAUSE", 0.001)
     stored, full = ClusterCa.generate("cl"), True
     cluster = Cluster(stored)
@@ -98,8 +98,8 @@ async def test_a_ca_that_cannot_be_stored_is_stored_later(monkeypatch: pytest.Mo
 
 
 @pytest.mark.parametrize(("away", "heir"), [(True, "n3"), (False, "")])
-async def test_who_joined_in_the_middle_does_not_lead_while_a_server_is_away(away: bool, heir: str) -> None:
-    """That server trusts only the old CA: it refused the leader for ever, and the rotation waited for it."""
+async def test_a_member_that_joined_during_rotation_does_not_lead_while_a_server_is_down(away: bool, heir: str) -> None:
+    """The absent server trusts only the old CA. It would reject such a leader, and the rotation would never finish."""
     old, new = ClusterCa.generate("cl"), ClusterCa.generate("cl")
     cluster, heirs = Cluster(old), []
     cluster.now = (old.cert_pem, new.cert_pem)

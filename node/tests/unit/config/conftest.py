@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Configuration files, read or refused."""
+"""Helpers that write a configuration file and return the loaded configuration or the error."""
 
 from __future__ import annotations
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Where a server listens and what it tells others, from its configuration."""
+"""Tests of the listen addresses and advertised addresses in a configuration."""
 
 from __future__ import annotations
 
@@ -71,12 +71,12 @@ def test_an_address_without_a_scheme_has_that_of_its_listener(tmp_path: Path) ->
 @pytest.mark.parametrize(
     ("given", "asked"), [("a:1", "http://a:1"), ("::1", "::1"), ("a", "http://a:8200"), ("https://a", "https://a")]
 )
-def test_whom_retry_join_asks_without_a_scheme(given: str, asked: str) -> None:
+def test_the_default_scheme_of_retry_join_addresses(given: str, asked: str) -> None:
     assert RetryJoin(given).params(False, "http")["leader_api_addr"] == asked
 
 
 def test_an_advertised_address_has_no_path(tmp_path: Path) -> None:
-    """Clients are sent there with the path of their request."""
+    """Redirects append the request's path to this address."""
     assert "api_addr" in refusal(tmp_path, minimal(top='api_addr = "https://vault.example/one"'))
 
 

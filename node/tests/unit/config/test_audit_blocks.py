@@ -36,7 +36,7 @@ def load(tmp_path: Path, text: str) -> Config:
         json.dumps({"audit": [{"type": "file", "path": "Main", "options": OPTIONS}]}),
     ],
 )
-def test_forms(tmp_path: Path, text: str) -> None:
+def test_accepted_forms_of_an_audit_block(tmp_path: Path, text: str) -> None:
     config = load(tmp_path, text)
     assert config.audit.declared == (DeviceConfig("Main/", "file", "", {"file_path": "/log/a", "log_raw": "true"}),)
     assert not [warning for warning in config.warnings if "audit" in warning]
@@ -63,12 +63,12 @@ def block(options: str) -> str:
         (block('mode = "4755"'), "file permissions in octal"),
     ],
 )
-def test_refusals(tmp_path: Path, text: str, says: str) -> None:
+def test_invalid_audit_blocks_are_refused(tmp_path: Path, text: str, says: str) -> None:
     with pytest.raises(ConfigError, match=rf"b\.hcl:\d+: .*{says}"):
         load(tmp_path, text)
 
 
-def test_what_is_allowed_and_what_is_misspelled(tmp_path: Path) -> None:
+def test_opt_in_settings_are_honoured_and_misspelled_options_warn(tmp_path: Path) -> None:
     allowed = "allow_audit_log_prefixing = true\nunsafe_allow_api_audit_creation = true\n"
     config = load(tmp_path, allowed + block('prefix = "x"\n hmac_accesor = false'))
     assert (config.audit.by_api, config.audit.prefixing) == (True, True)
@@ -76,7 +76,7 @@ def test_what_is_allowed_and_what_is_misspelled(tmp_path: Path) -> None:
     assert "unknown or unsupported key hmac_accesor" in warning
 
 
-def test_what_is_no_boolean_allows_nothing_and_is_a_warning(tmp_path: Path) -> None:
+def test_a_non_boolean_opt_in_stays_off_with_a_warning(tmp_path: Path) -> None:
     config = load(tmp_path, 'allow_audit_log_prefixing = "on"\nunsafe_allow_api_audit_creation = 2')
     assert (config.audit.by_api, config.audit.prefixing) == (False, False)
     assert sum("the default counts" in warning for warning in config.warnings) == 2

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Files of a company's CA as they come: a server starts with what OpenSSL reads, and says the true reason of the rest."""
+"""Tests of certificate files from a corporate CA: the server accepts all that OpenSSL reads and explains the rest."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ from holdfast.storage.registry.inmem import InmemConfig
 from tests.certificates import chain
 
 
-def test_files_as_a_company_gives_them(tmp_path: Path) -> None:
+def test_common_certificate_file_formats(tmp_path: Path) -> None:
     root, middle, server = chain(tmp_path)
     own, key, lock = server.cert.read_bytes(), server.key.read_bytes(), BestAvailableEncryption(b"pw")
     whole, both = own + middle.cert.read_bytes(), [server.certificate, middle.certificate]
@@ -72,7 +72,7 @@ def test_files_as_a_company_gives_them(tmp_path: Path) -> None:
             assert "\n" not in str(caught.value)
 
 
-def test_an_intermediate_that_clients_would_miss(tmp_path: Path) -> None:
+def test_a_missing_intermediate_certificate_is_reported(tmp_path: Path) -> None:
     root, middle, server = chain(tmp_path)
     settings, file = tmp_path / "server.hcl", tmp_path / "certificate"
     file.write_text(server.pem)

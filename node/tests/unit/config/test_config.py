@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Configuration files, environment, and one-sentence refusals."""
+"""Tests of configuration files, environment variables and their error messages."""
 
 from __future__ import annotations
 
@@ -78,8 +78,8 @@ def test_full_hcl(tmp_path: Path) -> None:
     assert config.warnings == ()
 
 
-def test_retry_join_as_a_text_in_json(tmp_path: Path) -> None:
-    """As charts of Kubernetes write it."""
+def test_retry_join_as_a_json_string(tmp_path: Path) -> None:
+    """Helm charts write the setting in this form."""
     text = r'retry_join = "[{\"leader_api_addr\": \"http://a:1\"}, {\"auto_join\": \"provider=mdns\"}]"'
     storage = load(tmp_path, minimal(f'path = "/data"\n{text}')).storage
     assert isinstance(storage, RaftConfig)
@@ -93,7 +93,7 @@ def test_retry_join_as_a_text_in_json(tmp_path: Path) -> None:
             load(tmp_path, minimal(f'path = "/data"\nretry_join = "{wrong}"'))
 
 
-def test_json_is_the_same(tmp_path: Path) -> None:
+def test_json_is_read_like_hcl(tmp_path: Path) -> None:
     text = (
         '{"storage": {"raft": {"path": "/data", "node_id": "n1", "retry_join": [{"leader_api_addr": "http://a:1"}]}},'
         ' "listener": [{"tcp": {"address": "127.0.0.1:1234", "tls_disable": 1}}], "log_level": "debug"}'
@@ -120,10 +120,10 @@ def test_an_empty_directory(tmp_path: Path) -> None:
         load_config(tmp_path, {})
 
 
-def test_of_a_key_in_two_files_the_last_counts(tmp_path: Path) -> None:
+def test_the_last_file_wins_for_a_repeated_key(tmp_path: Path) -> None:
     write(tmp_path, 'storage "inmem" {}\nlog_level = "loud"\nlistener "tcp" {\n tls_disable = true\n}\n', "a.hcl")
     write(tmp_path, 'storage "raft" {\n path = "/d"\n}\nlog_level = "debug"\n', "b.hcl")
-    write(tmp_path, "not read", ".#b.hcl")  # an editor's
+    write(tmp_path, "not read", ".#b.hcl")  # an editor's lock file
     config = load_config(tmp_path, {})
     assert isinstance(config.storage, RaftConfig)
     assert config.log_level == "debug"
@@ -282,12 +282,12 @@ def test_pem_files_and_heredocs(tmp_path: Path) -> None:
         (minimal('path = "a"\n  retry_join_as_non_voter = true'), "retry_join_as_non_voter needs a retry_join stanza"),
     ],
 )
-def test_refusals(tmp_path: Path, text: str, message: str) -> None:
+def test_invalid_configurations_are_refused(tmp_path: Path, text: str, message: str) -> None:
     assert message in refusal(tmp_path, text)
     assert list(tmp_path.iterdir()) == [tmp_path / "server.hcl"]
 
 
-def test_a_stanza_with_both_and_defaults_for_what_is_empty(tmp_path: Path) -> None:
+def test_a_stanza_may_have_address_and_auto_join_and_empty_values_use_defaults(tmp_path: Path) -> None:
     config = load(
         tmp_path,
         minimal(
@@ -303,7 +303,7 @@ def test_a_stanza_with_both_and_defaults_for_what_is_empty(tmp_path: Path) -> No
     assert "hunter2" not in repr(config)
 
 
-def test_an_empty_stanza_counts_as_none_and_is_told_of(tmp_path: Path) -> None:
+def test_an_empty_stanza_is_ignored_with_a_warning(tmp_path: Path) -> None:
     config = load(tmp_path, minimal('path = "a"\n retry_join {}\n retry_join_as_non_voter = true'))
     assert config.storage.retry_join == ()
     assert any("retry_join has neither leader_api_addr nor auto_join" in warning for warning in config.warnings)
@@ -318,11 +318,11 @@ def test_an_empty_stanza_counts_as_none_and_is_told_of(tmp_path: Path) -> None:
         ("[" * 100_000, "c.json: this is not valid JSON: nested too deeply"),
     ],
 )
-def test_json_refusals(tmp_path: Path, text: str, message: str) -> None:
+def test_invalid_json_configurations_are_refused(tmp_path: Path, text: str, message: str) -> None:
     assert message in refusal(tmp_path, text, "c.json")
 
 
-def test_unreadable(tmp_path: Path) -> None:
+def test_an_unreadable_file_is_reported(tmp_path: Path) -> None:
     with pytest.raises(ConfigError, match=r"cannot read the configuration .*No such file"):
         load_config(tmp_path / "none.hcl", {})
     (tmp_path / "binary.hcl").write_bytes(b"\xff\xfe")
@@ -337,7 +337,7 @@ def test_bad_environment_names_the_variable(tmp_path: Path) -> None:
     )
 
 
-def test_a_secret_never_stands_in_a_message(tmp_path: Path) -> None:
+def test_error_messages_contain_no_secrets(tmp_path: Path) -> None:
     text = refusal(tmp_path, 'storage "raft" {\n leader_client_key = "hunter2" "hunter3"\n}')
     assert "hunter" not in text
 
@@ -385,14 +385,14 @@ EMPTY = {
 }
 
 
-def test_what_a_template_left_empty_is_as_if_it_were_not_there(tmp_path: Path) -> None:
+def test_empty_strings_count_as_unset(tmp_path: Path) -> None:
     top, raft, listener = ("\n".join(f'{key} = ""' for key in EMPTY[name]) for name in EMPTY)
     plain = load(tmp_path, minimal('path = "/data"', "tls_disable = true"))
     assert load(tmp_path, minimal(f'path = "/data"\n{raft}', f"tls_disable = true\n{listener}", top)) == plain
 
 
-def test_zero_is_the_default_of_a_listeners_numbers(tmp_path: Path) -> None:
-    """With 0 no body was taken, and an unfinished head was waited for without end."""
+def test_zero_selects_the_default_for_listener_limits(tmp_path: Path) -> None:
+    """Taken literally, 0 would reject every body and wait forever for incomplete headers."""
     names = (
         "max_request_size",
         "max_request_duration",
@@ -408,11 +408,11 @@ def test_zero_is_the_default_of_a_listeners_numbers(tmp_path: Path) -> None:
     assert "there is always a limit" in endless.warnings[0]
 
 
-def test_versions_of_tls_mean_nothing_without_it(tmp_path: Path) -> None:
+def test_tls_versions_are_ignored_when_tls_is_disabled(tmp_path: Path) -> None:
     load(tmp_path, minimal(listener='tls_disable = true\ntls_min_version = "tls10"'))
 
 
-def test_the_seal_of_the_environment(tmp_path: Path) -> None:
+def test_the_seal_type_from_the_environment(tmp_path: Path) -> None:
     assert load(tmp_path, minimal(), BAO_SEAL_TYPE="shamir").seal == load(tmp_path, minimal()).seal
     with pytest.raises(ConfigError, match='environment variable VAULT_SEAL_TYPE: seal "pkcs11" is not supported'):
         load(tmp_path, minimal(), VAULT_SEAL_TYPE="pkcs11")
@@ -425,7 +425,7 @@ def test_bad_durations(value: Any) -> None:
 
 
 @pytest.mark.parametrize(("written", "read"), [(2.0, 2), (1e3, 1000), (2.5, None), (float("inf"), None), (True, None)])
-def test_a_whole_number_as_a_program_writes_it(written: float, read: int | None) -> None:
+def test_accepted_forms_of_integers(written: float, read: int | None) -> None:
     if read is None:
         with pytest.raises(ValueError, match="a whole number is expected"):
             integer(written)

@@ -14,7 +14,7 @@ from .conftest import load, minimal, refusal, write
 
 
 def test_older_names(tmp_path: Path) -> None:
-    """As in configurations of Vault before 0.9; the addresses may stand in the storage block."""
+    """Vault before 0.9 used these names and allowed the addresses in the storage block."""
     config = load(
         tmp_path,
         'backend "Raft" {\n path = "/d"\n redirect_addr = "http://a:1"\n cluster_addr = "https://b:2"\n}\n'
@@ -30,8 +30,8 @@ def test_older_names(tmp_path: Path) -> None:
     assert config.api_addr == "http://c:3"
 
 
-def test_most_settings_have_no_case(tmp_path: Path) -> None:
-    """A protection in another spelling was left out with a warning."""
+def test_most_settings_are_case_insensitive(tmp_path: Path) -> None:
+    """A security setting must not be ignored because it is written in another case."""
     config = load(
         tmp_path,
         """
@@ -64,13 +64,13 @@ def test_forms_that_openbao_reads(tmp_path: Path, name: str, text: str) -> None:
     assert [listener.tls_disable for listener in load(tmp_path, text, name).listeners] == [True]
 
 
-def test_listeners_that_stand_twice_in_json(tmp_path: Path) -> None:
+def test_repeated_listener_keys_in_json_are_all_read(tmp_path: Path) -> None:
     listener = '"listener": {"tcp": {"address": "127.0.0.1:%d", "tls_disable": true}}'
     text = f'{{"storage": {{"raft": {{"path": "/d"}}}}, {listener % 1}, {listener % 2}}}'
     assert [found.address[1] for found in load(tmp_path, text, "a.json").listeners] == [1, 2]
 
 
-def test_of_two_spellings_the_last_counts_and_blocks_add_up(tmp_path: Path) -> None:
+def test_the_last_spelling_wins_and_blocks_accumulate(tmp_path: Path) -> None:
     text = minimal(
         listener="TLS_disable = false\n  tls_disable = true",
         top='Log_Level = "warn"\nlog_level = "info"\nLOG_LEVEL = "error"',

@@ -44,12 +44,14 @@ from .conftest import load, minimal
         ("user_lockout = 1", LockoutRule(), LockoutRule(), "must be a block"),
     ],
 )
-def test_blocks(tmp_path: Path, blocks: str, userpass: LockoutRule, approle: LockoutRule, warning: str) -> None:
+def test_user_lockout_blocks(
+    tmp_path: Path, blocks: str, userpass: LockoutRule, approle: LockoutRule, warning: str
+) -> None:
     config = load(tmp_path, minimal(top=blocks))
     assert (config.user_lockout.rule("userpass", {}), config.user_lockout.rule("approle", {})) == (userpass, approle)
     assert [warning in text for text in config.warnings if "lockout" in text] == ([True] if warning else [])
 
 
 @pytest.mark.parametrize(("value", "disabled"), [("true", True), ("0", False), ("", None), ("maybe", None)])
-def test_the_environment(tmp_path: Path, value: str, disabled: bool | None) -> None:
+def test_the_environment_can_disable_lockout(tmp_path: Path, value: str, disabled: bool | None) -> None:
     assert load(tmp_path, minimal(), VAULT_DISABLE_USER_LOCKOUT=value).user_lockout.disabled is disabled

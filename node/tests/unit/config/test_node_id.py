@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What can be the id of a server is found out with the configuration, not by sys/init."""
+"""Tests that the node ID is validated when the configuration is loaded, before sys/init."""
 
 from __future__ import annotations
 
@@ -21,14 +21,14 @@ def configuration(node_id: str) -> str:
 
 
 @pytest.mark.parametrize("node_id", ["model-vault/0", "vault_1 (rack 7)", "é" * 127, "-", "a\u200db"])
-def test_any_text(tmp_path: Path, node_id: str) -> None:
+def test_valid_node_ids_are_accepted(tmp_path: Path, node_id: str) -> None:
     storage = load(tmp_path, configuration(node_id), "a.json").storage
     assert isinstance(storage, RaftConfig)
     assert storage.node_id == node_id
 
 
 @pytest.mark.parametrize("node_id", [" ", "a\nb", "a\x7f", "a\0", "é" * 128, "\ud800"])
-def test_what_is_none(tmp_path: Path, node_id: str) -> None:
+def test_invalid_node_ids_are_refused(tmp_path: Path, node_id: str) -> None:
     assert "node_id: the id of a server is a text of 1 to 255 bytes" in refusal(
         tmp_path, configuration(node_id), "a.json"
     )

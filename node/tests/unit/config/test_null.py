@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""null in JSON is what is not set: templates write it for an empty variable."""
+"""Tests that null in JSON means "not set". Templates write null for an empty variable."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ def configuration(storage: Any, tcp: Any, **top: Any) -> str:
     return json.dumps({"storage": storage, "listener": tcp, **top})
 
 
-def test_every_key_and_block(tmp_path: Path) -> None:
+def test_null_means_unset_for_every_key_and_block(tmp_path: Path) -> None:
     plain = load(tmp_path, configuration({"raft": RAFT}, [{"tcp": LISTENER}]), "a.json")
     stanza = dict.fromkeys([*raft.RETRY_JOIN, *raft.RETRY_JOIN_FILES])
     storage = dict.fromkeys([*raft.RAFT, "retry_join", *build._IN_STORAGE, "unknown"]) | RAFT
@@ -41,14 +41,14 @@ def test_every_key_and_block(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     "headers", [None, {"default": None}, {"default": {"X-Mine": None}}, {"200": {"X-Mine": [None]}}]
 )
-def test_headers(tmp_path: Path, headers: Any) -> None:
+def test_null_response_headers_are_ignored(tmp_path: Path, headers: Any) -> None:
     (found,) = load(
         tmp_path, configuration({"inmem": {}}, {"tcp": LISTENER | {"custom_response_headers": headers}}), "a.json"
     ).listeners
     assert "x-mine" not in str(found.custom_response_headers).lower()
 
 
-def test_what_is_needed_is_missed(tmp_path: Path) -> None:
+def test_null_for_a_required_setting_is_refused(tmp_path: Path) -> None:
     assert "no storage block" in refusal(tmp_path, configuration({"raft": None}, {"tcp": LISTENER}), "a.json")
     assert "needs a path" in refusal(tmp_path, configuration({"raft": {"path": None}}, {"tcp": LISTENER}), "a.json")
 
@@ -61,6 +61,6 @@ def test_a_later_file_unsets_nothing(tmp_path: Path) -> None:
     assert load_config(directory, {}).log_level == "debug"
 
 
-def test_postgresql(tmp_path: Path) -> None:
+def test_null_in_postgresql_settings_is_accepted(tmp_path: Path) -> None:
     settings = dict.fromkeys([*postgresql._HA, "connection_url"]) | {"connection_url": "postgres://a/b"}
     assert load(tmp_path, configuration({"postgresql": settings}, {"tcp": LISTENER}), "a.json")

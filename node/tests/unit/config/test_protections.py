@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Settings that protect: honoured, or the start is refused; every other key of OpenBao is known."""
+"""Tests that a security setting is either honoured or prevents startup, and that OpenBao's other keys are recognised."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ def load(tmp_path: Path, listener: str = "", top: str = "") -> Config:
         ('audit "socket" "x" {}', "there is no audit device"),
     ],
 )
-def test_refused_at_the_top(tmp_path: Path, top: str, why: str) -> None:
+def test_unsupported_top_level_protections_are_refused(tmp_path: Path, top: str, why: str) -> None:
     with pytest.raises(ConfigError, match=rf"server\.hcl:2: .*{why}"):
         load(tmp_path, top=top)
 
@@ -56,7 +56,7 @@ def test_refused_at_the_top(tmp_path: Path, top: str, why: str) -> None:
         ('custom_response_headers {\n "200" = {\n X = ["a\\nb"]\n }\n }', "X is not a header that can be sent"),
     ],
 )
-def test_refused_on_a_listener(tmp_path: Path, listener: str, why: str) -> None:
+def test_unsupported_listener_protections_are_refused(tmp_path: Path, listener: str, why: str) -> None:
     with pytest.raises(ConfigError, match=why):
         load(tmp_path, listener)
 
@@ -69,10 +69,10 @@ def test_a_cluster_needs_its_cluster_port(tmp_path: Path) -> None:
         )
         with pytest.raises(ConfigError, match=r"server\.hcl:[13]: disable_clustering cannot be honoured"):
             load_config(path, {})
-    assert load(tmp_path, top="disable_clustering = true").warnings == ()  # there is none with this storage
+    assert load(tmp_path, top="disable_clustering = true").warnings == ()  # this storage has no cluster port
 
 
-def test_what_is_off_refuses_and_warns_of_nothing(tmp_path: Path) -> None:
+def test_disabled_settings_cause_no_error_or_warning(tmp_path: Path) -> None:
     config = load(
         tmp_path,
         'proxy_protocol_behavior = ""\n require_request_header = false\n role = "default"\n telemetry {\n metrics_only = false\n }'
@@ -82,7 +82,7 @@ def test_what_is_off_refuses_and_warns_of_nothing(tmp_path: Path) -> None:
     assert config.warnings == ()
 
 
-def test_what_is_harmless_is_a_warning(tmp_path: Path) -> None:
+def test_harmless_unsupported_settings_cause_a_warning(tmp_path: Path) -> None:
     config = load(tmp_path, "tls_auto_reload = true", 'log_file = "/var/log/x"\nlicense_path = "x"')
     assert [warning.partition(": ")[2] for warning in config.warnings] == [
         "log_file has no effect in holdfast: the log goes to standard error",
@@ -91,7 +91,7 @@ def test_what_is_harmless_is_a_warning(tmp_path: Path) -> None:
     ]
 
 
-def test_what_is_honoured(tmp_path: Path) -> None:
+def test_supported_protections_are_honoured(tmp_path: Path) -> None:
     config = load(
         tmp_path,
         'tls_max_version = "tls12"\n tls_cipher_suites = "TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256, TLS_RSA_WITH_AES_256_CBC_SHA,'
@@ -107,7 +107,7 @@ def test_what_is_honoured(tmp_path: Path) -> None:
     assert only_13.tls_min_version == "tls13"
 
 
-def test_every_setting_of_a_warning_names_its_place(tmp_path: Path) -> None:
+def test_every_warning_names_its_file_and_line(tmp_path: Path) -> None:
     config = load(tmp_path, 'custom_response_headers {\n "default" = {\n X-Vault-A = ["b"]\n Y = [""]\n }\n }')
     assert [re.sub(r".*server", "server", warning) for warning in config.warnings] == [
         "server.hcl:7: custom_response_headers: X-Vault-A is reserved and is left out",

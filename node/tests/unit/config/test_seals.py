@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The `seal` blocks: the seal that the cluster is to have, and the one that it leaves."""
+"""Tests of `seal` blocks: the current seal, and the disabled seal that a migration moves away from."""
 
 from __future__ import annotations
 
@@ -19,12 +19,12 @@ def load(folder: Path, text: str, storage: str = 'storage "inmem" {}', **environ
     return load_config(file, environ)
 
 
-def test_without_a_block_it_is_unseal_shares(tmp_path: Path) -> None:
+def test_the_default_seal_is_shamir(tmp_path: Path) -> None:
     for text in ("", 'seal "shamir" {}'):
         assert (load(tmp_path, text).seal, load(tmp_path, text).old_seal) == (None, None)
 
 
-def test_a_seal_and_the_way_back(tmp_path: Path) -> None:
+def test_a_disabled_seal_requests_migration_back_to_shamir(tmp_path: Path) -> None:
     wanted = load(tmp_path, STATIC % "")
     assert wanted.seal is not None
     assert wanted == load(tmp_path, STATIC % ' disabled = "false"\n')
@@ -42,15 +42,15 @@ def test_a_seal_and_the_way_back(tmp_path: Path) -> None:
         ('seal "shamir" {\n disabled = true\n}', "the seal shamir cannot be disabled; remove the block"),
     ],
 )
-def test_blocks_that_do_not_go_together(tmp_path: Path, text: str, reason: str) -> None:
+def test_conflicting_seal_blocks_are_refused(tmp_path: Path, text: str, reason: str) -> None:
     with pytest.raises(ConfigError) as refused:
         load(tmp_path, text)
     assert reason in str(refused.value)
 
 
 @pytest.mark.parametrize("kind", ["raft", "file"])
-def test_a_key_does_not_lie_with_the_data(tmp_path: Path, kind: str) -> None:
-    """Whoever copies them would have both."""
+def test_a_key_file_inside_the_data_directory_is_refused(tmp_path: Path, kind: str) -> None:
+    """Anyone who copied the data directory would also get the key."""
     data, beside = tmp_path / "data", tmp_path / "seal.key"
     data.mkdir()
     beside.write_bytes(b"\7" * 32)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The blocks of `storage "file"` and `storage "postgresql"`: defaults, the environment, and what is refused with its place."""
+"""Tests of `storage "file"` and `storage "postgresql"` blocks: defaults, environment variables and errors."""
 
 from __future__ import annotations
 
@@ -42,13 +42,13 @@ def test_a_postgresql_block_and_its_defaults(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("name", ["BAO_PG_CONNECTION_URL", "VAULT_PG_CONNECTION_URL"])
-def test_the_environment_has_the_url(tmp_path: Path, name: str) -> None:
+def test_the_environment_overrides_the_connection_url(tmp_path: Path, name: str) -> None:
     block = '"postgresql" { connection_url = "postgres://other" }'
     assert read(tmp_path, block, {name: URL}).storage.settings.connection_url == URL
     assert read(tmp_path, '"postgresql" {}', {name: URL}).storage.settings.connection_url == URL
 
 
-def test_the_url_may_be_libpqs(tmp_path: Path) -> None:
+def test_libpq_variables_may_replace_the_connection_url(tmp_path: Path) -> None:
     assert read(tmp_path, '"postgresql" {}', {"PGHOST": "db.test"}).storage.settings.connection_url == ""
 
 
@@ -57,14 +57,14 @@ def test_a_table_of_locks_in_another_schema(tmp_path: Path) -> None:
     assert read(tmp_path, block + ADDRESSES).storage.settings.ha_table == "t"
 
 
-def test_servers_that_elect_in_the_database(tmp_path: Path) -> None:
+def test_ha_enabled_elects_the_leader_in_the_database(tmp_path: Path) -> None:
     block = f'"postgresql" {{\n connection_url = "{URL}"\n ha_enabled = "true"\n}}\n'
     config = read(tmp_path, block + ADDRESSES)
     assert config.storage == PostgresConfig(PostgresSettings(URL, ha_table="openbao_ha_locks"))
     assert config.storage.clustered
     assert config.storage.describe() == "postgresql (table: openbao_kv_store, ha_table: openbao_ha_locks)"
     with_raft = read(tmp_path, f"{block}{RAFT}\n{ADDRESSES}")
-    assert with_raft.storage.data == PostgresConfig(PostgresSettings(URL))  # Raft elects
+    assert with_raft.storage.data == PostgresConfig(PostgresSettings(URL))  # Raft elects the leader
 
 
 RAFT = 'ha_storage "raft" { path = "/srv/r" }'
@@ -109,7 +109,7 @@ def test_raft_beside_a_shared_directory(tmp_path: Path) -> None:
         (f'storage "file" {{ path = "/srv" }}\n{RAFT}', "Raft needs one of its own"),
     ],
 )
-def test_what_does_not_go_together(tmp_path: Path, text: str, refused: str) -> None:
+def test_conflicting_storage_blocks_are_refused(tmp_path: Path, text: str, refused: str) -> None:
     with pytest.raises(ConfigError) as error:
         read(tmp_path, f"{text.removeprefix('storage ')}\n{ADDRESSES}")
     assert refused in str(error.value)
@@ -137,7 +137,7 @@ def test_what_does_not_go_together(tmp_path: Path, text: str, refused: str) -> N
         (f'"postgresql" {{\n connection_url = "{URL}"\n skip_create_table = "perhaps"\n}}', "skip_create_table: "),
     ],
 )
-def test_refusals_name_the_place_and_no_secret(tmp_path: Path, block: str, text: str) -> None:
+def test_errors_name_the_location_and_no_secret(tmp_path: Path, block: str, text: str) -> None:
     with pytest.raises(ConfigError) as refused:
         read(tmp_path, block)
     assert text in str(refused.value)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The `telemetry` blocks: honoured or warned of, and never a reason not to start."""
+"""Tests of `telemetry` blocks, whose settings are honoured or cause a warning but never prevent startup."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from holdfast.telemetry.metrics import Telemetry
 from .test_protections import load
 
 
-def test_what_is_honoured(tmp_path: Path) -> None:
+def test_supported_settings_are_honoured(tmp_path: Path) -> None:
     config = load(
         tmp_path,
         'telemetry {\n UnauthenticatedMetricsAccess = "true"\n Disallow_Metrics = 1\n }',
@@ -39,7 +39,7 @@ def test_what_is_honoured(tmp_path: Path) -> None:
         ("telemetry = true", "telemetry must be a block, not a value; it is left out"),
     ],
 )
-def test_anything_else_is_a_warning(tmp_path: Path, top: str, warning: str) -> None:
+def test_unsupported_settings_cause_a_warning(tmp_path: Path, top: str, warning: str) -> None:
     config = load(tmp_path, top=top)
     (said,) = config.warnings
     assert warning in said
@@ -47,7 +47,7 @@ def test_anything_else_is_a_warning(tmp_path: Path, top: str, warning: str) -> N
     assert config.telemetry == Telemetry()
 
 
-def test_a_value_that_cannot_be_read_opens_nothing(tmp_path: Path) -> None:
+def test_an_invalid_value_does_not_expose_metrics(tmp_path: Path) -> None:
     config = load(tmp_path, 'telemetry {\n unauthenticated_metrics_access = "on"\n disallow_metrics = "on"\n }')
     (listener,) = config.listeners
     assert (listener.unauthenticated_metrics_access, listener.disallow_metrics) == (False, True)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What wrong clocks and long use may not do to tokens and policies."""
+"""Tests that tokens and policies withstand wrong clocks and long uptimes."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from tests.stores import keys_of
 
 
 async def test_a_clock_that_is_ahead_for_a_moment_deletes_no_token(dev: Any, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Refused they are, as long as it lasts; half a second nine hours ahead had removed them all."""
+    """Tokens are refused while the clock is ahead, but they are not deleted."""
     _, answer = await dev.call("POST", "auth/token/create", {"ttl": "8h"})
     token, barrier = answer["auth"]["client_token"], dev.core._unsealed_state.barrier
     real = time.time
@@ -27,14 +27,14 @@ async def test_a_clock_that_is_ahead_for_a_moment_deletes_no_token(dev: Any, mon
         assert (await dev.call("GET", "auth/token/lookup-self", token=token))[0] == 403
     assert (await dev.call("GET", "auth/token/lookup-self", token=token))[0] == 200
     monkeypatch.setattr(time, "time", lambda: real() + 9 * 3600)
-    monkeypatch.setattr(expiry, "DOUBT", 0.0)  # it stays so: it was right
+    monkeypatch.setattr(expiry, "DOUBT", 0.0)  # the new time persists, so it is trusted
     dev.core._unsealed_state.tokens.revocations._due.set()
     async with asyncio.timeout(5):
         while len(await keys_of(barrier, tokens.ID_PREFIX)) > 2:
             await asyncio.sleep(0.01)
 
 
-def test_a_clock_that_is_set_slowly_or_back_is_believed(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_clock_that_is_set_slowly_or_back_is_trusted(monkeypatch: pytest.MonkeyPatch) -> None:
     real, clock = time.time, WallClock()
     for ahead, steady in (
         (50.0, True),
@@ -49,8 +49,8 @@ def test_a_clock_that_is_set_slowly_or_back_is_believed(monkeypatch: pytest.Monk
         assert clock.steady() is steady
 
 
-async def test_what_is_known_of_expiries_does_not_grow(dev: Any) -> None:
-    """A token that was renewed every minute had one entry for each time, and a revoked one kept its own to the end."""
+async def test_the_expiry_queue_does_not_grow(dev: Any) -> None:
+    """Renewing a token adds no entry to the expiry queue, and revoking it removes its entry."""
     known = dev.core._unsealed_state.tokens.revocations._expiries
     _, answer = await dev.call("POST", "auth/token/create", {"ttl": "1h"})
     for _ in range(50):
@@ -60,7 +60,7 @@ async def test_what_is_known_of_expiries_does_not_grow(dev: Any) -> None:
     assert known.first() is None
 
 
-def test_expiries() -> None:
+def test_expiry_queue_operations() -> None:
     known = ExpiryQueue()
     assert known.put(5.0, "a")
     assert not known.put(7.0, "b")
@@ -87,7 +87,7 @@ async def test_a_rule_that_has_expired_holds_again_when_the_clock_is_set_back(
         assert (await dev.call("GET", "secret/data/a", token=answer["auth"]["client_token"]))[0] == status
 
 
-async def test_policies_that_are_gone_leave_nothing(dev: Any) -> None:
+async def test_deleted_policies_leave_no_compiled_rules(dev: Any) -> None:
     compiled = dev.core._unsealed_state.policies._rules
     before = set(compiled)
     for number in range(5):

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A token ends with its ancestors and its mount at once, and ended tokens are removed in batches."""
+"""Tests that a token becomes invalid together with its ancestors or its mount, and is then removed in a batch."""
 
 from __future__ import annotations
 
@@ -42,14 +42,14 @@ async def login(node: Any) -> str:
 
 
 async def works(node: Any, *tokens: str) -> list[bool]:
-    """A standby passes on the request of a valid token with 307."""
+    """Return whether each token is valid. A standby's 307 redirect counts as valid."""
     return [
         (await node.call("GET", "auth/token/lookup-self", None, one, address="10.0.0.1"))[0] != 403 for one in tokens
     ]
 
 
 async def until_only(node: Any, count: int) -> None:
-    """Wait until so many tokens are left, with no link among them."""
+    """Wait until `count` tokens and no parent links are left."""
     node.core.unsealed().tokens.revocations._due.set()
     async with asyncio.timeout(60):
         while len(await keys_of(node.storage, "sys/token/")) != 2 * count + 1:
@@ -75,7 +75,7 @@ def count_commits(node: Any, patch: pytest.MonkeyPatch) -> list[None]:
 
 
 @pytest.mark.parametrize("end", ["expires", "is revoked", "loses its method"])
-async def test_descendants_end_at_once_on_every_server(
+async def test_descendants_become_invalid_at_once_on_every_server(
     node: Any, standby: Any, clocks: Any, monkeypatch: pytest.MonkeyPatch, end: str
 ) -> None:
     top = await login(node) if end == "loses its method" else await create(node, ttl="1h")
@@ -121,7 +121,7 @@ async def test_children_that_become_orphans_never_stop_working(node: Any) -> Non
     assert await works(node, parent, *children) == [False] + [True] * 5
 
 
-async def test_revoke_accessor_removes_a_token_that_has_ended(node: Any, clocks: Any) -> None:
+async def test_revoke_accessor_removes_an_expired_token(node: Any, clocks: Any) -> None:
     parent = await create(node, ttl="1h")
     await create(node, parent, ttl="9h")
     accessor = (await node.done("POST", "auth/token/lookup", {"token": parent}))["data"]["accessor"]
@@ -198,7 +198,7 @@ async def pages(node: Any, path: str) -> list[str]:
     return found
 
 
-async def test_accessors_of_tokens_in_pages(node: Any) -> None:
+async def test_token_accessors_are_listed_in_pages(node: Any) -> None:
     for _ in range(20):
         await login(node)
     whole = (await node.done("LIST", "auth/token/accessors"))["data"]["keys"]

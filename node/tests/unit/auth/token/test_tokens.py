@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Tokens: shapes, limits, descent, use counts and expiry."""
+"""Tests of tokens: response formats, limits, child tokens, use counts and expiry."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ from tests.stores import Slow, keys_of, values_of
 
 @pytest.fixture(params=[InmemStorage, Slow])
 def backend(request: pytest.FixtureRequest) -> Any:
-    """Also on storage that suspends at every call."""
+    """Run each test also on a storage backend that suspends at every call."""
     return request.param
 
 
@@ -51,7 +51,7 @@ async def test_root_as_recorded(dev: Any) -> None:
     assert await dev.call("POST", "auth/token/renew-self") == (400, {"errors": ["invalid lease ID"]})
 
 
-async def test_a_token_without_end_that_was_created_has_a_lease(dev: Any) -> None:
+async def test_a_created_token_without_expiry_has_a_lease(dev: Any) -> None:
     token = (await create(dev, {}))["client_token"]
     _, body = await dev.call("GET", "auth/token/lookup-self", token=token)
     assert (body["data"]["expire_time"], body["data"]["renewable"]) == (None, False)
@@ -87,7 +87,7 @@ async def test_create_as_recorded(dev: Any) -> None:
     assert accessor in (await dev.call("LIST", "auth/token/accessors"))[1]["data"]["keys"]
 
 
-async def test_unknown_ones(dev: Any) -> None:
+async def test_unknown_tokens_and_accessors(dev: Any) -> None:
     assert await dev.call("POST", "auth/token/lookup", {"token": "s.no"}) == (403, {"errors": ["bad token"]})
     invalid = (400, {"errors": ["1 error occurred:\n\t* invalid accessor\n\n"]})
     assert await dev.call("POST", "auth/token/lookup-accessor", {"accessor": "no"}) == invalid
@@ -136,7 +136,7 @@ async def test_revoke_orphan_spares_the_children(dev: Any) -> None:
     assert body["data"]["orphan"] is True
 
 
-async def test_a_family_larger_than_one_batch(dev: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_revoking_a_token_tree_larger_than_one_batch(dev: Any, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("holdfast.storage.batches._MAX_BATCH", 400)
     policy = 'path "auth/token/*" { capabilities = ["create", "update"] }'
     await dev.call("PUT", "sys/policies/acl/maker", {"policy": policy})
@@ -154,7 +154,7 @@ MAKER = {"policy": 'path "auth/token/*" { capabilities = ["create", "update", "s
 
 
 def in_turns(node: Any, monkeypatch: pytest.MonkeyPatch) -> None:
-    """From now on a commit takes a while, as it does in a cluster, and others come in between."""
+    """Make commits yield to the event loop, as in a cluster, so that requests interleave."""
     real = node.storage.transaction
     delays = itertools.cycle((3, 1, 0, 2, 5, 1, 4))
 
@@ -269,7 +269,7 @@ async def test_an_interrupted_revocation_is_finished_by_the_next_leader(
     path = "auth/token/revoke-orphan" if orphaning else "auth/token/revoke"
     assert (await leader.call("POST", path, {"token": token}))[0] == 307
     monkeypatch.setattr(storage, "transaction", real)
-    assert not await alive(leader, token)  # with the first entry
+    assert not await alive(leader, token)  # invalid from the first commit on
     assert (await leader.call("POST", "auth/token/create", {}, token))[0] == 403
     leader.core._unsealed_state.start()
     store = leader.core._unsealed_state.tokens
@@ -279,7 +279,7 @@ async def test_an_interrupted_revocation_is_finished_by_the_next_leader(
     assert await alive(leader, child) is await alive(leader, grandchild) is orphaning
 
 
-async def test_a_revocation_that_took_too_long_goes_on(dev: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_a_revocation_continues_after_its_request_times_out(dev: Any, monkeypatch: pytest.MonkeyPatch) -> None:
     await dev.call("PUT", "sys/policies/acl/maker", MAKER)
     token = (await create(dev, {"policies": ["maker"]}))["client_token"]
     child = (await create(dev, {}, token))["client_token"]
@@ -295,10 +295,10 @@ async def test_a_revocation_that_took_too_long_goes_on(dev: Any, monkeypatch: py
     assert not await alive(dev, child)
 
 
-async def test_a_revocation_and_the_sweep_go_on_when_the_disk_has_room_again(
+async def test_revocation_and_sweep_resume_when_disk_space_is_free_again(
     dev: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Both waited for another leader, and children of a revoked token lived on until then."""
+    """Both retry without waiting for a new leader, so the children of a revoked token do not live on."""
     monkeypatch.setattr("holdfast.core.lifecycle.unsealed._AGAIN", 0.01)
     await dev.call("PUT", "sys/policies/acl/maker", MAKER)
     token = (await create(dev, {"policies": ["maker"]}))["client_token"]
@@ -332,7 +332,7 @@ async def test_a_token_with_a_use_count_has_no_children(dev: Any) -> None:
 
 
 async def test_policies_of_a_new_token(dev: Any) -> None:
-    """A text is one name, and "default" comes by itself only where the parent has it or sudo."""
+    """A string is a single policy name. "default" is added only if the parent has that policy or sudo."""
     policy = 'path "auth/token/create" { capabilities = ["update"] }'
     await dev.call("PUT", "sys/policies/acl/maker", {"policy": policy})
     one = await create(dev, {"policies": "a,b"})
@@ -377,7 +377,7 @@ async def test_token_ids_that_cannot_be_chosen(dev: Any, token: str, text: str) 
         ({"type": "batch"}, "batch tokens are not supported"),
     ],
 )
-async def test_limits_of_the_unprivileged(dev: Any, body: dict[str, Any], text: str) -> None:
+async def test_limits_on_token_creation_without_sudo(dev: Any, body: dict[str, Any], text: str) -> None:
     policy = 'path "auth/token/create" { capabilities = ["update"] }'
     await dev.call("PUT", "sys/policies/acl/maker", {"policy": policy})
     parent = (await create(dev, {"policies": ["maker"]}))["client_token"]
@@ -386,7 +386,7 @@ async def test_limits_of_the_unprivileged(dev: Any, body: dict[str, Any], text: 
     assert text in answer["errors"][0]
 
 
-async def test_times(dev: Any) -> None:
+async def test_token_ttls_and_their_caps(dev: Any) -> None:
     capped = await create(dev, {"policies": ["default"], "ttl": "1000h"})
     assert capped["lease_duration"] == 2764800
     assert "capped" in capped["warnings"][0]
@@ -413,7 +413,7 @@ async def test_times(dev: Any) -> None:
 
 
 async def test_many_requests_at_once_with_one_token(dev: Any) -> None:
-    """They were refused with 409: more than five at a time found the entry changed again and again."""
+    """Concurrent updates of one token entry must not fail with 409."""
     counted = (await create(dev, {"policies": ["default"], "num_uses": 60}))["client_token"]
     calls = [dev.call("GET", "auth/token/lookup-self", token=counted) for _ in range(70)]
     assert sorted(status for status, _ in await asyncio.gather(*calls)) == [200] * 60 + [403] * 10
@@ -424,7 +424,7 @@ async def test_many_requests_at_once_with_one_token(dev: Any) -> None:
     assert {status for status, _ in answers} == {200}
 
 
-async def test_the_head_half_counts_no_use(dev: Any) -> None:
+async def test_checking_the_request_head_consumes_no_use(dev: Any) -> None:
     token = (await create(dev, {"policies": ["default"], "num_uses": 1}))["client_token"]
 
     async def admitted(token: str) -> int:
@@ -452,7 +452,7 @@ async def test_use_counts(dev: Any) -> None:
     assert len(await keys_of(dev.core._unsealed_state.barrier, tokens.ID_PREFIX)) == 1
 
 
-async def test_the_last_use_cannot_be_had_twice(dev: Any) -> None:
+async def test_concurrent_requests_do_not_exceed_the_use_count(dev: Any) -> None:
     token = (await create(dev, {"policies": ["default"], "num_uses": 3}))["client_token"]
     answers = await asyncio.gather(*(alive(dev, token) for _ in range(8)))
     assert sum(answers) == 3
@@ -469,7 +469,7 @@ async def test_the_last_use_cannot_be_had_twice(dev: Any) -> None:
         ("\u00e9", "custom token ID cannot be sent in a header: use printable ASCII, without spaces at the ends"),
     ],
 )
-async def test_ids_that_nobody_may_choose(dev: Any, chosen: str, text: str) -> None:
+async def test_invalid_custom_token_ids_are_refused(dev: Any, chosen: str, text: str) -> None:
     assert await dev.call("POST", "auth/token/create", {"id": chosen}) == (400, {"errors": [text]})
 
 
@@ -481,7 +481,7 @@ async def test_expiry_on_use_and_by_the_sweep(dev: Any, monkeypatch: pytest.Monk
     monkeypatch.setattr("holdfast.auth.token.expiry.JUMP", 4000.0)
     assert not await alive(dev, token)
     assert await store.by_accessor(auth["accessor"]) is None
-    store.revocations._due.set()  # what a push of a new expiry does; the hour itself has been skipped
+    store.revocations._due.set()  # wake the sweep, as a new expiry would; the test has skipped the hour
     async with asyncio.timeout(5):
         while len(await keys_of(dev.core._unsealed_state.barrier, tokens.ID_PREFIX)) > 1:
             await asyncio.sleep(0.01)
@@ -503,8 +503,8 @@ async def test_foreign_entries_are_not_honoured(dev: Any) -> None:
     assert not await alive(dev, "s.foreign")
 
 
-async def test_a_renewal_shortens_no_life_below_nothing(dev: Any) -> None:
-    """Whoever may only renew could end any token."""
+async def test_a_negative_increment_does_not_expire_a_token(dev: Any) -> None:
+    """Otherwise the permission to renew would be enough to make any token expire."""
     made = await create(dev, {"policies": ["default"], "ttl": "1h", "meta": "user=jane"})
     assert made["metadata"] == {"user": "jane"}
     for path, body in (

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Audit devices in a core: their entries, their table, and what is refused."""
+"""Tests of audit devices in a core: log entries, the audit table and refused requests."""
 
 from __future__ import annotations
 
@@ -56,7 +56,7 @@ def log(tmp_path: Path) -> Path:
 
 @pytest.fixture
 async def node(new_node: Any) -> AsyncIterator[Any]:
-    """A leader with `kv/`, on which devices may be enabled."""
+    """Provide a leader with a `kv/` mount that allows enabling audit devices through the API."""
     found = new_node(audit=BY_API)
     await found.init()
     await found.unseal()
@@ -69,7 +69,7 @@ def answering(node: Any, handler: Any) -> None:
     node.pipeline.router = Router((Route("sys/mine", {Operation.READ: handler}, ""),), node.pipeline.router.mounts)
 
 
-async def test_what_is_hashed() -> None:
+async def test_which_values_are_hashed() -> None:
     long, time = "ä" * 200_000, "2020-01-01T00:00:00.5Z"
     data = {
         "a": ["x", "", 1, None, {"open": ["y", {"b": "z"}]}],
@@ -107,7 +107,7 @@ async def test_the_entries_of_a_write_and_a_read(node: Any, log: Path) -> None:
     assert node.token not in log.read_text()
 
 
-async def test_refusals_have_both_entries_and_repeat_nothing(node: Any, log: Path) -> None:
+async def test_refused_requests_log_both_entries_without_echoing_input(node: Any, log: Path) -> None:
     await enable(node, log)
     issued = (await node.call("POST", "auth/token/create", {"policies": ["default"], "num_uses": 3}))[1]["auth"]
     await node.call("GET", "kv/a", token=issued["client_token"])
@@ -123,7 +123,7 @@ async def test_refusals_have_both_entries_and_repeat_nothing(node: Any, log: Pat
     assert not any(text in log.read_text() for text in ("hush", "s.unknown", issued["client_token"]))
 
 
-async def test_headers(node: Any, log: Path) -> None:
+async def test_audited_request_headers(node: Any, log: Path) -> None:
     await enable(node, log)
     place = "sys/config/auditing/request-headers"
     for name, body in (("User-Agent", {}), ("X-Secret", {"hmac": True}), ("X-Gone", {})):
@@ -138,7 +138,7 @@ async def test_headers(node: Any, log: Path) -> None:
     assert entries(log)[-1]["request"]["headers"] == wanted
 
 
-async def test_options(node: Any, log: Path) -> None:
+async def test_device_options(node: Any, log: Path) -> None:
     await node.call("PUT", "kv/a", {"word": "hush"})
     await enable(node, log, log_raw="true", elide_list_responses="true", prefix="@cee: ", skip_test="true")
     await node.call("GET", "kv/a")
@@ -149,7 +149,7 @@ async def test_options(node: Any, log: Path) -> None:
 
 
 @pytest.mark.parametrize("accessors", [True, False])
-async def test_a_wrapped_answer(node: Any, log: Path, accessors: bool) -> None:
+async def test_a_wrapped_response_is_hashed(node: Any, log: Path, accessors: bool) -> None:
     await enable(node, log, hmac_accessor=str(accessors))
     info = {"ttl": 60, "token": "t", "accessor": "a", "creation_path": "kv/a", "wrapped_accessor": "w"}
     hashes = {name: await hash_of(node, str(info[name])) for name in ("token", "accessor", "wrapped_accessor")}
@@ -165,7 +165,9 @@ async def test_a_wrapped_answer(node: Any, log: Path, accessors: bool) -> None:
 
 
 @pytest.mark.parametrize("sealed", [True, False])
-async def test_a_request_has_its_end_when_the_server_is_sealed_or_deposed(node: Any, log: Path, sealed: bool) -> None:
+async def test_the_response_is_logged_when_the_server_seals_or_loses_leadership(
+    node: Any, log: Path, sealed: bool
+) -> None:
     await enable(node, log)
 
     async def handler(core: Any, _: Request) -> Response:
@@ -188,7 +190,7 @@ async def test_a_request_has_its_end_when_the_server_is_sealed_or_deposed(node: 
     ]
 
 
-async def test_one_device_is_enough_and_none_is_not(node: Any, log: Path) -> None:
+async def test_requests_need_at_least_one_working_device(node: Any, log: Path) -> None:
     await enable(node, log)
     assert "audit backend failed test message" in str(await enable(node, "/dev/full", "full"))
     assert (await enable(node, "/dev/full", "full", skip_test="true"))[0] == 204
@@ -198,7 +200,7 @@ async def test_one_device_is_enough_and_none_is_not(node: Any, log: Path) -> Non
     assert (status, "the request is not carried out" in body["errors"][0]) == (500, True)
     for path in ("sys/seal-status", "sys/health", "sys/leader", "sys/init"):
         assert (await node.call("GET", path))[0] == 200
-    node.core.audit.settings = declaring(log)  # the way out
+    node.core.audit.settings = declaring(log)  # recover by declaring a working device
     node.core.unsealed_state.audit.look()
     while (answer := await node.call("GET", "kv/a"))[0] == 500:
         await asyncio.sleep(0.01)
@@ -222,7 +224,7 @@ async def test_a_device_that_is_refused_changes_nothing(node: Any, name: str, bo
     assert list((await node.call("GET", "sys/audit"))[1]["data"]) == ["main/"]
 
 
-async def test_who_may_enable_a_device(node: Any, log: Path) -> None:
+async def test_managing_devices_needs_sudo(node: Any, log: Path) -> None:
     policy = 'path "sys/audit*" { capabilities = ["read", "update", "delete"] }'
     await node.call("PUT", "sys/policies/acl/p", {"policy": policy})
     token = (await node.call("POST", "auth/token/create", {"policies": ["p"]}))[1]["auth"]["client_token"]
@@ -250,7 +252,7 @@ async def test_table_and_salt_are_stored_as_openbao_does(node: Any, log: Path) -
     assert await barrier.list("audit/") == []
 
 
-async def test_a_leader_has_the_table_follow_its_blocks(node: Any, log: Path, restart: Any) -> None:
+async def test_the_leader_syncs_the_audit_table_with_its_configuration(node: Any, log: Path, restart: Any) -> None:
     hashes = set()
     await node.core.shutdown()
     for path in (log, log.with_suffix(".moved"), None, log.with_suffix(".back")):
@@ -279,7 +281,9 @@ async def test_blocks_wait_until_the_upgrade_is_finished(node: Any, log: Path, r
     await again.core.shutdown()
 
 
-async def test_a_standby_takes_up_a_device_unasked(leader: Any, standby: Any, log: Path, monkeypatch: Any) -> None:
+async def test_a_standby_picks_up_a_new_device_by_itself(
+    leader: Any, standby: Any, log: Path, monkeypatch: Any
+) -> None:
     monkeypatch.setattr(audit_table_module, "_LOOK", 0.01)
     leader.core.audit.settings = standby.core.audit.settings = BY_API
     await enable(leader, log)
@@ -292,7 +296,7 @@ async def test_a_standby_takes_up_a_device_unasked(leader: Any, standby: Any, lo
 @pytest.mark.parametrize(
     "body", [{"password": 73918264}, {'\'{"password":"73918264"}\'': ""}, {"password": "a", "73918264": ""}]
 )
-async def test_what_may_be_a_password_is_hashed(node: Any, log: Path, body: Any) -> None:
+async def test_possible_passwords_are_hashed(node: Any, log: Path, body: Any) -> None:
     await node.done("POST", "sys/auth/userpass", {"type": "userpass"})
     await enable(node, log)
     for path in ("login", "users"):

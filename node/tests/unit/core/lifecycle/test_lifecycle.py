@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Init, unseal, seal, leadership and restored states; texts and statuses as recorded from OpenBao 2.6.2."""
+"""Tests of init, unseal, seal, leadership and restores. Messages and statuses are those of OpenBao 2.6.2."""
 
 from __future__ import annotations
 
@@ -66,7 +66,7 @@ async def test_uninitialised(new_node: NewNode) -> None:
     assert (await node.call("POST", "sys/storage/raft/bootstrap"))[0] == 400
 
 
-async def test_only_their_keepers_can_read_the_shares(new_node: NewNode) -> None:
+async def test_pgp_encrypted_unseal_keys_are_readable_only_by_their_holders(new_node: NewNode) -> None:
     node = new_node()
     keepers = [pysequoia.Tsk.generate(f"{name} <{name}@example.com>") for name in ("ann", "bob", "eve")]
     keys = [base64.b64encode(bytes(keeper.extract_certificate())).decode() for keeper in keepers]
@@ -116,7 +116,7 @@ async def test_nothing_secret_is_stored_in_the_clear(new_node: NewNode) -> None:
         assert not any(secret in value for value in values)
 
 
-async def test_a_cut_off_init_is_told_apart(new_node: NewNode) -> None:
+async def test_an_interrupted_init_is_detected(new_node: NewNode) -> None:
     node = new_node()
     node.cluster.fail_bootstrap = True
     status, body = await node.call("PUT", "sys/init", {"secret_shares": 1, "secret_threshold": 1})
@@ -139,10 +139,10 @@ async def test_a_cut_off_init_is_told_apart(new_node: NewNode) -> None:
         (PreconditionFailed("k"), "another server has initialised this storage; {wipe} and join the others"),
     ],
 )
-async def test_a_failed_init_gives_the_shared_storage_back(
+async def test_a_failed_init_releases_the_shared_storage(
     new_node: NewNode, monkeypatch: pytest.MonkeyPatch, error: StorageError, advice: str
 ) -> None:
-    """And nobody is told to wipe what other servers use."""
+    """The error must not advise wiping storage that other servers use."""
     node = new_node()
     node.storage.shared = True
 
@@ -162,7 +162,7 @@ async def test_a_failed_init_gives_the_shared_storage_back(
     assert (status, wipe in body["errors"][0], node.storage.reserved) == (400, True, "")
 
 
-async def test_an_init_on_the_storage_of_another_cluster_forms_none(new_node: NewNode) -> None:
+async def test_init_is_refused_on_the_storage_of_another_cluster(new_node: NewNode) -> None:
     node = new_node()
     node.storage.reserved = "other"
     status, body = await node.call("PUT", "sys/init", {"secret_shares": 1, "secret_threshold": 1})
@@ -193,7 +193,7 @@ async def test_unusable_shares(new_node: NewNode, body: dict[str, Any], text: st
     assert seal_status(node.core)["progress"] == 0
 
 
-async def test_no_share_is_judged_before_there_is_a_cluster(new_node: NewNode) -> None:
+async def test_unseal_keys_are_not_validated_before_init(new_node: NewNode) -> None:
     refused = (400, {"errors": ["Vault is not initialized"]})
     assert await new_node().call("PUT", "sys/unseal", {"key": "YWJj"}) == refused
 
@@ -297,7 +297,7 @@ async def test_a_new_term_without_an_event_reloads_caches(leader: Any) -> None:
     assert "sys/" not in (await leader.call("GET", "sys/mounts"))[1]["data"]
 
 
-async def test_a_token_removed_below_is_refused_at_once(leader: Any) -> None:
+async def test_a_token_deleted_from_storage_is_refused_at_once(leader: Any) -> None:
     assert (await leader.call("GET", "auth/token/lookup-self"))[0] == 200
     storage = leader.cluster.world.storage
     await storage.transaction({}, {}, await keys_of(storage, "sys/token/id/"))
@@ -305,7 +305,7 @@ async def test_a_token_removed_below_is_refused_at_once(leader: Any) -> None:
 
 
 async def _replace(node: Any, other: Any) -> None:
-    """A restore: the whole state of `other` takes the place of node's."""
+    """Simulate a restore by replacing the whole state of `node` with that of `other`."""
     target, source = node.cluster.world.storage, other.cluster.world.storage
     await target.transaction({}, {}, await keys_of(target))
     await target.transaction({}, await values_of(source))
@@ -337,8 +337,8 @@ async def test_restore_of_another_cluster_seals_under_its_shares_at_once(leader:
     await other.core.shutdown()
 
 
-async def test_an_unseal_waits_for_no_leader_that_cannot_be(leader: Any, monkeypatch: pytest.MonkeyPatch) -> None:
-    """The first server after a restart of all: the others are not there yet."""
+async def test_unseal_does_not_wait_for_a_leader_without_quorum(leader: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+    """The first server to be unsealed after a full restart has no quorum yet."""
     await leader.call("PUT", "sys/seal")
     monkeypatch.setattr("holdfast.core.seal.unseal._SETTLE", 1e9)
     monkeypatch.setattr("holdfast.core.seal.unseal._CONNECTS", 0.0)
@@ -366,7 +366,7 @@ async def test_restore_under_the_same_keyring_stays_unsealed_with_fresh_caches(l
     assert (await leader.call("GET", "auth/token/lookup-self"))[0] == 200
 
 
-async def test_a_keyring_that_does_not_open_is_a_clear_error(new_node: NewNode) -> None:
+async def test_an_undecryptable_keyring_is_a_clear_error(new_node: NewNode) -> None:
     node = new_node()
     await node.init(1, 1)
     await node.cluster.world.storage.transaction({}, {"core/keyring": Keyring.generate().seal()})
@@ -376,7 +376,7 @@ async def test_a_keyring_that_does_not_open_is_a_clear_error(new_node: NewNode) 
     assert node.core.sealed()
 
 
-async def test_storage_trouble_at_init(new_node: NewNode, monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_a_storage_error_during_init(new_node: NewNode, monkeypatch: pytest.MonkeyPatch) -> None:
     node = new_node()
 
     async def fail() -> None:

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Taking over leadership and following a restore while the storage takes its time; what is shown never waits for it."""
+"""Tests of leadership takeover and restores on slow storage. Status endpoints never wait for the storage."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ MOUNTS = "core/mounts"
 
 
 class Gate:
-    """Reads of one key wait until they are let through; `at` is set while one waits."""
+    """A blocker that holds reads of one key until `open` is set. `at` is set while a read waits."""
 
     def __init__(self, storage: Any, key: str, monkeypatch: pytest.MonkeyPatch) -> None:
         self.at = asyncio.Event()
@@ -46,7 +46,7 @@ class Gate:
 
 @pytest.fixture
 def gate(leader: Any, monkeypatch: pytest.MonkeyPatch) -> Gate:
-    """On the whole mount table, which a load reads in its middle."""
+    """Block reads of the mount table, which happen in the middle of a load."""
     return Gate(leader.storage, MOUNTS, monkeypatch)
 
 
@@ -68,8 +68,8 @@ async def test_requests_wait_for_the_new_leader_to_load_its_state(leader: Any, g
     assert (await request)[0] == 200
 
 
-async def test_requests_wait_for_a_server_that_has_just_opened(dev: Any, monkeypatch: pytest.MonkeyPatch) -> None:
-    """There is no other one, and no term: it answered from nothing."""
+async def test_requests_wait_for_a_server_that_was_just_unsealed(dev: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+    """A standalone server has no term, but it must still load its state before it responds."""
     await dev.call("PUT", "sys/seal")
     gate = Gate(dev.storage, MOUNTS, monkeypatch)
     unsealing = asyncio.create_task(dev.unseal())
@@ -95,7 +95,7 @@ async def test_a_request_waits_a_bounded_time(leader: Any, gate: Gate, monkeypat
 
 
 async def test_a_term_that_ends_in_the_middle_of_a_load(leader: Any, gate: Gate) -> None:
-    """What the earlier term has read does not count in the next one: another leader may have written in between."""
+    """State read in an earlier term is discarded, because another leader may have written in between."""
     await take_over(leader)
     await gate.at.wait()
     leader.cluster.world.elect(None)
@@ -133,7 +133,7 @@ async def test_a_state_that_is_replaced_in_the_middle_of_a_load(leader: Any, gat
 
 
 async def test_a_request_while_a_replaced_state_is_loaded_waits(leader: Any, gate: Gate) -> None:
-    """In the same term: what is in memory was taken for current, and its keys were gone."""
+    """The term is unchanged, but the state in memory is stale and its keys are gone."""
     leader.cluster.emit(Event.STATE_REPLACED)
     await gate.at.wait()
     request = asyncio.create_task(leader.call("GET", "auth/token/lookup-self"))
@@ -144,7 +144,7 @@ async def test_a_request_while_a_replaced_state_is_loaded_waits(leader: Any, gat
 
 
 class GoingBack(InmemStorage):
-    """Tells its listener by `went_back`."""
+    """A storage that reports a rollback to its listener when `went_back` is called."""
 
     went_back: Callable[[], None]
 
@@ -152,7 +152,7 @@ class GoingBack(InmemStorage):
         self.went_back = listener
 
 
-async def test_a_server_alone_whose_storage_has_gone_back_loads_its_state_anew(new_node: Any) -> None:
+async def test_a_standalone_server_reloads_after_its_storage_is_rolled_back(new_node: Any) -> None:
     node = new_node(raft=False, backend=GoingBack)
     answer = await start_dev(node.core)
     node.token = answer["root_token"]
@@ -200,7 +200,7 @@ async def test_sealing_in_the_middle_of_a_load_ends_it(leader: Any, gate: Gate) 
     assert (await leader.call("GET", "auth/token/lookup-self"))[0] == 200
 
 
-async def test_storage_that_fails_during_a_load_is_asked_again(leader: Any, gate: Gate) -> None:
+async def test_a_load_is_retried_after_a_storage_error(leader: Any, gate: Gate) -> None:
     gate.error = StorageError("the database is away")
     gate.open.set()
     await take_over(leader)
@@ -227,7 +227,7 @@ async def test_a_request_that_a_restore_overtakes_is_no_server_error(leader: Any
 
 
 async def test_a_mount_that_is_made_during_a_load_is_there_afterwards(leader: Any, gate: Gate) -> None:
-    """The restore of a state under the same keys, and a write that came after it but before the load."""
+    """A state with the same keys is restored, and a write arrives before the load has finished."""
     table, keyring = leader.core._unsealed_state.mounts, leader.core._unsealed_state.barrier.keyring
     leader.cluster.emit(Event.STATE_REPLACED)
     await gate.at.wait()
@@ -240,7 +240,7 @@ async def test_a_mount_that_is_made_during_a_load_is_there_afterwards(leader: An
     assert "late/" in (await leader.call("GET", "sys/mounts"))[1]["data"]
 
 
-async def test_what_is_shown_of_the_state_never_waits_for_storage(leader: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_status_never_waits_for_storage(leader: Any, monkeypatch: pytest.MonkeyPatch) -> None:
     before = seal_status(leader.core), leader_status(leader.core)
 
     async def stuck(*_: Any) -> None:

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Reads at a server that does not lead: what it answers itself, as of when, and what stays the leader's."""
+"""Tests of standby reads: the requests that a standby serves, their freshness, and those left to the leader."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from holdfast.storage.types import Event, NotLeader
 
 @pytest.fixture
 async def standby(leader: Any, new_node: Callable[..., Any]) -> AsyncIterator[Any]:
-    """An unsealed server that follows `leader`."""
+    """Provide an unsealed server that follows `leader`."""
     node = new_node("raft2")
     await leader.cluster.add_server("raft2", "raft2.test:8201", False)
     await leader.cluster.promote("raft2")
@@ -34,7 +34,7 @@ async def token(leader: Any, **fields: Any) -> str:
     return str(body["auth"]["client_token"])
 
 
-async def test_it_knows_what_the_leader_has_just_changed(leader: Any, standby: Any) -> None:
+async def test_a_standby_sees_the_latest_writes(leader: Any, standby: Any) -> None:
     assert (await standby.call("GET", "kv/a"))[0] == 404
     for number in range(3):
         assert (await leader.call("POST", "sys/mounts/kv", {"type": "kv"}))[0] == 204
@@ -45,7 +45,7 @@ async def test_it_knows_what_the_leader_has_just_changed(leader: Any, standby: A
         assert (await standby.call("GET", "kv/a"))[0] == 404
 
 
-async def test_it_judges_tokens_and_policies_as_they_are(leader: Any, standby: Any) -> None:
+async def test_a_standby_checks_current_tokens_and_policies(leader: Any, standby: Any) -> None:
     await leader.call("POST", "sys/mounts/kv", {"type": "kv"})
     await leader.call("POST", "kv/a", {"v": 1})
     reader = await token(leader)
@@ -61,7 +61,7 @@ async def test_it_judges_tokens_and_policies_as_they_are(leader: Any, standby: A
     assert (await standby.call("GET", "kv/a", token=reader))[0] == 403
 
 
-async def test_what_stays_the_leaders(leader: Any, standby: Any) -> None:
+async def test_requests_that_a_standby_leaves_to_the_leader(leader: Any, standby: Any) -> None:
     await leader.call("POST", "sys/mounts/kv", {"type": "kv"})
     await leader.call("POST", "kv/a", {"v": 1})
     counted = await token(leader, policies=["root"], num_uses=3)
@@ -73,14 +73,15 @@ async def test_what_stays_the_leaders(leader: Any, standby: Any) -> None:
         ("GET", "kv/a", counted),
     ):
         assert (await standby.call(method, path, {"v": 2}, token=who))[0] == 307, path
-    forwarded = Request(Operation.READ, "kv/a", {}, leader.token, forwarded=True)  # by one that takes it for the leader
+    # from a server that mistakes it for the leader
+    forwarded = Request(Operation.READ, "kv/a", {}, leader.token, forwarded=True)
     with pytest.raises(StandbyError):
         await standby.pipeline.run(forwarded)
-    standby.cluster.answers = False  # the leader is of an earlier version
+    standby.cluster.answers = False  # the leader runs an earlier version
     assert (await standby.call("GET", "kv/a"))[0] == 307
     standby.cluster.answers = True
     assert (await standby.call("GET", "kv/a"))[0] == 200
-    standby.cluster.behind = 2.0  # its clock, which tells when tokens end
+    standby.cluster.behind = 2.0  # its clock lags, which affects token expiry
     assert (await standby.call("GET", "kv/a"))[0] == 307
     standby.cluster.behind = 0.5
     assert (await standby.call("GET", "kv/a"))[0] == 200
@@ -90,7 +91,7 @@ async def test_what_stays_the_leaders(leader: Any, standby: Any) -> None:
     assert (await standby.call("GET", "kv/a"))[0] == 307
 
 
-async def test_a_restore_in_between(leader: Any, standby: Any) -> None:
+async def test_a_standby_serves_reads_after_a_restore(leader: Any, standby: Any) -> None:
     await leader.call("POST", "sys/mounts/kv", {"type": "kv"})
     await leader.call("POST", "kv/a", {"v": 1})
     assert (await standby.call("GET", "kv/a"))[0] == 200
