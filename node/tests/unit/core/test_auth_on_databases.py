@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Auth methods and the removal of tokens on storage where each read is a query, and a version is a hash."""
+"""Tests of auth methods and token removal on database storage, where each read is a query and a version is a hash."""
 
 from __future__ import annotations
 

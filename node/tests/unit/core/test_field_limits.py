@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""How long the fields of a request may be, and that the texts of before still mean the same."""
+"""Tests of the length limits on request fields, and that the faster matching keeps its meaning."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ ROUTES = router().routes
 
 
 @pytest.mark.parametrize("route", [row for row in ROUTES if row.parameters], ids=lambda row: row.path)
-async def test_every_declared_field_has_a_longest_text(route: Route) -> None:
+async def test_every_declared_field_has_a_length_limit(route: Route) -> None:
     for item in route.parameters:
         for value in ("a" * LONG, ["a" * LONG], {"a": "b" * LONG}, [0] * LONG, Number("1" * LONG)):
             with pytest.raises(ApiError) as refused:
@@ -36,7 +36,7 @@ async def test_every_declared_field_has_a_longest_text(route: Route) -> None:
         await check(route, {item.name: "a" * MAX_STRING_CHARS}, VALUE)
 
 
-async def test_what_may_be_longer() -> None:
+async def test_fields_within_their_limits_are_accepted() -> None:
     route = Route("a", {}, "", parameters=(Parameter("text"), Parameter("list", "[]string"), Parameter("p", longest=9)))
     await check(
         route, {"text": "a" * MAX_STRING_CHARS, "list": ["a" * 255] * 1024, "p": "a" * 9, "unknown": "a" * 200_000}, 0
@@ -61,7 +61,7 @@ async def test_an_engine_may_store_what_fits_in_a_value() -> None:
             await check(router().mounts, {"data": value}, VALUE)
 
 
-async def test_texts_numbers_and_separators_count() -> None:
+async def test_size_counts_strings_numbers_and_separators() -> None:
     for value, size in (
         ("abc", 3),
         ([1, 2, "ab"], 5),
@@ -74,7 +74,7 @@ async def test_texts_numbers_and_separators_count() -> None:
         assert size == 0 or await exceeds(value, size - 1)
 
 
-async def test_long_texts_are_refused_by_their_name(dev: Any) -> None:
+async def test_the_error_for_a_long_string_names_the_field(dev: Any) -> None:
     for path, body in (
         ("sys/capabilities-self", {"paths": ["sys/" + "//a" * 100_000]}),
         ("auth/token/create", {"display_name": "a-" * 20_000}),
@@ -87,7 +87,7 @@ async def test_long_texts_are_refused_by_their_name(dev: Any) -> None:
 
 
 async def test_a_policy_may_be_as_long_as_a_value(dev: Any, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Plain or in base64; what is longer is refused before the parser begins."""
+    """The limit applies to plain and base64 policies. A longer one is refused before it is parsed."""
     limit = 100_000
     monkeypatch.setattr(dev.core.unsealed().barrier, "value_limit", limit)
     text = "# a comment\n" * (limit // 12)
@@ -99,8 +99,8 @@ async def test_a_policy_may_be_as_long_as_a_value(dev: Any, monkeypatch: pytest.
     assert (status, "the policy is too large" in answer["errors"][0]) == (413, True)
 
 
-def test_patterns_mean_what_they_meant() -> None:
-    """The same as the regular expressions of fnmatch, which took half a second for a long text."""
+def test_patterns_match_like_fnmatch() -> None:
+    """The results equal those of fnmatch, whose regular expressions are too slow for long strings."""
     special = re.compile(r"[\[?]")
     for pattern in map("".join, product("ab*[", repeat=4)):
         for value in map("".join, product("ab[", repeat=4)):
@@ -111,7 +111,7 @@ def test_patterns_mean_what_they_meant() -> None:
         assert _fits(value, _pieces(pattern, False)) is found
 
 
-async def test_a_value_is_compared_with_so_many_texts_at_most(dev: Any) -> None:
+async def test_pattern_comparisons_per_value_are_limited(dev: Any) -> None:
     patterns = ", ".join(f'"*{number}*"' for number in range(100))
     rules = f'path "kv/*" {{ capabilities = ["create", "update"]\n denied_parameters = {{ "v" = [{patterns}] }} }}'
     await dev.call("POST", "sys/mounts/kv", {"type": "kv"})
@@ -124,7 +124,7 @@ async def test_a_value_is_compared_with_so_many_texts_at_most(dev: Any) -> None:
     assert (status, "too long for a policy" in answer["errors"][0]) == (400, True)
 
 
-def test_slashes_are_joined() -> None:
+def test_repeated_slashes_are_collapsed() -> None:
     paths = router().paths
     for path in ("sys//mounts", "/sys///mounts", "sys" + "/" * 1001 + "mounts/"):
         assert paths.canonical(path) == "sys/mounts"

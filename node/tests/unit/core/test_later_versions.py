@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Stored objects with fields of a later version: they work, and keep those fields when they are changed (docs/decisions/0014)."""
+"""Tests that stored objects work with fields from a later version and keep them on update (docs/decisions/0014)."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ MORE = {"next": {"a": [1]}}
 
 
 async def add_more(node: Any, prefix: str, more: Any = MORE) -> dict[str, Any]:
-    """Give every object below `prefix` further fields, as a later version would; key -> object."""
+    """Add fields to every object below `prefix`, as a later version would. Return the objects by key."""
     barrier = node.core.unsealed().barrier
     found = {}
     async for page in barrier.scan(prefix):
@@ -29,7 +29,7 @@ async def stored(node: Any, key: str) -> Any:
     return json.loads((await node.core.unsealed().barrier.get(key)).value)
 
 
-async def test_tokens(leader: Any) -> None:
+async def test_tokens_keep_unknown_fields(leader: Any) -> None:
     _, body = await leader.call("POST", "auth/token/create", {"policies": ["default"], "ttl": "1h"})
     token = body["auth"]["client_token"]
     found = await add_more(leader, ID_PREFIX)
@@ -40,7 +40,7 @@ async def test_tokens(leader: Any) -> None:
         assert (await stored(leader, key))["next"] == MORE["next"]
 
 
-async def test_policies(leader: Any) -> None:
+async def test_policies_keep_unknown_fields(leader: Any) -> None:
     text = 'path "sys/mounts" { capabilities = ["read"] }'
     assert (await leader.call("PUT", "sys/policies/acl/p", {"policy": text}))[0] == 204
     (key,) = await add_more(leader, "sys/policy/p")
@@ -48,7 +48,7 @@ async def test_policies(leader: Any) -> None:
     assert (await stored(leader, key))["next"] == MORE["next"]
 
 
-async def test_mounts_and_their_settings(leader: Any) -> None:
+async def test_mounts_and_their_settings_keep_unknown_fields(leader: Any) -> None:
     assert (await leader.call("POST", "sys/mounts/kv", {"type": "kv"}))[0] == 204
     found = await add_more(leader, "core/mounts/")
     await leader.replaced()
@@ -61,7 +61,7 @@ async def test_mounts_and_their_settings(leader: Any) -> None:
     }
 
 
-async def test_autopilot(leader: Any) -> None:
+async def test_the_autopilot_configuration_keeps_unknown_fields(leader: Any) -> None:
     path = "sys/storage/raft/autopilot/configuration"
     assert (await leader.call("POST", path, {"max_trailing_logs": 500}))[0] == 204
     (key,) = await add_more(leader, "core/raft/autopilot/configuration")
@@ -70,7 +70,7 @@ async def test_autopilot(leader: Any) -> None:
 
 
 @pytest.mark.parametrize("record", [False, True])
-async def test_secrets(leader: Any, record: bool) -> None:
+async def test_secrets_keep_unknown_fields(leader: Any, record: bool) -> None:
     assert (await leader.call("POST", "sys/mounts/kv", {"type": "kv", "options": {"version": "2"}}))[0] == 204
     assert (await leader.call("POST", "kv/config", {"max_versions": 5}))[0] in (200, 204)
     assert (await leader.call("POST", "kv/data/a", {"data": {"v": 1}}))[0] == 200

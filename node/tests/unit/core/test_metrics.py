@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What is counted of requests, and who may read it."""
+"""Tests of request metrics and of access to them."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ _MOUNTS = router().mounts
 
 
 def counts(traffic: RequestMetrics) -> dict[str, int]:
-    """Of all series that have counted something."""
+    """Return the count of every series that is not zero."""
     return {
         flat(family.name) + "".join(labels.values()): tally.count
         for family in traffic.figures()
@@ -80,7 +80,7 @@ def test_names_of_mounts_and_logins(audit: Any) -> None:
     }
 
 
-def test_summaries_of_mounts_are_bounded_and_go(audit: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_per_mount_summaries_are_bounded_and_removed(audit: Any, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(metrics, "MOST_ROUTES", 3)
     traffic = RequestMetrics(audit)
     for number in range(10):
@@ -99,7 +99,7 @@ def test_audit_failures(audit: Any) -> None:
     assert counts(traffic) == counts(traffic) == expected
 
 
-async def test_clients_make_no_series() -> None:
+async def test_clients_cannot_create_new_series() -> None:
     node = await running()
     assert (await node.call("PUT", "sys/mounts/kv", {"type": "kv"}))[0] == 204
     await node.call("GET", "auth/token/lookup-self")
@@ -129,7 +129,7 @@ async def test_a_standby_loads_nothing_for_a_scrape(monkeypatch: pytest.MonkeyPa
     assert not node.core.sealed()
 
 
-async def test_unsealed_between_the_door_and_the_handler() -> None:
+async def test_a_scrape_during_which_the_server_is_unsealed() -> None:
     node = await running()
     await node.core.seal()
 
@@ -144,7 +144,7 @@ async def test_unsealed_between_the_door_and_the_handler() -> None:
     assert not node.core.sealed()
 
 
-async def test_a_snapshot_is_good_without_its_record(caplog: pytest.LogCaptureFixture) -> None:
+async def test_failing_to_record_a_snapshot_is_only_logged(caplog: pytest.LogCaptureFixture) -> None:
     node = await running()
     await node.core.seal()
     await node.core.metrics.snapshot_saved(1.0)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What waits for the end of an upgrade."""
+"""Tests of the features that stay disabled until an upgrade is finished."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from holdfast.logical.response import ApiError
 
 
 @pytest.mark.parametrize("written", [OTHER_KEYS, OTHER_KEYS + 1, None])
-def test_allowed_once_every_server_follows_or_where_there_is_one(written: int | None) -> None:
+def test_features_are_allowed_after_an_upgrade_or_without_a_cluster(written: int | None) -> None:
     needs_format(cast(Any, written and SimpleNamespace(format=written)), OTHER_KEYS, "a new data key")
 
 
@@ -37,7 +37,9 @@ def test_refused_with_the_command_that_finishes_an_upgrade() -> None:
         ("sys/wrapping/wrap", {"a": "b"}, 60),
     ],
 )
-async def test_what_an_earlier_version_would_not_enforce_waits(leader: Any, path: str, body: Any, wrap: int) -> None:
+async def test_features_that_an_earlier_version_would_not_enforce_are_refused(
+    leader: Any, path: str, body: Any, wrap: int
+) -> None:
     leader.cluster.format = 2
     before = await leader.stored()
     status, answer = await leader.call("POST", path, body, wrap=wrap)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Response wrapping where no recorded answer can tell: requests at the same time, leaders that go, what is left."""
+"""Response wrapping behaviour that recordings cannot show: concurrency, leadership loss and storage cleanup."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ async def wrapped(node: Any, seconds: float = 60) -> str:
 
 
 def loses_leadership(node: Any, patch: pytest.MonkeyPatch, *, after: int) -> None:
-    """So many transactions are committed, and then none."""
+    """Let `after` transactions commit and make all later ones fail."""
     real, left = node.storage.transaction, iter(range(after))
 
     async def transaction(*arguments: Any) -> Any:
@@ -37,7 +37,7 @@ def loses_leadership(node: Any, patch: pytest.MonkeyPatch, *, after: int) -> Non
     patch.setattr(node.storage, "transaction", transaction)
 
 
-async def test_of_all_ways_to_take_it_at_once_one_succeeds(leader: Any) -> None:
+async def test_only_one_of_several_concurrent_unwraps_succeeds(leader: Any) -> None:
     for first in range(4):
         token = await wrapped(leader)
         ways = [
@@ -51,7 +51,7 @@ async def test_of_all_ways_to_take_it_at_once_one_succeeds(leader: Any) -> None:
 
 
 @pytest.mark.parametrize("way", ["unwrap", "both", "rewrap", "end"])
-async def test_nothing_is_left(leader: Any, clocks: Any, way: str) -> None:
+async def test_a_wrapping_token_leaves_nothing_in_storage(leader: Any, clocks: Any, way: str) -> None:
     before = {*await leader.stored("sys/"), *await leader.stored("logical/")}
     token = await wrapped(leader)
     if way == "rewrap":
@@ -71,16 +71,18 @@ async def test_nothing_is_left(leader: Any, clocks: Any, way: str) -> None:
 
 
 @pytest.mark.parametrize("path", [UNWRAP, REWRAP])
-async def test_a_leader_that_goes_has_used_nothing_up(leader: Any, path: str, monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_leadership_loss_does_not_consume_a_wrapping_token(
+    leader: Any, path: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
     token = await wrapped(leader)
     with monkeypatch.context() as patch:
         loses_leadership(leader, patch, after=0)
         assert (await leader.call("POST", path, {"token": token}))[0] == 307
-    loses_leadership(leader, monkeypatch, after=1)  # and one commit is all that it takes
+    loses_leadership(leader, monkeypatch, after=1)  # a single commit is enough
     assert (await leader.call("POST", path, {"token": token}))[0] == 200
 
 
-async def test_a_write_whose_answer_cannot_be_wrapped_is_not_made_twice(
+async def test_a_write_whose_response_cannot_be_wrapped_is_not_repeated(
     leader: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     await leader.done("POST", "sys/mounts/kv", {"type": "kv-v2"})
@@ -96,7 +98,7 @@ async def test_a_standby_leaves_a_wrapped_read_to_the_leader(leader: Any, standb
     assert (await standby.call("GET", "kv/a", wrap=60))[0] == 307
 
 
-async def test_who_is_refused_uses_nothing_up(leader: Any) -> None:
+async def test_a_denied_caller_does_not_consume_the_wrapping_token(leader: Any) -> None:
     token, powerless = await wrapped(leader), await leader.token_with('path "x" { capabilities = ["read"] }')
     for path in (UNWRAP, REWRAP):
         for caller in ("", "s.unknown", powerless):
@@ -106,7 +108,7 @@ async def test_who_is_refused_uses_nothing_up(leader: Any) -> None:
     assert (await leader.done("POST", UNWRAP, {"token": token + "\n"}))["data"] == SECRET
 
 
-async def test_the_accessors_of_what_is_wrapped_can_end_it(leader: Any) -> None:
+async def test_wrap_info_has_accessors_for_revocation(leader: Any) -> None:
     info = (await leader.done("POST", "auth/token/create", {"ttl": 60}, wrap=60))["wrap_info"]
     assert (await leader.done("POST", UNWRAP, None, info["token"]))["auth"]["accessor"] == info["wrapped_accessor"]
     await leader.done("POST", "sys/auth/approle", {"type": "approle"})
@@ -117,7 +119,7 @@ async def test_the_accessors_of_what_is_wrapped_can_end_it(leader: Any) -> None:
     ]
 
 
-async def test_an_answer_that_is_too_large(leader: Any) -> None:
+async def test_a_response_too_large_to_wrap_is_refused(leader: Any) -> None:
     await leader.done("POST", "sys/mounts/kv", {"type": "kv"})
     for number in range(40):
         await leader.done("POST", f"kv/{number}" + "x" * 30_000, SECRET)
@@ -134,7 +136,7 @@ async def test_an_answer_that_is_too_large(leader: Any) -> None:
         (["min_wrapping_ttl = 20", "max_wrapping_ttl = 10"], []),
     ],
 )
-async def test_policies_ask_for_it(leader: Any, rules: list[str], allowed: list[int]) -> None:
+async def test_policies_can_require_wrapping(leader: Any, rules: list[str], allowed: list[int]) -> None:
     token = await leader.token_with(
         "".join(f'path "sys/mounts" {{\ncapabilities = ["read"]\n{rule}\n}}\n' for rule in rules)
     )
@@ -143,7 +145,7 @@ async def test_policies_ask_for_it(leader: Any, rules: list[str], allowed: list[
     ] == allowed
 
 
-async def test_it_ends_with_the_mount_that_it_is_of(leader: Any) -> None:
+async def test_a_wrapped_response_is_revoked_with_its_mount(leader: Any) -> None:
     await leader.done("POST", "sys/mounts/kv", {"type": "kv"})
     await leader.done("POST", "kv/a", SECRET)
     token, other = (await leader.done("GET", "kv/a", wrap=60))["wrap_info"]["token"], await wrapped(leader)
@@ -151,13 +153,13 @@ async def test_it_ends_with_the_mount_that_it_is_of(leader: Any) -> None:
     assert [(await leader.call("POST", UNWRAP, None, one))[0] for one in (token, other)] == [400, 200]
 
 
-async def test_a_stranger_stores_nothing(leader: Any) -> None:
+async def test_an_unauthenticated_client_cannot_request_wrapping(leader: Any) -> None:
     assert (await leader.call("GET", "sys/internal/ui/mounts", None, "", wrap=60))[0] == 400
     assert len(await leader.stored("sys/token/id/")) == 1
 
 
 @pytest.mark.parametrize("way", [REWRAP, UNWRAP, "cubbyhole/response"])
-async def test_a_response_that_is_wrapped_again_ends_with_its_mount(leader: Any, way: str) -> None:
+async def test_a_rewrapped_response_is_revoked_with_its_mount(leader: Any, way: str) -> None:
     await leader.done("POST", "sys/mounts/kv", {"type": "kv"})
     await leader.done("POST", "kv/a", SECRET)
     token = (await leader.done("GET", "kv/a", wrap=60))["wrap_info"]["token"]

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A stand-in of the Kubernetes API on loopback: TLS, who may ask, namespaces, selectors and pages as the real one has them."""
+"""A fake Kubernetes API on loopback, with realistic TLS, authentication, namespaces, selectors and pagination."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ def pod(
     port: str | None = None,
     ports: list[dict[str, Any]] | None = None,
 ) -> dict[str, Any]:
-    """A Pod of the API, with the fields that matter here and those around them."""
+    """Return a Pod object with the fields that discovery reads and some that it ignores."""
     conditions = [
         {"type": "PodScheduled", "status": "True", "lastProbeTime": None},
         {"type": "Initialized", "status": "True"},
@@ -69,7 +69,7 @@ def pod(
 
 
 class Certificates:
-    """A CA, and what it signs, as PEM files in `folder`."""
+    """A CA and the certificates that it signs, as PEM files in `folder`."""
 
     def __init__(self, folder: Path) -> None:
         self.folder = folder
@@ -97,7 +97,7 @@ class Certificates:
         return builder.sign(self._key, hashes.SHA256()).public_bytes(Encoding.PEM)
 
     def pair(self, name: str, *sans: str) -> tuple[Path, Path]:
-        """Files with a certificate for `sans` (addresses or names) and its key."""
+        """Return the paths of a new certificate for `sans` (addresses or names) and of its key."""
         key = ec.generate_private_key(ec.SECP256R1())
         names: list[x509.GeneralName] = []
         for san in sans:
@@ -114,19 +114,19 @@ class Certificates:
 
 @dataclass
 class KubeApi:
-    """The pods, who may list them, and what was asked."""
+    """A fake API server that serves `pods` and records the requests."""
 
     pods: list[dict[str, Any]] = field(default_factory=list)
-    token: str = TOKEN  # "": anybody may ask
-    clients: bool = False  # a client certificate of the CA will do instead of the token
-    answer: tuple[int, bytes] | None = None  # instead of every other answer
-    location: str = ""  # of a redirect, with an answer
-    url: str = ""  # where it is
+    token: str = TOKEN  # "" allows anonymous access
+    clients: bool = False  # accept a client certificate from the CA instead of the token
+    answer: tuple[int, bytes] | None = None  # overrides every response
+    location: str = ""  # redirect target, sent with `answer`
+    url: str = ""  # the server's base URL
     asked: list[dict[str, str]] = field(default_factory=list)  # the query of every request for pods
     authorizations: list[str | None] = field(default_factory=list)
 
     def start(self, pair: tuple[Path, Path] | None, ca: Path | None = None) -> str:
-        """The URL; without a `pair` it is http://."""
+        """Start the server and return its URL. Without `pair`, it serves plain HTTP."""
         server = ThreadingHTTPServer(("127.0.0.1", 0), _handler(self))
         if pair is not None:
             context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
@@ -142,7 +142,7 @@ class KubeApi:
         return self.url
 
     def stop(self) -> None:
-        """Ends it."""
+        """Stop the server."""
         self._server.shutdown()
         self._thread.join(20)
         self._server.server_close()
@@ -150,7 +150,7 @@ class KubeApi:
     def reply(
         self, path: str, query: dict[str, str], authorization: str | None, has_certificate: bool
     ) -> tuple[int, Any]:
-        """Status and object of an answer."""
+        """Return the status and body of the response."""
         known = (self.clients and has_certificate) or not self.token or authorization == f"Bearer {self.token}"
         if not known:
             return _status(401, "Unauthorized")

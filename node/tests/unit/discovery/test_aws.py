@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The provider aws against moto's server, which speaks the EC2 API on loopback, and stand-ins for what moto never answers."""
+"""Tests of the aws provider against moto's EC2 API on loopback, with stubs for responses that moto never sends."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ IMAGE = "ami-12c6146b"
 
 @pytest.fixture(scope="module", autouse=True)
 def one_loader() -> Iterator[None]:
-    """All clients share what they read of the EC2 API's description, which takes a quarter of a second."""
+    """Share the EC2 API description among all clients, because loading it takes a quarter of a second."""
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(botocore.session, "create_loader", functools.cache(botocore.session.create_loader))
         yield
@@ -34,7 +34,7 @@ def one_loader() -> Iterator[None]:
 
 @pytest.fixture(scope="module")
 def moto() -> Iterator[str]:
-    """The URL of a moto server, which has done what it does at its first request."""
+    """Yield the URL of a moto server that is already warmed up."""
     server = ThreadedMotoServer(ip_address="127.0.0.1", port=0, verbose=False)
     server.start()
     host, port = server.get_host_and_port()
@@ -46,7 +46,7 @@ def moto() -> Iterator[str]:
 
 @pytest.fixture(autouse=True)
 def elsewhere(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
-    """What this machine has of AWS is not looked at, and no instance metadata is asked for."""
+    """Isolate the test from this machine's AWS configuration and from the instance metadata service."""
     for name in (
         "REGION",
         "DEFAULT_REGION",
@@ -66,7 +66,7 @@ def elsewhere(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
 
 @pytest.fixture
 def ec2(moto: str) -> Any:
-    """The test's own client of the same EC2."""
+    """Return the test's own client for the same EC2 API."""
     return client(moto)
 
 
@@ -76,7 +76,7 @@ def client(url: str) -> Any:
 
 
 def started(ec2: Any, tag: str, count: int = 1, **options: Any) -> list[dict[str, Any]]:
-    """Instances with the tag cluster=`tag`."""
+    """Start and return instances tagged cluster=`tag`."""
     tags = [
         {"ResourceType": "instance", "Tags": [{"Key": "cluster", "Value": tag}, {"Key": "Name", "Value": "server"}]}
     ]
@@ -130,7 +130,9 @@ async def test_ipv6(ec2: Any, settings: dict[str, str], tag: str) -> None:
     assert await provider("aws").parse(settings | {"addr_type": "public_v6"}).addresses() == expected
 
 
-async def test_pages(ec2: Any, settings: dict[str, str], tag: str, monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_all_pages_are_read(
+    ec2: Any, settings: dict[str, str], tag: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setattr(aws, "PAGE", 5)
     for _ in range(6):
         started(ec2, tag, 2)
@@ -172,7 +174,7 @@ Answers = Callable[[Callable[[str, str], tuple[int, str]]], str]
 
 @pytest.fixture
 def answers() -> Iterator[Answers]:
-    """Starts an HTTP server that answers with what a function makes of method and path; returns its URL."""
+    """Yield a function that starts an HTTP server and returns its URL. A callback maps method and path to a response."""
     servers: list[tuple[ThreadingHTTPServer, threading.Thread]] = []
 
     def start(reply: Callable[[str, str], tuple[int, str]]) -> str:
@@ -260,7 +262,7 @@ def refusal(code: str) -> str:
         (500, f"<broken {SECRET}", r"what http://127\.0\.0\.1:\d+ answers is not the EC2 API: check endpoint"),
     ],
 )
-async def test_refusals_of_aws_show_no_secret(
+async def test_aws_errors_show_no_secret(
     settings: dict[str, str], answers: Answers, status: int, text: str, reason: str, caplog: pytest.LogCaptureFixture
 ) -> None:
     caplog.set_level("WARNING")
@@ -281,7 +283,7 @@ async def test_refusals_of_aws_show_no_secret(
     assert asked == ["POST"]
 
 
-async def test_nobody_answers(settings: dict[str, str], answers: Answers) -> None:
+async def test_an_unreachable_endpoint_is_reported(settings: dict[str, str], answers: Answers) -> None:
     url = answers(lambda _method, _path: (200, ""))
     free = url.replace(url.rpartition(":")[2], "1")
     with pytest.raises(
@@ -326,14 +328,14 @@ async def test_no_secret_is_shown_by_the_expression(settings: dict[str, str]) ->
         ({"region": "eu central/1"}, "region must be the name of an AWS region"),
     ],
 )
-def test_refusals(settings: dict[str, str], changes: dict[str, str], text: str) -> None:
+def test_invalid_settings_are_refused(settings: dict[str, str], changes: dict[str, str], text: str) -> None:
     changed = {key: value for key, value in (settings | changes).items() if value}
     with pytest.raises(DiscoveryError, match=text) as refused:
         provider("aws").parse(changed)
     assert SECRET not in str(refused.value)
 
 
-def test_the_secret_keys() -> None:
+def test_credentials_are_marked_as_secret() -> None:
     assert {key for key, secret in provider("aws").keys.items() if secret} == {
         "access_key_id",
         "secret_access_key",

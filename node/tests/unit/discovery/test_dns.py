@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The provider dns: addresses of a name by getaddrinfo."""
+"""Tests of the dns provider, which resolves a name with getaddrinfo."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from holdfast.discovery.types import DiscoveryError
 
 
 def known(monkeypatch: pytest.MonkeyPatch, *found: str) -> list[tuple[Any, ...]]:
-    """getaddrinfo answers `found` to every name; returns what it is asked."""
+    """Make getaddrinfo return `found` for every name. Return the list that records its calls."""
     asked: list[tuple[Any, ...]] = []
 
     def getaddrinfo(*question: Any, **options: Any) -> list[Any]:
@@ -33,11 +33,11 @@ def known(monkeypatch: pytest.MonkeyPatch, *found: str) -> list[tuple[Any, ...]]
     return asked
 
 
-async def test_the_resolver_of_this_host_is_asked() -> None:
+async def test_the_system_resolver_is_used() -> None:
     assert "127.0.0.1" in await provider("dns").parse({"host": "localhost"}).addresses()
 
 
-async def test_both_families_without_repeats_anew_each_round(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_each_round_resolves_both_families_without_duplicates(monkeypatch: pytest.MonkeyPatch) -> None:
     asked = known(monkeypatch, "fd00::1", "10.0.0.1", "fd00::1", "10.0.0.2")
     finder = provider("dns").parse({"host": "secrets.test"})
     assert await finder.addresses() == ["fd00::1", "10.0.0.1", "10.0.0.2"]
@@ -54,7 +54,7 @@ async def test_both_families_without_repeats_anew_each_round(monkeypatch: pytest
     ],
 )
 async def test_names_that_cannot_be_resolved(monkeypatch: pytest.MonkeyPatch, host: str, text: str) -> None:
-    if host.endswith(".invalid"):  # no question leaves this machine
+    if host.endswith(".invalid"):  # no query leaves this machine
 
         def getaddrinfo(*_question: Any, **_options: Any) -> list[Any]:
             raise socket.gaierror(socket.EAI_NONAME, "Name or service not known")

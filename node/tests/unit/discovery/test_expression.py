@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The syntax of `auto_join` expressions: what go-discover 1.3.0 accepts, in whichever way it is written."""
+"""Tests that `auto_join` expressions accept the same syntax as go-discover 1.3.0."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ from holdfast.discovery.types import DiscoveryError
         ("a=tab\tinside", {"a": "tab\tinside"}),
     ],
 )
-def test_what_go_discover_reads(text: str, settings: dict[str, str]) -> None:
+def test_expressions_are_parsed_like_go_discover(text: str, settings: dict[str, str]) -> None:
     assert parse(text) == settings
 
 
@@ -65,7 +65,7 @@ def test_what_go_discover_reads(text: str, settings: dict[str, str]) -> None:
         ("key=" + "x" * 9000, "the expression is longer than 8192 characters"),
     ],
 )
-def test_refusals_in_one_sentence(text: str, reason: str) -> None:
+def test_syntax_errors_are_one_line(text: str, reason: str) -> None:
     with pytest.raises(DiscoveryError) as caught:
         parse(text)
     assert str(caught.value).startswith(reason)
@@ -83,14 +83,14 @@ def test_refusals_in_one_sentence(text: str, reason: str) -> None:
         "a=b =hunter2",
     ],
 )
-def test_a_refusal_shows_no_word_that_may_be_a_secret(text: str) -> None:
+def test_a_syntax_error_shows_no_possible_secret(text: str) -> None:
     with pytest.raises(DiscoveryError) as caught:
         parse(text)
     assert "hunter2" not in str(caught.value)
 
 
 @given(st.dictionaries(st.text(min_size=1), st.text(), max_size=5))
-def test_what_is_quoted_is_read_back(settings: dict[str, str]) -> None:
+def test_quoted_values_round_trip(settings: dict[str, str]) -> None:
     text = " ".join(f"{quoted(key)}={quoted(value)}" for key, value in settings.items())
     if len(text) <= 8192:
         assert parse(text) == settings

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The provider k8s against a stand-in of the Kubernetes API, and against a real one where KUBECONFIG names it."""
+"""Tests of the k8s provider against a fake Kubernetes API, and against a real one if KUBECONFIG is set."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ KUBECONFIG = os.environ.get("KUBECONFIG", "")
 
 @pytest.fixture(autouse=True)
 def elsewhere(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
-    """What this machine has of Kubernetes is not looked at."""
+    """Isolate the test from this machine's Kubernetes configuration."""
     for name in ("KUBECONFIG", "KUBERNETES_SERVICE_HOST", "KUBERNETES_SERVICE_PORT"):
         monkeypatch.delenv(name, raising=False)
     monkeypatch.setenv("HOME", str(tmp_path / "home"))
@@ -41,7 +41,7 @@ def certificates(tmp_path: Path) -> Certificates:
 
 @pytest.fixture
 def api(certificates: Certificates) -> Iterator[KubeApi]:
-    """A stand-in with TLS."""
+    """Yield a fake API server with TLS."""
     api = KubeApi()
     api.start(certificates.pair("server", "127.0.0.1"), certificates.ca)
     yield api
@@ -53,7 +53,7 @@ Configure = Callable[..., str]
 
 @pytest.fixture
 def configure(tmp_path: Path, certificates: Certificates) -> Configure:
-    """Writes a kubeconfig; returns its path."""
+    """Return a function that writes a kubeconfig and returns its path."""
 
     def write(server: str, *, user: str = f"token: {TOKEN}", cluster: str = "certificate-authority: ca.crt") -> str:
         path = tmp_path / "kubeconfig"
@@ -108,7 +108,7 @@ async def test_namespace_and_selectors(api: KubeApi, configure: Configure) -> No
     assert set(api.authorizations) == {f"Bearer {TOKEN}"}
 
 
-async def test_pages(api: KubeApi, configure: Configure, monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_all_pages_are_read(api: KubeApi, configure: Configure, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(k8s, "PAGE", 2)
     api.pods = [pod(f"p{number}", f"10.1.0.{number}", labels=APP) for number in range(1, 6)] + [pod("x", "10.9.9.9")]
     finder = provider("k8s").parse({"kubeconfig": configure(api.url), "label_selector": "app=holdfast"})
@@ -167,7 +167,7 @@ async def test_pods_on_one_host_are_one_address(api: KubeApi, configure: Configu
     assert await found(kubeconfig=configure(api.url), host_network="1") == ["192.0.2.1"]
 
 
-async def test_the_account_of_the_pod(
+async def test_the_service_account_of_the_pod_is_used(
     api: KubeApi, certificates: Certificates, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     api.pods = [pod("a", "10.1.0.1")]
@@ -207,7 +207,7 @@ async def test_where_the_kubeconfig_is_looked_for(
     assert await found() == ["10.1.0.1"]
 
 
-async def test_a_client_certificate_in_files_or_in_the_text(
+async def test_a_client_certificate_in_files_or_inline(
     api: KubeApi, configure: Configure, certificates: Certificates
 ) -> None:
     api.clients, api.pods = True, [pod("a", "10.1.0.1")]
@@ -234,7 +234,7 @@ async def test_a_token_file(api: KubeApi, configure: Configure, tmp_path: Path) 
     assert await found(kubeconfig=configure(api.url, user="tokenFile: token")) == ["10.1.0.1"]
 
 
-async def test_the_name_in_the_certificate(certificates: Certificates, configure: Configure) -> None:
+async def test_tls_server_name_is_honoured(certificates: Certificates, configure: Configure) -> None:
     api = KubeApi([pod("a", "10.1.0.1")])
     url = api.start(certificates.pair("named", "kube.test"))
     try:
@@ -247,7 +247,7 @@ async def test_the_name_in_the_certificate(certificates: Certificates, configure
 
 
 @pytest.mark.filterwarnings("ignore:Unverified HTTPS request")
-async def test_trust(api: KubeApi, configure: Configure, tmp_path: Path) -> None:
+async def test_the_api_certificate_is_verified(api: KubeApi, configure: Configure, tmp_path: Path) -> None:
     api.pods = [pod("a", "10.1.0.1")]
     with pytest.raises(DiscoveryError, match=f"the certificate of the Kubernetes API at {api.url} is not trusted"):
         await found(kubeconfig=configure(api.url, cluster="extensions: []"))
@@ -297,7 +297,7 @@ async def test_a_token_does_not_follow_a_redirect(api: KubeApi, configure: Confi
         ((200, b"[" * 100_000), "did not answer with a list of pods"),
     ],
 )
-async def test_answers_that_are_no_list(
+async def test_responses_that_are_not_a_pod_list(
     api: KubeApi, configure: Configure, answer: tuple[int, bytes], text: str | None
 ) -> None:
     api.answer = answer
@@ -309,14 +309,16 @@ async def test_answers_that_are_no_list(
         await found(kubeconfig=path)
 
 
-async def test_an_answer_that_is_too_long(api: KubeApi, configure: Configure, monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_an_oversized_response_is_refused(
+    api: KubeApi, configure: Configure, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setattr(k8s, "_MAX_ANSWER", 1000)
     api.pods = [pod(f"p{number}", "10.1.0.1") for number in range(10)]
     with pytest.raises(DiscoveryError, match="is too long: narrow it with label_selector or field_selector"):
         await found(kubeconfig=configure(api.url))
 
 
-async def test_refusals_of_the_api(api: KubeApi, configure: Configure) -> None:
+async def test_api_errors_are_explained(api: KubeApi, configure: Configure) -> None:
     path = configure(api.url)
     api.pods = [pod("a", "10.1.0.1")]
     with pytest.raises(
@@ -331,7 +333,7 @@ async def test_refusals_of_the_api(api: KubeApi, configure: Configure) -> None:
         await found(kubeconfig=configure(f"{api.url}/prefix"))
 
 
-async def test_nobody_answers(certificates: Certificates, configure: Configure) -> None:
+async def test_an_unreachable_api_is_reported(certificates: Certificates, configure: Configure) -> None:
     api = KubeApi()
     path = configure(api.start(certificates.pair("server", "127.0.0.1")))
     api.stop()
@@ -362,7 +364,7 @@ async def test_a_namespace_stays_one_part_of_the_path(api: KubeApi, configure: C
         ),
     ],
 )
-async def test_files_that_are_no_kubeconfig(tmp_path: Path, text: str, reason: str) -> None:
+async def test_invalid_kubeconfig_files_are_refused(tmp_path: Path, text: str, reason: str) -> None:
     path = tmp_path / "kubeconfig"
     path.write_text(text)
     with pytest.raises(DiscoveryError, match=reason) as refusal:
@@ -370,7 +372,7 @@ async def test_files_that_are_no_kubeconfig(tmp_path: Path, text: str, reason: s
     assert "secret-in-file" not in str(refusal.value)
 
 
-async def test_what_is_not_a_file_is_not_read(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_unusable_files_are_not_read(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(kubeconfig, "_MAX_FILE", 10)
     os.mkfifo(tmp_path / "pipe")
     (tmp_path / "long").write_text("x" * 11)
@@ -433,13 +435,13 @@ async def test_settings_that_cannot_be_used(configure: Configure, user: str, clu
 @pytest.mark.parametrize(
     "server", ["", "10.0.0.1:6443", "ftp://10.0.0.1", "https://", "https://u:planted-secret@10.0.0.1", "https://[::1"]
 )
-async def test_servers_that_are_no_url(configure: Configure, server: str) -> None:
+async def test_invalid_server_urls_are_refused(configure: Configure, server: str) -> None:
     with pytest.raises(DiscoveryError, match=r"is not a URL like https://10\.0\.0\.1:6443") as refusal:
         await found(kubeconfig=configure(f'"{server}"'))
     assert "planted-secret" not in str(refusal.value)
 
 
-async def test_an_encrypted_key_is_refused_and_asks_nobody(
+async def test_an_encrypted_key_is_refused_without_a_prompt(
     configure: Configure, certificates: Certificates, tmp_path: Path
 ) -> None:
     certificates.pair("client")

@@ -31,7 +31,7 @@ def loopback(monkeypatch: pytest.MonkeyPatch) -> None:
 
 @pytest.fixture
 def service() -> str:
-    """A name that no other test on this machine uses."""
+    """Return a service name that no other test on this machine uses."""
     return f"_h{uuid.uuid4().hex[:10]}._tcp"
 
 
@@ -50,7 +50,7 @@ Announce = Callable[[ServiceInfo], Awaitable[None]]
 
 @pytest.fixture
 async def announce() -> AsyncIterator[Announce]:
-    """Announces an instance from a responder of its own, without the probes that take a second."""
+    """Yield a function that announces an instance from its own responder, skipping the slow probes."""
     responders: list[AsyncZeroconf] = []
 
     async def one(info: ServiceInfo) -> None:
@@ -65,7 +65,7 @@ async def announce() -> AsyncIterator[Announce]:
 
 
 async def found(settings: dict[str, str], count: int) -> list[str]:
-    """What rounds of half a second find, of which the first may come too early on a busy machine."""
+    """Search in half-second rounds and return the addresses. On a busy machine the first round may be too early."""
     finder = provider("mdns").parse({"timeout": "500ms", **settings})
     addresses: list[str] = []
     for _ in range(40):
@@ -91,17 +91,19 @@ async def test_every_instance_of_the_service(announce: Announce, service: str) -
         ({"domain": "local."}, ["[fd00::1]:8200", "10.0.0.1:8200"]),
     ],
 )
-async def test_families(announce: Announce, service: str, settings: dict[str, str], expected: list[str]) -> None:
+async def test_address_families_can_be_selected(
+    announce: Announce, service: str, settings: dict[str, str], expected: list[str]
+) -> None:
     await announce(announced("a", service, 8200, "10.0.0.1", "fd00::1", "fe80::1"))
     assert await found({"service": service, **settings}, len(expected)) == expected
 
 
-async def test_nobody_answers(service: str) -> None:
+async def test_no_responder_gives_an_empty_result(service: str) -> None:
     assert await provider("mdns").parse({"service": service, "timeout": "50ms"}).addresses() == []
 
 
 class Frugal:
-    """A responder of "example.test" that tells one thing at a time: the instance, then its host, then the address."""
+    """A responder for "example.test" that sends one record per query: the instance, its host, then the address."""
 
     def __init__(self, service: str) -> None:
         self.name = f"{service}.example.test."
@@ -152,7 +154,7 @@ def frugal(service: str) -> Iterator[Frugal]:
     responder.close()
 
 
-async def test_what_is_missing_is_asked_for_and_the_domain_is_free(frugal: Frugal, service: str) -> None:
+async def test_missing_records_are_queried_in_a_custom_domain(frugal: Frugal, service: str) -> None:
     assert await found({"service": service, "domain": "example.test", "timeout": "2s"}, 1) == ["10.0.0.7:8200"]
 
 
@@ -215,12 +217,12 @@ async def test_a_host_without_ipv6_asks_on_ipv4(service: str, monkeypatch: pytes
         ({"service": "_a._tcp", "v4": "false", "v6": "0"}, "v4 and v6 are both false"),
     ],
 )
-def test_refusals(settings: dict[str, str], text: str) -> None:
+def test_invalid_settings_are_refused(settings: dict[str, str], text: str) -> None:
     with pytest.raises(DiscoveryError, match=text):
         provider("mdns").parse(settings)
 
 
-def test_five_seconds_unless_another_time_is_said() -> None:
+def test_the_timeout_defaults_to_five_seconds() -> None:
     finder = provider("mdns").parse({"service": "_vault._tcp"})
     assert repr(finder) == "Announced(service='_vault._tcp.local.', seconds=5.0, v4=True, v6=True)"
     assert "seconds=1.5" in repr(provider("mdns").parse({"service": "_vault._tcp", "timeout": "1s500ms"}))

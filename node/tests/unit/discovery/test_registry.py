@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Providers are loaded when an expression names them, from this room or from other packages; secrets stay hidden."""
+"""Tests that built-in and third-party providers are loaded on demand, and that their secrets stay hidden."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ from holdfast.discovery.types import DiscoveryError, Finder
 
 
 class Leaky:
-    """Finds what `hosts` says, and does with its secrets what it should not."""
+    """A provider that returns the addresses in `hosts` and leaks its secrets."""
 
     keys: ClassVar[Mapping[str, bool]] = {"hosts": False, "note": False, "token": True, "password": True}
 
@@ -80,7 +80,7 @@ async def test_an_expression_becomes_addresses_and_is_shown_without_secrets() ->
         ("provider=leaky note=hangs", "the provider leaky found nothing within 0.05 s"),
     ],
 )
-async def test_refusals(expression: str, text: str, monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_unusable_expressions_are_refused(expression: str, text: str, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(registry, "LIMIT", 0.05)
     assert (await refusal(expression)).startswith(text)
 
@@ -152,7 +152,7 @@ PROVIDER = OpenStack()
 """
 
 
-async def test_another_package_brings_a_provider(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_another_package_can_register_a_provider(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     (tmp_path / "holdfast_os.py").write_text(PACKAGE)
     about = tmp_path / "holdfast_os-1.0.dist-info"
     about.mkdir()
@@ -178,8 +178,8 @@ async def test_another_package_brings_a_provider(tmp_path: Path, monkeypatch: py
         "provider=k8s kubeconfig=/etc/passwd",
     ],
 )
-async def test_keys_that_a_stranger_may_not_set(expression: str) -> None:
-    """Anybody may call join; what makes this process read files or ask any address is the configuration's."""
+async def test_sensitive_keys_are_accepted_only_from_the_configuration(expression: str) -> None:
+    """`join` needs no token, so only the configuration may set keys that read files or contact arbitrary addresses."""
     await search(expression)
     with pytest.raises(DiscoveryError, match="is taken from the configuration only"):
         await search(expression, configured=False)

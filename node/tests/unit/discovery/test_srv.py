@@ -31,7 +31,7 @@ SETTINGS = {"service": "vault", "domain": "example.test"}
 
 @pytest.fixture
 def resolver(monkeypatch: pytest.MonkeyPatch) -> Callable[[int], None]:
-    """Makes the provider ask the server at this port of loopback."""
+    """Return a function that points the provider at a DNS server on a loopback port."""
 
     def use(port: int) -> None:
         def made() -> dns.asyncresolver.Resolver:
@@ -47,7 +47,7 @@ def resolver(monkeypatch: pytest.MonkeyPatch) -> Callable[[int], None]:
 
 
 class Zone(asyncio.DatagramProtocol):
-    """A DNS server: SRV records by owner name; a name in `failing` gets SERVFAIL, one in `silent` no answer."""
+    """A DNS server with SRV records by name. Names in `failing` get SERVFAIL, and names in `silent` get no response."""
 
     def __init__(self) -> None:
         self.records: dict[str, list[str]] = {}
@@ -98,7 +98,7 @@ async def test_priority_then_weight_order_the_list(zone: Zone) -> None:
     assert await finder.addresses() == ["also.test:8200", "heavy.test:8200", "light.test:8300", "last.test:8200"]
 
 
-async def test_each_round_asks_anew(zone: Zone) -> None:
+async def test_each_round_queries_again(zone: Zone) -> None:
     finder = provider("srv").parse({**SETTINGS, "proto": "tcp"})
     zone.records[NAME] = ["0 0 1 a.test."]
     assert await finder.addresses() == ["a.test:1"]
@@ -184,14 +184,14 @@ async def test_it_can_be_cancelled(zone: Zone) -> None:
         ({"service": "v" * 63, "domain": "example.test"}, "do not make a domain name"),
     ],
 )
-def test_refusals(settings: dict[str, str], text: str) -> None:
+def test_invalid_settings_are_refused(settings: dict[str, str], text: str) -> None:
     with pytest.raises(DiscoveryError, match=text):
         provider("srv").parse(settings)
 
 
 @pytest.fixture
 def dnsmasq(tmp_path: Path) -> Iterator[int]:
-    """The port of a dnsmasq with SRV records of example.test."""
+    """Yield the port of a dnsmasq that serves SRV records for example.test."""
     program = shutil.which("dnsmasq", path="/usr/sbin:/usr/local/sbin:/usr/bin:/usr/local/bin")
     if program is None:
         pytest.skip("dnsmasq is not installed: apt install dnsmasq-base")
@@ -237,7 +237,7 @@ async def test_against_dnsmasq(dnsmasq: int, resolver: Callable[[int], None]) ->
         await provider("srv").parse({**SETTINGS, "service": "other"}).addresses()
 
 
-async def test_the_port_of_a_record_counts_and_its_name_is_the_tls_name(zone: Zone) -> None:
+async def test_a_record_supplies_the_port_and_the_tls_name(zone: Zone) -> None:
     zone.records[NAME] = ["0 0 8300 a.example.test."]
     found = await parse({"auto_join": "provider=srv service=vault domain=example.test", "auto_join_port": 99}).found()
     assert [client.address for client in found] == ["https://a.example.test:8300"]

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Blocking searches end for the caller in time, and leave no thread that goes on."""
+"""Tests that blocking searches time out for the caller and leave no thread running."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from holdfast.discovery.types import DiscoveryError, configured
 
 
 class Slow:
-    """A search whose steps do not end before `go`."""
+    """A search that blocks until `go` is set."""
 
     def __init__(self) -> None:
         self.started = threading.Event()
@@ -32,7 +32,7 @@ class Slow:
         return "found"
 
 
-async def test_what_the_call_returns_or_raises() -> None:
+async def test_results_and_exceptions_reach_the_caller() -> None:
     def broken(_check: Check) -> str:
         raise TimeoutError("of the call itself")
 
@@ -41,7 +41,7 @@ async def test_what_the_call_returns_or_raises() -> None:
         await in_thread(broken, "x")
 
 
-async def test_a_slow_search_ends_for_the_caller_and_then_for_itself(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_a_slow_search_times_out_and_its_thread_then_stops(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(threads, "SECONDS", 0.05)
     slow = Slow()
     with pytest.raises(DiscoveryError, match=r"the API gave no answer within 0\.05 s"):
@@ -50,7 +50,7 @@ async def test_a_slow_search_ends_for_the_caller_and_then_for_itself(monkeypatch
     assert await asyncio.to_thread(slow.ended.wait, 20)
 
 
-async def test_cancelling_ends_it() -> None:
+async def test_cancelling_stops_the_search() -> None:
     slow = Slow()
     task = asyncio.create_task(in_thread(slow, "the API"))
     assert await asyncio.to_thread(slow.started.wait, 20)
@@ -73,8 +73,8 @@ async def test_searches_that_never_end_do_not_pile_up(monkeypatch: pytest.Monkey
     assert await asyncio.to_thread(slow.ended.wait, 20)
 
 
-async def test_searches_go_on_after_the_system_had_no_room_for_threads(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Each that could not begin kept its place, and after eight of them nobody was asked any more."""
+async def test_searches_work_again_after_threads_failed_to_start(monkeypatch: pytest.MonkeyPatch) -> None:
+    """A search whose thread fails to start must release its slot."""
 
     def refuse(_: threading.Thread) -> None:
         raise RuntimeError("can't start new thread")
@@ -87,8 +87,8 @@ async def test_searches_go_on_after_the_system_had_no_room_for_threads(monkeypat
     assert await in_thread(lambda _: 1, "somebody") == 1
 
 
-async def test_strangers_do_not_take_the_places_of_the_configuration() -> None:
-    """A join needs no token: with names whose servers never answer it kept a server from finding its cluster."""
+async def test_requested_searches_do_not_use_the_slots_of_configured_ones() -> None:
+    """`join` needs no token, so searches that hang must not keep a server from finding its configured cluster."""
     slow = [Slow() for _ in range(4)]
     searches = [asyncio.create_task(in_thread(one, "somebody")) for one in slow]
     try:

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Engines on an unencrypted view, and a caller that answers like HTTP."""
+"""Fixtures for engines on an unencrypted view, with a caller that imitates the HTTP layer."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ Caller = Callable[..., Awaitable[tuple[int, Any]]]
 
 
 def caller(engine: Any) -> Caller:
-    """(operation, path, fields) to (status, data or errors)."""
+    """Return a function that takes an operation, a path and fields, and returns the status and the data or errors."""
 
     async def call(operation: str, path: str, /, **data: Any) -> tuple[int, Any]:
         try:

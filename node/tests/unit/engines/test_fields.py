@@ -87,16 +87,16 @@ def test_pairs(value: Any, found: Any) -> None:
 
 
 @pytest.mark.parametrize("value", ["user", ["a=b", "c"], [1], 5, {"a": [1]}])
-def test_what_is_no_pair(value: Any) -> None:
+def test_invalid_pairs_are_refused(value: Any) -> None:
     with pytest.raises(ApiError, match="expected a map"):
         fields.pairs({"meta": value}, "meta")
 
 
-def test_a_negative_duration_only_where_one_means_something() -> None:
+def test_negative_durations_are_accepted_only_for_signed_fields() -> None:
     with pytest.raises(ApiError, match="cannot provide negative value '-3600'"):
         fields.duration({"increment": "-1h"}, "increment")
     assert fields.duration({"after": "-1h"}, "after", signed=True) == -3600
 
 
-def test_null_expects_version_zero() -> None:
+def test_a_null_cas_means_version_zero() -> None:
     assert [fields.check_and_set(data, "cas") for data in ({}, {"cas": None}, {"cas": "3"})] == [None, 0, 3]

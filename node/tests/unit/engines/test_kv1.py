@@ -76,7 +76,7 @@ async def test_cubbyholes_are_private(storage: Storage) -> None:
     assert await keys_of(view_of(storage)) == []
 
 
-async def test_listings_are_cut(kv1: Any) -> None:
+async def test_listings_honour_after_and_limit(kv1: Any) -> None:
     for name in ("a", "b", "c/d", "c/e", "f"):
         await kv1("update", name, v=1)
     assert await kv1("list", "", after="a", limit="2") == (200, {"keys": ["b", "c/"]})
@@ -88,7 +88,7 @@ async def test_listings_are_cut(kv1: Any) -> None:
 
 
 async def test_a_scan_takes_the_keys_of_a_folder_and_then_its_last_folder(kv1: Any) -> None:
-    """As was seen from OpenBao."""
+    """This order was observed with OpenBao."""
     for name in ("z", "b/x/1", "b/y/2", "b/a", "b-c/3", "a", "b/x/0/9"):
         await kv1("update", name, v=1)
     assert await kv1("scan", "") == (200, {"keys": ["a", "z", "b/a", "b/y/2", "b/x/1", "b/x/0/9", "b-c/3"]})

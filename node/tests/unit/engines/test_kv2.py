@@ -91,7 +91,9 @@ async def test_version_one_paths_get_a_hint(storage: Storage) -> None:
         ("delete", "config", {}, 405, "unsupported operation"),
     ],
 )
-async def test_refusals(kv2: Any, operation: str, path: str, data: dict[str, Any], status: int, text: str) -> None:
+async def test_invalid_requests_change_nothing(
+    kv2: Any, operation: str, path: str, data: dict[str, Any], status: int, text: str
+) -> None:
     await kv2("update", "data/a", data={"x": 1})
     before = await kv2("read", "metadata/a")
     got, errors = await kv2(operation, path, **data)
@@ -113,7 +115,7 @@ async def test_check_and_set(kv2: Any) -> None:
     assert (await kv2("patch", "data/a", data={"y": 1}, options={"cas": 2}))[0] == 200
 
 
-async def test_old_versions_go(kv2: Any, storage: Storage) -> None:
+async def test_old_versions_are_pruned(kv2: Any, storage: Storage) -> None:
     for number in range(1, 13):
         await kv2("update", "data/a", data={"n": number})
     _, data = await kv2("read", "metadata/a")
@@ -213,7 +215,7 @@ async def test_no_data_and_no_path(kv2: Any) -> None:
     assert (status, data) == (404, None)
 
 
-async def test_an_undeleted_version_deletes_itself_later(kv2: Any) -> None:
+async def test_an_undeleted_version_is_deleted_automatically_later(kv2: Any) -> None:
     await kv2("update", "metadata/a", delete_version_after="1h")
     await kv2("update", "data/a", data={})
     await kv2("delete", "data/a")
@@ -225,7 +227,7 @@ async def test_an_undeleted_version_deletes_itself_later(kv2: Any) -> None:
 
 @pytest.fixture
 def set_clock(monkeypatch: pytest.MonkeyPatch) -> Callable[[float], None]:
-    """Move the clock of the leader: hours from the true time."""
+    """Return a function that shifts the leader's clock by a number of hours."""
 
     def move(hours: float) -> None:
         class Moved(datetime.datetime):
@@ -239,7 +241,7 @@ def set_clock(monkeypatch: pytest.MonkeyPatch) -> Callable[[float], None]:
     return move
 
 
-async def test_versions_that_delete_themselves(kv2: Any, set_clock: Callable[[float], None]) -> None:
+async def test_delete_version_after(kv2: Any, set_clock: Callable[[float], None]) -> None:
     await kv2("update", "metadata/a", delete_version_after="1h")
     _, data = await kv2("update", "data/a", data={"x": 1})
     assert data["deletion_time"] > data["created_time"]
@@ -248,13 +250,13 @@ async def test_versions_that_delete_themselves(kv2: Any, set_clock: Callable[[fl
     assert (await kv2("read", "data/a"))[0] == 404
 
 
-async def test_what_was_deleted_stays_so_under_a_leader_whose_clock_is_behind(
+async def test_deleted_versions_stay_deleted_under_a_leader_whose_clock_is_behind(
     kv2: Any, set_clock: Callable[[float], None]
 ) -> None:
     await kv2("update", "metadata/b", delete_version_after="1h")
     for path in ("a", "b", "c"):
         await kv2("update", f"data/{path}", data={"x": 1})
-    set_clock(2)  # b is gone by itself here
+    set_clock(2)  # b has been deleted automatically by now
     assert await kv2("delete", "data/a") == (204, None)
     assert await kv2("delete", "data/b") == (204, None)
     assert await kv2("update", "destroy/c", versions=[1]) == (204, None)
@@ -294,7 +296,7 @@ async def test_paths_that_contain_each_other(kv2: Any) -> None:
 
 
 class Contended(InmemStorage):
-    """Another writer overtakes the first `times` writes (a second leader's, as it were); 0 writes are lost."""
+    """A storage in which another writer, such as a second leader, wins the race for the first `times` writes."""
 
     def __init__(self, times: int) -> None:
         super().__init__()
@@ -314,7 +316,7 @@ class Contended(InmemStorage):
 
 
 class Deposed(InmemStorage):
-    """Another server leads and has written meanwhile: this one learns of it when it asks, or not at all."""
+    """The storage of a deposed leader, which sees the new leader's write only once it checks that it is current."""
 
     def __init__(self, call: MountRequest) -> None:
         super().__init__()
@@ -348,7 +350,7 @@ def request_of(operation: str, path: str, data: dict[str, Any]) -> MountRequest:
         (("patch", "metadata/b", {"max_versions": 3}), ("update", "data/b", {"data": {"x": 1}})),
     ],
 )
-async def test_a_leader_that_was_deposed_neither_refuses_nor_leaves_undone_what_it_knows_nothing_of(
+async def test_a_deposed_leader_does_not_refuse_or_skip_a_write_based_on_stale_state(
     asked: tuple[str, str, dict[str, Any]], unseen: tuple[str, str, dict[str, Any]]
 ) -> None:
     storage = Deposed(request_of(*unseen))
@@ -358,7 +360,7 @@ async def test_a_leader_that_was_deposed_neither_refuses_nor_leaves_undone_what_
     assert storage.written == written + 2, "the request was not carried out"
 
 
-async def test_a_write_that_commits_asks_nobody() -> None:
+async def test_a_write_that_commits_needs_no_read_barrier() -> None:
     storage = Deposed(request_for(Kv2, Operation.UPDATE, "data/a", {"data": {"x": 1}}))
     await Kv2(view_of(storage)).handle(
         request_for(Kv2, Operation.UPDATE, "data/a", {"data": {}, "options": {"cas": 0}})
@@ -367,7 +369,7 @@ async def test_a_write_that_commits_asks_nobody() -> None:
     assert await storage.get("versions/a/2") is None
 
 
-async def test_an_overtaken_write_is_made_again() -> None:
+async def test_a_conflicting_write_is_retried() -> None:
     storage = Contended(2)
     answer = await Kv2(view_of(storage)).handle(request_for(Kv2, Operation.UPDATE, "data/a", {"data": {"by": "us"}}))
     assert answer is not None
@@ -376,7 +378,7 @@ async def test_an_overtaken_write_is_made_again() -> None:
 
 
 class Rewritten(InmemStorage):
-    """The path is removed and written anew between the two reads of a secret; `times`: at so many of them."""
+    """A storage that deletes and rewrites the path between the two reads of a secret, `times` times."""
 
     steady = False
 
@@ -414,9 +416,9 @@ async def test_a_secret_is_read_with_its_own_metadata() -> None:
     assert error.value.status == 503
 
 
-async def test_a_write_is_judged_by_the_configuration_that_holds_when_it_is_stored() -> None:
+async def test_a_write_is_validated_against_the_configuration_at_commit_time() -> None:
     class Reconfigured(InmemStorage):
-        """check-and-set becomes mandatory after the write has looked whether it is."""
+        """A storage in which check-and-set becomes mandatory after the write has read the configuration."""
 
         done = False
 
@@ -441,7 +443,7 @@ async def test_settings_that_are_written_at_once_are_all_kept(kv2: Any) -> None:
     )
 
 
-async def test_an_overtaken_check_and_set_fails() -> None:
+async def test_a_conflicting_check_and_set_fails() -> None:
     with pytest.raises(ApiError, match="did not match the current version"):
         await Kv2(view_of(Contended(1))).handle(
             request_for(Kv2, Operation.UPDATE, "data/a", {"data": {}, "options": {"cas": 0}})

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""kv version 2 on storage that suspends everywhere and sometimes fails: what clients see is what one copy would show."""
+"""Tests that KV version 2 is linearizable on storage that suspends at every call and sometimes fails."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ CLIENTS, CALLS, KEYS = 8, 50, ("a", "b", "c")
 
 
 async def _operate(engine: Kv2, kind: str, key: str, argument: Any) -> Any:
-    """The result of one operation as the model has it. Raises ApiError or StorageError when nothing was done."""
+    """Run one operation and return its result in the model's form. Raise ApiError or StorageError if it had no effect."""
     if kind == "read":
         answer = await engine.handle(request_for(Kv2, Verb.READ, f"data/{key}", {}))
         if answer is None or answer.data is None:
@@ -56,9 +56,9 @@ def _database(cache: int) -> Callable[[float], Storage]:
     [lambda failing: Slow(7, failing), _database(1_000_000), _database(2_000), _database(0)],
     ids=["slow", "large cache", "small cache", "no cache"],
 )
-async def test_concurrent_clients_see_one_copy(failing: float, make: Callable[[float], Storage]) -> None:
+async def test_concurrent_operations_are_linearizable(failing: float, make: Callable[[float], Storage]) -> None:
     storage = make(failing)
-    engines = [Kv2(view_of(storage)) for _ in range(3)]  # so many nodes: none knows what the others are about to do
+    engines = [Kv2(view_of(storage)) for _ in range(3)]  # like separate nodes, which do not coordinate their writes
     history: list[Operation] = []
     left_out = 0
 

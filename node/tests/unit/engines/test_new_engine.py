@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What a new secret engine needs: one file like `Counter` below, and one line in the registry."""
+"""Proof that a new secrets engine needs only one class, like `Counter` below, and one line in the registry."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ from holdfast.storage.types import ABSENT
 
 
 class Counter(BackendType):
-    """Counts the updates of each name, and forgets them in the background."""
+    """An engine that counts the updates of each name and deletes the counts in the background."""
 
     kind = "counter"
     step = 1
@@ -99,7 +99,7 @@ async def hits(dev: Any, monkeypatch: pytest.MonkeyPatch) -> Any:
     return dev
 
 
-async def test_what_follows_from_its_row(hits: Any) -> None:
+async def test_the_route_provides_parameter_validation(hits: Any) -> None:
     assert (await hits.call("POST", "hits/a", {"why": "x", "how": 1}))[1]["warnings"] == [
         "Endpoint ignored these unrecognized parameters: [how]"
     ]
@@ -117,7 +117,7 @@ async def test_what_follows_from_its_row(hits: Any) -> None:
         assert (await hits.call("DELETE", "hits/a", token=body["auth"]["client_token"]))[0] == status
 
 
-async def test_the_leader_has_it_do_its_background_work(hits: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_the_leader_runs_the_background_work_of_an_engine(hits: Any, monkeypatch: pytest.MonkeyPatch) -> None:
     await hits.call("POST", "hits/a", {})
     monkeypatch.setattr(unsealed, "_AGAIN", 0)
     hits.core.unsealed().start()

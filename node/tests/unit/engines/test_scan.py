@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The order of a scan, and that a deep key takes no memory for each of its folders."""
+"""Tests of the order of a scan and of its memory use for deeply nested keys."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from holdfast.framework.pagination import _by_folder
 
 
 def walked(keys: list[str]) -> list[str]:
-    """As OpenBao walks: the keys of a folder, then its last folder with all that is in it, then the one before."""
+    """Return `keys` in OpenBao's scan order: a folder's keys first, then its subfolders in reverse order."""
     here = [key for key in keys if "/" not in key]
     for folder in sorted({key.partition("/")[0] + "/" for key in keys if "/" in key}, reverse=True):
         here += [folder + key for key in walked([key[len(folder) :] for key in keys if key.startswith(folder)])]
@@ -28,8 +28,8 @@ async def test_the_order_is_that_of_a_walk() -> None:
         assert await _by_folder(sorted(keys)) == walked(sorted(keys))
 
 
-async def test_a_deep_key_is_no_burden() -> None:
-    """With a text for each of its folders, seven such keys took a gigabyte, and the server three seconds."""
+async def test_deeply_nested_keys_use_little_memory() -> None:
+    """Keeping a string for every parent folder of these keys would take a gigabyte."""
     keys = [f"{name}/" + "a/" * 16_000 + end for name in "abcdefg" for end in "xy"]
     tracemalloc.start()
     try:

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The stored form: a round trip of everything JSON can say, and one version out of a kv 2 record."""
+"""Tests of the storage encoding: round trips of any JSON value, and reading one version from a KV 2 record."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ def test_round_trip(value: Any) -> None:
     assert json.loads(packed) == value
 
 
-def test_one_number_as_written_does_not_make_the_others_slow() -> None:
+def test_one_verbatim_number_does_not_slow_down_encoding() -> None:
     value = {
         "l": [*range(10_000), {"a": numbers.Number("1.50"), "b": 0.5}, numbers.Number("1.50")],
         "n": numbers.Number("-0"),
@@ -46,7 +46,7 @@ def test_one_number_as_written_does_not_make_the_others_slow() -> None:
     finally:
         sys.setprofile(None)
     assert packed.endswith(b'9999,{"a":1.50,"b":0.5},1.50],"n":-0}')
-    assert len(calls) < 100  # Python is not asked value by value: that holds the server for seconds
+    assert len(calls) < 100  # a Python call per value would block the server for seconds
 
 
 def test_half_a_surrogate_pair_is_replaced() -> None:
@@ -61,7 +61,7 @@ def test_foreign_bytes_are_refused() -> None:
 
 
 @given(st.integers(1, 25), st.integers(0, 30), st.integers(0, 12), st.sampled_from([None, {"a": "b"}]))
-def test_one_version_is_what_the_whole_record_says(writes: int, number: int, keep: int, custom: Any) -> None:
+def test_reading_one_version_agrees_with_the_whole_record(writes: int, number: int, keep: int, custom: Any) -> None:
     metadata = Metadata.new(datetime.now(UTC))
     metadata.max_versions, metadata.custom_metadata = keep, custom
     for step in range(writes):
@@ -94,7 +94,7 @@ async def test_writers_of_a_path_queue_up_and_leave_nothing_behind() -> None:
     ]
     jobs = [asyncio.ensure_future(engine.handle(call)) for call in calls]
     await asyncio.sleep(0)
-    jobs[9].cancel()  # it waits for its turn
+    jobs[9].cancel()  # it is waiting for the lock
     results = await asyncio.gather(*jobs, return_exceptions=True)
     failed = [number for number, result in enumerate(results) if isinstance(result, BaseException)]
     assert failed == sorted({*range(0, 60, 5), 9})

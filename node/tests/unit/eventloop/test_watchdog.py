@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The watch on the event loop, and long work that does not hold it."""
+"""Tests of the event loop watchdog, and that long-running work does not block the loop."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ def work(seconds: float) -> None:
 
 
 def work_until_seen() -> None:
-    """One step that is too long; on a busy machine the thread that takes the stack may come late."""
+    """Block the loop until the watchdog has captured the stack, which can be late on a busy machine."""
     work(0.05)
     while watchdog._steps is not None and not watchdog._steps._stack:
         work(0.001)
@@ -40,14 +40,14 @@ def work_until_seen() -> None:
 
 @pytest.fixture
 def run(monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture) -> Iterator[Run]:
-    """Runs something on a watched loop; returns the stacks of the steps of more than 20 ms."""
+    """Yield a function that runs a job on a watched loop and returns the stacks of steps longer than 20 ms."""
     monkeypatch.setenv(watchdog.VARIABLE, "20")
     monkeypatch.setattr(watchdog, "_steps", None)
 
     def watched(job: Callable[[], Awaitable[Any]]) -> list[str]:
         async def main() -> None:
             watchdog.watch()
-            await asyncio.sleep(0)  # the step that it is called in belongs to the start
+            await asyncio.sleep(0)  # the current step still counts as startup
             await job()
 
         caplog.clear()
@@ -62,14 +62,14 @@ def run(monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture) -> It
 
 
 def held(run: Run, job: Callable[[], Awaitable[None]]) -> list[str]:
-    """The stacks of steps that are too long in each of three tries: a busy machine stretches one now and then."""
+    """Return the stacks of slow steps only if all three attempts have some. A busy machine can slow down any one."""
     for _ in range(3):
         if not (found := run(job)):
             break
     return found
 
 
-def test_steps_that_take_long_are_told_with_their_stack(run: Run) -> None:
+def test_slow_steps_are_logged_with_their_stack(run: Run) -> None:
     async def in_a_task() -> None:
         work_until_seen()
         await asyncio.sleep(0)
@@ -102,7 +102,7 @@ def test_a_protocol_is_watched_too(run: Run) -> None:
     assert "data_received" in found[0]
 
 
-def test_what_may_take_long_is_not_told(run: Run) -> None:
+def test_exempt_steps_are_not_logged(run: Run) -> None:
     async def job() -> None:
         watchdog.apart("taking up a state")
         work(0.2)
@@ -110,7 +110,7 @@ def test_what_may_take_long_is_not_told(run: Run) -> None:
     assert run(job) == []
 
 
-def test_long_work_in_turns_holds_nobody(run: Run) -> None:
+def test_time_sliced_work_does_not_block_the_loop(run: Run) -> None:
     async def job() -> None:
         async def long() -> None:
             with TimeSlicer() as rest:
@@ -123,7 +123,7 @@ def test_long_work_in_turns_holds_nobody(run: Run) -> None:
     assert held(run, job) == []
 
 
-def test_a_long_listing_holds_nobody(run: Run) -> None:
+def test_a_long_listing_does_not_block_the_loop(run: Run) -> None:
     keys = [f"a/{number:07}{'/x' if number % 5 == 0 else ''}" for number in range(300_000)]
     state = State.load((key, (b"", 1)) for key in keys)
     storage = object.__new__(RaftStorage)
@@ -139,7 +139,7 @@ def test_a_long_listing_holds_nobody(run: Run) -> None:
     assert found == [key[2:].removesuffix("x") for key in keys]
 
 
-def test_a_long_answer_holds_nobody(run: Run) -> None:
+def test_a_long_response_does_not_block_the_loop(run: Run) -> None:
     keys = [f"{number:012}" for number in range(600_000)]
 
     async def job() -> None:
@@ -160,8 +160,8 @@ def test_a_long_answer_holds_nobody(run: Run) -> None:
     assert held(run, job) == []
 
 
-def test_thousands_of_requests_in_one_packet_hold_nobody(run: Run) -> None:
-    """Of several kinds; each is answered in its turn."""
+def test_thousands_of_requests_in_one_packet_do_not_block_the_loop(run: Run) -> None:
+    """The requests are of several kinds and are answered in order."""
     kinds = (
         b"GET /v1/a/%d HTTP/1.1\r\n\r\n",
         b"LIST /v1/a/%d HTTP/1.1\r\n\r\n",
@@ -189,7 +189,7 @@ def test_thousands_of_requests_in_one_packet_hold_nobody(run: Run) -> None:
     assert found == [f"a/{number}" for number in range(len(requests))]
 
 
-async def test_an_answer_encoded_in_turns_is_the_same() -> None:
+async def test_time_sliced_encoding_gives_the_same_response() -> None:
     keys = [f"é{number}" for number in range(25_001)]
     answer = Response({"keys": keys, "other": 1})
     plain = encode(answer, Operation.LIST, "id")

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Texts as `bao policy fmt` (OpenBao 2) prints them."""
+"""Tests that the formatter produces the same output as `bao policy fmt` in OpenBao 2."""
 
 from __future__ import annotations
 
@@ -40,13 +40,13 @@ CASES = {
 
 
 @pytest.mark.parametrize(("text", "wanted"), CASES.values(), ids=CASES)
-def test_formatted(text: str, wanted: str) -> None:
+def test_formatting_matches_bao_and_is_idempotent(text: str, wanted: str) -> None:
     assert formatted(text) == wanted
     assert formatted(wanted) == wanted
 
 
 def test_nothing_is_lost() -> None:
-    """Comments in places where nobody puts them, and texts of several lines."""
+    """Comments in unusual places and multi-line strings are preserved."""
     text = (
         'a /* 1 */ "b" { # 2\n c = /* 3 */ [ /* 4 */ 1, # 5\n # 6\n 2, [3] /* 7 */ ]\n d = <<EOT\n  x\n y\nEOT\n} // 8'
     )
@@ -56,6 +56,6 @@ def test_nothing_is_lost() -> None:
     assert [(item.keys, item.value[0].value) for item in parse(found)] == [(("a", "b"), [1, 2, [3]])]
 
 
-def test_what_is_not_hcl() -> None:
+def test_invalid_hcl_is_refused() -> None:
     with pytest.raises(HclError):
         formatted("path {")

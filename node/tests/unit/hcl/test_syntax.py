@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""HCL 1 as hashicorp/hcl 1.0 reads it; what is expected here was seen from that library."""
+"""Tests of the HCL 1 parser. The expected results were observed with hashicorp/hcl 1.0."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from holdfast.hcl.syntax import HclError, Item, Object, parse
 
 
 def plain(value: Any) -> Any:
-    """Items as (keys, value) pairs without lines."""
+    """Return the items as (keys, value) pairs without line numbers."""
     if isinstance(value, Object):
         return [(" ".join(item.keys), plain(item.value)) for item in value]
     return [plain(item) for item in value] if isinstance(value, list) else value
@@ -40,7 +40,7 @@ def plain(value: Any) -> Any:
         ("a = <<-EOF\n    x\ny\n  EOF\n", [("a", "    x\ny\n")]),
     ],
 )
-def test_what_is_read(text: str, items: Any) -> None:
+def test_valid_syntax_is_parsed(text: str, items: Any) -> None:
     assert plain(parse(text)) == items
 
 
@@ -70,13 +70,13 @@ def test_what_is_read(text: str, items: Any) -> None:
         ("a {" * 100_000, "nested too deeply", (1, 303)),
     ],
 )
-def test_what_is_refused(text: str, message: str, place: tuple[int, int]) -> None:
+def test_invalid_syntax_is_refused_with_its_position(text: str, message: str, place: tuple[int, int]) -> None:
     with pytest.raises(HclError, match=message) as caught:
         parse(text)
     assert (caught.value.line, caught.value.column) == place
 
 
-def test_lines() -> None:
+def test_items_have_line_numbers() -> None:
     assert [item.line for item in parse('a = <<E\nx\nE\n\nb = "${\n}"\n/*\n*/ c\n{\n}')] == [1, 5, 8]
 
 
@@ -96,7 +96,7 @@ _VALUE = st.recursive(_SCALAR, lambda inner: st.lists(inner, max_size=4) | _obje
 
 
 class Printer:
-    """Writes items in every form that the language has."""
+    """A printer that writes items in any of the forms that HCL allows."""
 
     def __init__(self, data: st.DataObject) -> None:
         self.draw = data.draw
@@ -136,7 +136,7 @@ class Printer:
 
 @settings(max_examples=40)
 @given(_objects(_VALUE), st.data())
-def test_what_is_printed_is_read(items: Object, data: st.DataObject) -> None:
+def test_printed_items_round_trip(items: Object, data: st.DataObject) -> None:
     assert plain(parse(Printer(data).items(items))) == plain(items)
 
 

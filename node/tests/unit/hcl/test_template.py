@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Address templates; what is expected was seen from go-sockaddr 1.0.7 on the same interfaces."""
+"""Tests of address templates. The expected results were observed with go-sockaddr 1.0.7 on the same interfaces."""
 
 from __future__ import annotations
 
@@ -62,12 +62,12 @@ def test_expand(text: str, address: str) -> None:
         ('{{ GetInterfaceIP "eth0 }}', "cannot be read"),
     ],
 )
-def test_refusals(text: str, reason: str) -> None:
+def test_invalid_templates_are_refused(text: str, reason: str) -> None:
     with pytest.raises(ValueError, match=re.escape(reason)):
         expand(text, lambda: HOST)
 
 
-def test_this_host() -> None:
+def test_the_interfaces_of_this_host_are_found() -> None:
     found = interfaces()
     assert "127.0.0.1/8" in [str(item.address) for item in found if item.name == "lo" and item.up]
     assert (

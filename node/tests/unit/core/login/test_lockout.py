@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Failed logins, and the passwords of userpass."""
+"""Tests of user lockout after failed logins, and of userpass passwords."""
 
 from __future__ import annotations
 
@@ -38,12 +38,12 @@ async def logins(node: Any, *tried: str, name: str = "ann", address: str = "127.
         ((0, 1, 2), 2, True),
         ((0, 1, 2), 11.9, True),
         ((0, 1, 2), 12, False),
-        ((0, 60, 120), 120, True),  # each counts from the one before
+        ((0, 60, 120), 120, True),  # each failure restarts the counting window
         ((0, 1, 62), 62, False),
-        ((0, 1, 2, 20), 20, True),  # after a lockout one more is enough
+        ((0, 1, 2, 20), 20, True),  # after a lockout, one more failure locks again
     ],
 )
-def test_the_count(failed: tuple[int, ...], now: float, locked: bool) -> None:
+def test_failures_are_counted_towards_a_lockout(failed: tuple[int, ...], now: float, locked: bool) -> None:
     rule, failures = LockoutRule(3, 10, 60), FailedLogins()
     for moment in failed:
         failures = rule.one_more(failures, 1000 + moment)
@@ -70,11 +70,11 @@ def test_the_count(failed: tuple[int, ...], now: float, locked: bool) -> None:
         (LockoutConfig(disabled=True), {}, LockoutRule(disable_lockout=True)),
     ],
 )
-def test_who_says_what(lockouts: LockoutConfig, own: Any, rule: LockoutRule) -> None:
+def test_precedence_of_lockout_settings(lockouts: LockoutConfig, own: Any, rule: LockoutRule) -> None:
     assert lockouts.rule("userpass", {"user_lockout_config": own}) == rule
 
 
-async def test_a_lockout_outlasts_the_process_and_ends(node: Any, restart: Any, clocks: Any, caplog: Any) -> None:
+async def test_a_lockout_survives_a_restart_and_expires(node: Any, restart: Any, clocks: Any, caplog: Any) -> None:
     with caplog.at_level(logging.DEBUG):
         assert await logins(node, *[WRONG] * 5, RIGHT) == [400] * 5 + [403]
     assert "a user was locked out" in caplog.text
@@ -94,12 +94,12 @@ async def test_a_lockout_outlasts_the_process_and_ends(node: Any, restart: Any, 
     await again.core.shutdown()
 
 
-async def test_passwords_that_are_tried_at_once_get_no_further(node: Any) -> None:
+async def test_concurrent_guesses_do_not_exceed_the_threshold(node: Any) -> None:
     tried = [logins(node, one, address=f"10.0.0.{n % 2}") for n, one in enumerate([WRONG] * 30 + [RIGHT])]
     assert sorted(status for (status,) in await asyncio.gather(*tried)) == [400] * 5 + [403] * 26
 
 
-async def test_strangers_are_not_remembered_and_cost_a_hash_too(node: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_unknown_users_are_not_tracked_but_still_cost_a_hash(node: Any, monkeypatch: pytest.MonkeyPatch) -> None:
     hashed: list[bytes] = []
     monkeypatch.setattr(passwords, "_hash", hashed.append)
     assert await logins(node, *[WRONG] * 7, name="nobody") == [400] * 7
@@ -107,16 +107,17 @@ async def test_strangers_are_not_remembered_and_cost_a_hash_too(node: Any, monke
     assert not any(node.core.unsealed().logins.locked._failures.values())
 
 
-async def test_a_leader_does_not_go_by_what_it_counted_in_an_earlier_term(node: Any) -> None:
+async def test_a_leader_discards_failure_counts_of_an_earlier_term(node: Any) -> None:
     await logins(node, *[WRONG] * 5)
-    await node.storage.transaction({}, {}, list(await node.stored(PREFIX)))  # as another leader does that unlocks her
+    # as another leader does when it unlocks the user
+    await node.storage.transaction({}, {}, list(await node.stored(PREFIX)))
     node.cluster.world.elect(None)
     node.cluster.world.elect(node.cluster)
     await node.followed()
     assert await logins(node, RIGHT) == [200]
 
 
-async def test_a_mount_has_its_own_rule_and_takes_its_lockouts_with_it(node: Any) -> None:
+async def test_a_mount_has_its_own_rule_and_its_lockouts_are_deleted_with_it(node: Any) -> None:
     async def tune(**own: Any) -> int:
         return int((await node.call("POST", "sys/auth/userpass/tune", {"user_lockout_config": own}))[0])
 
@@ -149,7 +150,7 @@ async def test_wrong_secret_ids_lock_their_role_out(leader: Any, role_id: str) -
     assert await login(RIGHT) == 200
 
 
-async def test_a_password_that_is_changed_while_it_is_checked_does_not_count(
+async def test_a_login_fails_if_the_password_changes_during_the_check(
     node: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     matches = passwords.matches
@@ -163,12 +164,12 @@ async def test_a_password_that_is_changed_while_it_is_checked_does_not_count(
 
 
 @pytest.mark.parametrize("password", ["ä" * 36, " spaces ", "a\0b", "line\n"])
-async def test_a_password_is_taken_as_it_is(node: Any, password: str) -> None:
+async def test_a_password_must_match_exactly(node: Any, password: str) -> None:
     await node.done("POST", "auth/userpass/users/ann", {"password": password})
     assert await logins(node, password[:-1], "x" * 1000, password) == [400, 400, 200]
 
 
-async def test_who_waits_for_a_password_is_passed_on_when_leadership_goes(
+async def test_a_login_waiting_for_its_password_check_is_redirected_on_leadership_loss(
     node: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     async def for_ever(*_: Any) -> None:

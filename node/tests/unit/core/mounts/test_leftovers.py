@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What is written while its engine is disabled, or its token revoked, goes with them."""
+"""Tests that writes which race with an unmount or a token revocation leave no data behind."""
 
 from __future__ import annotations
 
@@ -16,25 +16,25 @@ WRITERS = 20
 
 @pytest.fixture
 def backend() -> Any:
-    """Storage that suspends at every call."""
+    """Return a storage backend that suspends at every call."""
     return Slow
 
 
 async def write(node: Any, path: str, token: str | None) -> None:
-    """Write until that is refused."""
+    """Write repeatedly until a write is refused."""
     number = 0
     while (await node.call("POST", f"{path}-{number}", {"data": {"v": 1}}, token))[0] in (200, 204):
         number += 1
 
 
 async def some(node: Any, before: set[str]) -> None:
-    """Wait until there is something to be left behind."""
+    """Wait until the writers have stored some data."""
     while len(set(await keys_of(node.storage, DATA_PREFIX)) - before) < WRITERS:
         await asyncio.sleep(0.01)
 
 
 @pytest.mark.parametrize(("kind", "path"), [("kv", "m/a"), ("kv-v2", "m/data/a")])
-async def test_writes_to_an_engine_that_is_disabled(dev: Any, kind: str, path: str) -> None:
+async def test_writes_during_an_unmount_leave_no_data(dev: Any, kind: str, path: str) -> None:
     before = set(await keys_of(dev.storage, DATA_PREFIX))
     for _ in range(3):
         assert (await dev.call("POST", "sys/mounts/m", {"type": kind}))[0] == 204
@@ -47,8 +47,8 @@ async def test_writes_to_an_engine_that_is_disabled(dev: Any, kind: str, path: s
 
 @pytest.mark.parametrize("limits", [{}, {"num_uses": 100_000}])
 @pytest.mark.parametrize("own", [True, False])
-async def test_writes_of_a_token_that_is_revoked(dev: Any, limits: dict[str, int], own: bool) -> None:
-    """By itself, or with its parent."""
+async def test_cubbyhole_writes_during_a_revocation_leave_no_data(dev: Any, limits: dict[str, int], own: bool) -> None:
+    """The token is revoked either directly or through its parent."""
     before = set(await keys_of(dev.storage, DATA_PREFIX))
     for _ in range(3):
         parent = (await dev.call("POST", "auth/token/create", {}))[1]["auth"]["client_token"]

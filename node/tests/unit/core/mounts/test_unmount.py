@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What of a state is ever deleted by itself: the data of mounts that our own unmount has marked, and nothing else."""
+"""Tests that background cleanup deletes only the data of mounts that our own unmount has marked."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ from tests.stores import Slow, keys_of, value_of, values_of
 
 @pytest.fixture(params=[InmemStorage, Slow])
 def backend(request: pytest.FixtureRequest) -> Any:
-    """Also on storage that suspends at every call."""
+    """Run each test also on a storage backend that suspends at every call."""
     return request.param
 
 
@@ -40,7 +40,7 @@ async def filled(node: Any) -> None:
 
 
 async def leads_again(node: Any) -> None:
-    """A change of leader, and the end of what the new one does by itself, but for what never ends."""
+    """Re-elect the node and wait for the new leader's one-off background work."""
     node.cluster.world.elect(None)
     node.cluster.world.elect(node.cluster)
     await node.followed()
@@ -111,8 +111,8 @@ async def test_an_interrupted_unmount_is_finished_by_the_next_leader(leader: Any
     assert await leader.core._unsealed_state.barrier.list(UNMOUNTED_PREFIX) == []
 
 
-async def test_an_interrupted_unmount_goes_on_by_itself(leader: Any, monkeypatch: Any) -> None:
-    """It waited for another leader: the data stayed, and with an auth method the tokens that it had issued."""
+async def test_an_interrupted_unmount_is_retried(leader: Any, monkeypatch: Any) -> None:
+    """The cleanup does not wait for a new leader, which would leave the data and an auth method's tokens in place."""
     monkeypatch.setattr("holdfast.core.lifecycle.unsealed._AGAIN", 0.01)
     await filled(leader)
     storage, gone = leader.cluster.world.storage, mount_uuid(leader, "one/")
@@ -154,8 +154,8 @@ async def test_an_unmount_that_a_restore_overtakes_deletes_nothing_more(leader: 
     assert (await leader.call("GET", "one/s7"))[1]["data"] == {"v": 7}
 
 
-async def test_a_mark_of_a_mount_that_is_there_deletes_nothing(leader: Any) -> None:
-    """A state put together by hand, or of two moments."""
+async def test_an_unmount_marker_for_an_existing_mount_deletes_nothing(leader: Any) -> None:
+    """Such a state can be assembled by hand or from two points in time."""
     await filled(leader)
     before = await keys(leader)
     barrier = leader.core._unsealed_state.barrier

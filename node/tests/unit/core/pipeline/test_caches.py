@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What the core keeps compiled: no change of the stored state may be missed, however it came about."""
+"""Tests that the core's caches reflect every change of the stored state, whatever caused it."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ from tests.stores import Slow
 
 @pytest.fixture(params=[InmemStorage, Slow])
 def backend(request: pytest.FixtureRequest) -> Any:
-    """Also on storage that suspends at every call."""
+    """Run each test also on a storage backend that suspends at every call."""
     return request.param
 
 
@@ -37,7 +37,7 @@ async def token_with_policy(node: Any, text: str = READ_A) -> str:
 
 
 def cut_off(node: Any, monkeypatch: pytest.MonkeyPatch) -> None:
-    """From now on commits take effect but their answers are lost."""
+    """Make commits take effect but report a failure, as if their acknowledgement was lost."""
     storage, transaction = node.cluster.world.storage, node.cluster.world.storage.transaction
 
     async def lost(preconditions: Any, puts: Any, deletes: Any = ()) -> Version:
@@ -47,14 +47,14 @@ def cut_off(node: Any, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(storage, "transaction", lost)
 
 
-async def test_a_revocation_whose_answer_was_lost_counts_at_once(leader: Any, monkeypatch: Any) -> None:
+async def test_an_unacknowledged_revocation_takes_effect_at_once(leader: Any, monkeypatch: Any) -> None:
     token = await token_with_policy(leader)
     cut_off(leader, monkeypatch)
     assert (await leader.call("POST", "auth/token/revoke", {"token": token}))[0] == 500
     assert (await leader.call("GET", "kv1/a", token=token))[0] == 403
 
 
-async def test_a_policy_change_whose_answer_was_lost_counts_at_once(leader: Any, monkeypatch: Any) -> None:
+async def test_an_unacknowledged_policy_change_takes_effect_at_once(leader: Any, monkeypatch: Any) -> None:
     token = await token_with_policy(leader)
     cut_off(leader, monkeypatch)
     deny = {"policy": 'path "kv1/a" { capabilities = ["deny"] }'}
@@ -62,7 +62,7 @@ async def test_a_policy_change_whose_answer_was_lost_counts_at_once(leader: Any,
     assert (await leader.call("GET", "kv1/a", token=token))[0] == 403
 
 
-async def test_a_policy_removal_whose_answer_was_lost_counts_at_once(leader: Any, monkeypatch: Any) -> None:
+async def test_an_unacknowledged_policy_deletion_takes_effect_at_once(leader: Any, monkeypatch: Any) -> None:
     token = await token_with_policy(leader)
     cut_off(leader, monkeypatch)
     assert (await leader.call("DELETE", "sys/policies/acl/p"))[0] == 500
@@ -81,7 +81,7 @@ UNREADABLE: dict[str, dict[str, Any]] = {
 
 @pytest.mark.parametrize("kind", UNREADABLE)
 async def test_a_stored_policy_that_cannot_be_read_denies_everything(leader: Any, kind: str, caplog: Any) -> None:
-    """A restore or a downgrade brings texts that this version cannot read: one of them may be a deny."""
+    """A restore or a downgrade can bring policies that this version cannot parse, and they may contain a deny rule."""
     await token_with_policy(leader)
     _, answer = await leader.call("POST", "auth/token/create", {"policies": ["p", "q"]})
     token = answer["auth"]["client_token"]
@@ -117,7 +117,7 @@ async def test_a_policy_that_cannot_be_read_is_logged_before_it_is_used(leader: 
     assert 'policy "q" cannot be read' in caplog.text
 
 
-async def test_a_policy_that_comes_back_grants_again(leader: Any) -> None:
+async def test_a_recreated_policy_grants_access_again(leader: Any) -> None:
     token = await token_with_policy(leader)
     assert (await leader.call("DELETE", "sys/policies/acl/p"))[0] == 204
     assert (await leader.call("GET", "kv1/a", token=token))[0] == 403
@@ -142,7 +142,7 @@ async def test_an_expired_token_is_refused_although_it_is_cached(leader: Any, mo
     assert (await leader.call("GET", "kv1/a", token=token))[0] == 403
 
 
-async def test_another_salt_makes_every_token_unknown(leader: Any) -> None:
+async def test_a_new_salt_invalidates_every_token(leader: Any) -> None:
     token = await token_with_policy(leader)
     barrier = leader.core._unsealed_state.barrier
     await barrier.transaction({}, {"sys/token/salt": b"another"})
@@ -150,7 +150,7 @@ async def test_another_salt_makes_every_token_unknown(leader: Any) -> None:
     assert (await leader.call("GET", "kv1/a", token=token))[0] == 403
 
 
-async def test_policies_are_parsed_beside_the_loop(leader: Any, monkeypatch: Any) -> None:
+async def test_policies_are_parsed_off_the_event_loop(leader: Any, monkeypatch: Any) -> None:
     threads: list[threading.Thread] = []
     real = store.read_policy
 
@@ -165,8 +165,8 @@ async def test_policies_are_parsed_beside_the_loop(leader: Any, monkeypatch: Any
 
 
 @pytest.mark.parametrize("unseen", ["policy", "token", "mount"])
-async def test_a_write_is_refused_only_on_what_is_current(leader: Any, monkeypatch: Any, unseen: str) -> None:
-    """The node was deposed and does not know it: what another leader has granted meanwhile is seen when it asks."""
+async def test_a_write_is_not_denied_based_on_stale_state(leader: Any, monkeypatch: Any, unseen: str) -> None:
+    """A deposed leader must check that its state is current, because a new leader may have granted the permission."""
     grant = {"policy": 'path "+/w" { capabilities = ["create", "update"] }'}
     token = "created-by-another-leader"
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What is refused for the sake of security is in the log: rationed, each kind by itself, and without secrets."""
+"""Tests that security denials are logged without secrets and are rate-limited separately for each kind."""
 
 from __future__ import annotations
 
@@ -38,7 +38,7 @@ async def test_a_flood_of_wrong_tokens_is_counted_and_hides_nothing_else(cluster
     assert "wrong-token" not in str([vars(record) for record in caplog.records])
 
 
-async def test_each_kind_has_its_line(cluster: Any, new_node: NewNode, caplog: Any) -> None:
+async def test_each_kind_of_denial_is_logged(cluster: Any, new_node: NewNode, caplog: Any) -> None:
     _, body = await cluster.call("POST", "auth/token/create", {"policies": ["default"], "display_name": "app"})
     weak = body["auth"]["client_token"]
     assert (await cluster.call("GET", "sys/mounts", token=""))[0] == 403
@@ -98,8 +98,8 @@ async def test_credentials_in_the_address_of_a_join_stay_out_of_the_log(
     assert "ter2" not in told
 
 
-async def test_a_token_for_one_use_seals_no_standby(cluster: Any, new_node: NewNode) -> None:
-    """Each standby counted for itself, so one use sealed them all."""
+async def test_a_single_use_token_cannot_seal_a_standby(cluster: Any, new_node: NewNode) -> None:
+    """A standby cannot record the use, so a single-use token could otherwise seal all standbys."""
     node = new_node("raft2")
     async with serving(cluster) as server:
         await node.call("POST", "sys/storage/raft/join", {"leader_api_addr": server.url})

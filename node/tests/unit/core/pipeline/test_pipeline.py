@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The two halves of a request's way: what is judged before the body, and what the audit point sees."""
+"""Tests of the request pipeline: the checks before the body is read, auditing and the route table."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from holdfast.storage.types import Unavailable
 
 
 class Recorder:
-    """An audit device that keeps what it is told."""
+    """An audit device that records every call."""
 
     def __init__(self) -> None:
         self.requests: list[str] = []
@@ -42,7 +42,7 @@ def recorder(dev: Any) -> Recorder:
     return found
 
 
-async def test_the_audit_point_sees_every_request_once_with_its_end(dev: Any, recorder: Recorder) -> None:
+async def test_every_request_is_audited_once_with_its_outcome(dev: Any, recorder: Recorder) -> None:
     for method, path, body, token in (
         ("POST", "secret/data/a", {"data": {"x": 1}}, None),
         ("GET", "secret/data/none", None, None),
@@ -53,7 +53,7 @@ async def test_the_audit_point_sees_every_request_once_with_its_end(dev: Any, re
         ("DELETE", "sys/key-status", None, None),
     ):
         await dev.call(method, path, body, token)
-    assert recorder.responses == [  # but what a server tells anybody in every state
+    assert recorder.responses == [  # except the status endpoints, which need no token in any state
         ("secret/data/a", 200, "root"),
         ("secret/data/none", 404, "root"),
         ("nowhere/x", 404, "root"),
@@ -61,11 +61,11 @@ async def test_the_audit_point_sees_every_request_once_with_its_end(dev: Any, re
         ("sys/policies/acl/root", 400, "root"),
         ("sys/key-status", 405, "root"),
     ]
-    # What the token or the policies refuse has not passed as a request.
+    # A request that is denied by the token check or the ACL gets no request entry.
     assert recorder.requests == [path for path, status, _ in recorder.responses if status != 403]
 
 
-async def test_a_request_denied_by_policy_is_seen_with_its_caller(dev: Any, recorder: Recorder) -> None:
+async def test_a_request_denied_by_policy_is_audited_with_its_caller(dev: Any, recorder: Recorder) -> None:
     token = await limited(dev)
     assert (await dev.call("GET", "sys/mounts", token=token))[0] == 403
     assert recorder.responses[-1] == ("sys/mounts", 403, "token")
@@ -76,7 +76,7 @@ async def limited(dev: Any) -> str:
     return str(body["auth"]["client_token"])
 
 
-async def test_a_request_that_another_server_answers_is_not_seen_here(leader: Any, recorder_of: Any) -> None:
+async def test_a_request_served_by_another_server_is_not_audited_locally(leader: Any, recorder_of: Any) -> None:
     recorder = recorder_of(leader)
     leader.cluster.world.elect(None)
     with pytest.raises(StandbyError):
@@ -94,7 +94,7 @@ def recorder_of() -> Any:
     return add
 
 
-async def test_what_cannot_be_recorded_is_not_answered(dev: Any, recorder: Recorder) -> None:
+async def test_a_request_fails_if_it_cannot_be_audited(dev: Any, recorder: Recorder) -> None:
     await dev.call("POST", "secret/data/a", {"data": {"x": 1}})
     recorder.broken = True
     status, body = await dev.call("GET", "secret/data/a")
@@ -102,7 +102,7 @@ async def test_what_cannot_be_recorded_is_not_answered(dev: Any, recorder: Recor
     assert (await dev.call("GET", "secret/data/a", token="s.unknown"))[0] == 500
 
 
-async def test_a_download_that_cannot_be_recorded_is_closed(dev: Any, recorder: Recorder) -> None:
+async def test_a_download_that_cannot_be_audited_is_closed(dev: Any, recorder: Recorder) -> None:
     class Stream:
         closed = False
 
@@ -127,11 +127,11 @@ async def test_a_download_that_cannot_be_recorded_is_closed(dev: Any, recorder: 
     assert stream.closed
 
 
-# -- the head half
+# -- checks before the body
 
 
 async def refused(work: Awaitable[Any]) -> int:
-    """The status of the refusal, 0 when there is none."""
+    """Return the status of the error that `work` raises, or 0 if it succeeds."""
     try:
         await work
     except ApiError as error:
@@ -156,14 +156,14 @@ async def refused(work: Awaitable[Any]) -> int:
         (Operation.READ, "sys/internal/ui/mounts/secret/", "", 403),
     ],
 )
-async def test_what_is_refused_before_the_body(
+async def test_requests_refused_before_the_body_is_read(
     dev: Any, operation: Operation | None, path: str, token: str, status: int
 ) -> None:
     request = Request(operation, path, {}, dev.token if token == "root" else token)
     assert await refused(dev.pipeline.head(request)) == status
 
 
-async def test_a_sealed_server_refuses_before_it_looks_at_the_token(new_node: Any) -> None:
+async def test_a_sealed_server_refuses_before_it_checks_the_token(new_node: Any) -> None:
     node = new_node("raft1")
     for token in ("", "s.any"):
         with pytest.raises(ApiError) as found:
@@ -175,7 +175,7 @@ async def test_a_sealed_server_refuses_before_it_looks_at_the_token(new_node: An
 async def test_a_standby_waits_for_a_state_that_is_being_replaced(
     leader: Any, monkeypatch: pytest.MonkeyPatch, rounds: int, status: int
 ) -> None:
-    """A token cannot be looked up meanwhile; it is neither refused nor let through for that."""
+    """The token cannot be looked up during the replacement, so the request is neither denied nor admitted yet."""
     leader.cluster.world.elect(None)
     tokens, left = leader.core.unsealed_state.tokens, rounds
     known = tokens.use
@@ -213,10 +213,10 @@ async def test_data_is_decoded_only_for_a_valid_token(dev: Any) -> None:
     assert decoded == [dev.token]
 
 
-# -- the table
+# -- the route table
 
 
-def test_every_row_says_what_it_is() -> None:
+def test_every_route_has_a_unique_path_and_a_summary() -> None:
     routes = router().routes
     assert len({route.path for route in routes}) == len(routes)
     for route in routes:
@@ -226,7 +226,7 @@ def test_every_row_says_what_it_is() -> None:
         assert route.token is not AuthRequirement.NONE or route.limit or route.served_by is ServedBy.HERE, route.path
 
 
-def test_rows_are_found_by_their_paths() -> None:
+def test_routes_are_found_by_their_paths() -> None:
     table = router()
     for path, pattern, params in (
         ("sys/mounts", "sys/mounts", {}),
@@ -245,7 +245,7 @@ def test_rows_are_found_by_their_paths() -> None:
         assert (route.path, dict(found)) == (pattern, params)
 
 
-async def test_help_comes_from_the_row(dev: Any) -> None:
+async def test_help_comes_from_the_route(dev: Any) -> None:
     request = Request(Operation.HELP, "sys/policies/acl/any", {}, dev.token)
     response = await dev.pipeline.run(request)
     assert response.bare
@@ -256,7 +256,7 @@ async def test_help_comes_from_the_row(dev: Any) -> None:
     assert found.value.status == 403
 
 
-async def test_one_row_makes_an_endpoint(dev: Any) -> None:
+async def test_one_route_makes_an_endpoint(dev: Any) -> None:
     """What a newcomer adds: a handler and a row; limits, token, policies, sudo and help come with it."""
 
     async def greet(core: Any, request: Request) -> Response:

@@ -89,8 +89,8 @@ def test_same_path_in_two_policies() -> None:
 
 
 @pytest.mark.parametrize("path", ["//*", "//", "//sys/mounts", "//+"])
-def test_a_rule_that_begins_with_two_slashes_is_about_nothing(path: str) -> None:
-    """One of them may be there: `//*` granted everything."""
+def test_a_rule_that_begins_with_two_slashes_matches_nothing(path: str) -> None:
+    """Only one leading slash is ignored. Otherwise `//*` would grant everything."""
     rule = f'path "{path}" {{ capabilities = ["read", "sudo"] }}'
     acl = Acl([parse_policy(rule, PATHS)], PATHS)
     assert not acl.allows(Operation.READ, "sys/mounts", {})
@@ -104,7 +104,7 @@ def test_listing_with_and_without_the_final_slash() -> None:
     assert not acl(rule("secret/metadata", "read")).allows(LIST, "secret/metadata/", {})
 
 
-def test_a_listing_also_meets_wildcards_without_its_final_slash() -> None:
+def test_a_listing_also_matches_wildcards_without_its_final_slash() -> None:
     assert acl(rule("secret/+", "list")).allows(LIST, "secret/a/", {})
     assert not acl(rule("secret/+", "read")).allows(READ, "secret/a/", {})
     assert not acl(rule("secret/+", "list"), rule("secret/a*", "deny")).allows(LIST, "secret/a/", {})
@@ -201,7 +201,7 @@ def test_sudo() -> None:
         ('allowed_parameters = { "a" = [] }', {}, True),
         ('allowed_parameters = { "a" = ["[x]?*"] }', {"a": "[x]?yes"}, True),
         ('allowed_parameters = { "a" = ["[x]*"] }', {"a": "x"}, False),
-        # A "*" that OpenBao takes as it is allows no more here, and denies no less.
+        # Where OpenBao takes "*" literally, we allow no more and deny no less than it does.
         ('allowed_parameters = { "a" = ["*"] }', {"a": "x"}, False),
         ('allowed_parameters = { "a" = ["*"] }', {"a": "*"}, True),
         ('allowed_parameters = { "a" = ["a*b"] }', {"a": "axb"}, False),
@@ -235,7 +235,7 @@ def test_parameters(extra: str, data: dict[str, Any], allowed: bool) -> None:
         ("deny", ["deny"]),
     ],
 )
-def test_policy_words_grant_what_they_always_did(word: str, granted: list[str]) -> None:
+def test_legacy_policy_keywords_grant_their_original_capabilities(word: str, granted: list[str]) -> None:
     text = f'path "a/*" {{ policy = "{word}" }}'
     assert acl(text).capabilities("a/b") == granted
     assert not acl(text).allows(Operation.PATCH, "a/b", {})
@@ -251,7 +251,7 @@ def test_merged_parameters() -> None:
     assert not merged.allows(UPDATE, "a", {"p": "z"})
 
 
-def test_merged_parameters_keep_true_beside_one() -> None:
+def test_merged_parameters_distinguish_booleans_from_integers() -> None:
     one = rule("a", "update", extra='denied_parameters = { "p" = [1, 0] }')
     two = rule("a", "update", extra='denied_parameters = { "p" = [true, false] }')
     for value in (1, 0, True, False):
@@ -336,7 +336,7 @@ def test_bad_policies(text: str, part: str) -> None:
     assert part in str(error.value)
 
 
-def test_other_forms() -> None:
+def test_json_and_base64_policies() -> None:
     as_json = '{"path": {"a": {"capabilities": ["read"]}, "b/*": {"policy": "write"}}}'
     assert acl(as_json).capabilities("a") == ["read"]
     assert "create" in acl(as_json).capabilities("b/c")
@@ -406,7 +406,7 @@ def test_pagination_limit(required: str, asked: dict[str, Any], allowed: bool, l
         assert data.get("limit") == limit
 
 
-def test_the_shortest_page_of_two_policies_counts() -> None:
+def test_the_smallest_pagination_limit_wins() -> None:
     found = acl(
         rule("a/", "list", extra="pagination_limit = 10"),
         rule("a/", "list"),
@@ -428,7 +428,7 @@ def test_a_rule_expires(ends: str | None, monkeypatch: pytest.MonkeyPatch) -> No
     assert acl(text, rule("a", "list")).capabilities("a") == ["list"]
 
 
-def test_root() -> None:
+def test_root_allows_everything() -> None:
     root = Acl([], PATHS, root=True)
     assert root.allows(UPDATE, "sys/seal", {}, sudo=True)
     assert root.capabilities("x") == ["root"]

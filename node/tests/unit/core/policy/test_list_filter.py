@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Listings as policies shape them, and policies whose names have slashes."""
+"""Tests of list filtering by policies, and of policy names that contain slashes."""
 
 from __future__ import annotations
 
@@ -52,15 +52,15 @@ def test_templates(template: str, path: str) -> None:
         ("{{ .key }}{{" + "-" * 100_000, "only supported fields"),
     ],
 )
-def test_what_is_no_template(template: str, text: str) -> None:
-    """However long it is: 20,000 spaces took the whole process 16 seconds."""
+def test_invalid_templates_are_refused_quickly(template: str, text: str) -> None:
+    """Parsing must be fast even for a very long template, because it blocks the whole process."""
     began = time.process_time()
     with pytest.raises(ValueError, match=re.escape(text)):
         parse(template)
     assert time.process_time() - began < 5, "a square of the length takes minutes"
 
 
-def test_functions_make_no_endless_paths() -> None:
+def test_template_functions_cannot_build_unbounded_paths() -> None:
     template = "{{ .key" + ' | replace "a" "aaaaaaaaaa"' * 12 + " }}"
     assert keys_path(template, "", "b") == "b"
     assert keys_path(template, "", "a") == ""
@@ -79,8 +79,8 @@ async def test_only_readable_keys_are_listed(dev: Any) -> None:
     assert (await dev.call("LIST", "secret/metadata/"))[1]["data"] == {"keys": ["b/", "c/", "d", "team/"]}
 
 
-async def test_rights_end_with_their_rule(dev: Any, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Though the policy is compiled already."""
+async def test_permissions_expire_with_their_rule(dev: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+    """The rule expires even though the policy is already compiled."""
     now = time.time()
     text = f'path "secret/data/a" {{\n capabilities = ["read"]\n expiration = "{int(now + 60)}"\n}}'
     await dev.call("PUT", "sys/policies/acl/short", {"policy": text})
@@ -103,7 +103,7 @@ async def test_a_policy_name_may_have_slashes(dev: Any) -> None:
 
 
 async def test_trim_markers_hide_what_openbao_hides(dev: Any) -> None:
-    """With the white space beside them the rights of another path were asked for, and a name was shown."""
+    """If the whitespace were kept, the wrong path would be checked and a hidden key could be listed."""
     template = '{{- .path | replace "metadata" "data" -}}\n{{- .key -}}\n'
     rules = f"""
 path "secret/metadata/*" {{

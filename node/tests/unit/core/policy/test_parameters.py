@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Policies see a parameter as its handler does, `create` never overwrites, and no rule is dropped silently."""
+"""Tests that policies see parameters as handlers do, `create` never overwrites, and no rule is dropped silently."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ DECLARED = (
     Parameter("meta", "map"),
 )
 
-# Parameter, the values of a rule, what is sent, whether the rule allows it, whether it denies it.
+# Columns: parameter, the rule's values, the value sent, whether an allow rule matches, whether a deny rule matches.
 CASES: list[tuple[str, list[Any], Any, bool, bool]] = [
     ("token_policies", ["app"], "app", True, True),
     ("token_policies", ["app"], ["app"], True, True),
@@ -89,7 +89,9 @@ CASES: list[tuple[str, list[Any], Any, bool, bool]] = [
 
 
 @pytest.mark.parametrize(("name", "values", "sent", "allows", "denies"), CASES)
-def test_values(name: str, values: list[Any], sent: Any, allows: bool, denies: bool) -> None:
+def test_parameter_values_match_allow_and_deny_rules(
+    name: str, values: list[Any], sent: Any, allows: bool, denies: bool
+) -> None:
     assert permits({name: values}, {}, {name: sent}, DECLARED) is allows
     assert permits({}, {name: values}, {name: sent}, DECLARED) is not denies
 
@@ -109,7 +111,7 @@ def test_values(name: str, values: list[Any], sent: Any, allows: bool, denies: b
         ({"token_policies": ["app"], "*": []}, {}, {"policies": []}, False),
     ],
 )
-def test_a_rule_holds_for_the_other_name(allowed: Any, denied: Any, sent: Any, permitted: bool) -> None:
+def test_a_rule_also_applies_to_the_alias_of_a_parameter(allowed: Any, denied: Any, sent: Any, permitted: bool) -> None:
     assert permits(allowed, denied, sent, DECLARED) is permitted
 
 
@@ -211,7 +213,7 @@ async def test_a_rule_with_a_template_gets_a_warning(leader: Any, path: str) -> 
     assert (await leader.done("GET", "sys/policies/acl/own"))["data"]["policy"] == text
 
 
-async def test_token_create_does_not_split_a_text(leader: Any) -> None:
+async def test_token_create_does_not_split_a_policy_string(leader: Any) -> None:
     rule = 'capabilities = ["update", "sudo"]\n allowed_parameters = { "policies" = ["app", "web"] }'
     token = await leader.token_with(f'path "auth/token/create" {{ {rule} }}')
     assert (await leader.call("POST", "auth/token/create", {"policies": "app,web"}, token))[0] == 403

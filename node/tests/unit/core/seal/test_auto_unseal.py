@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Recovery shares, a change of the seal, and one of its key. Texts and fields as a live OpenBao 2.6.2 has them."""
+"""Tests of recovery keys, seal migration and seal key rotation. Messages and fields are those of OpenBao 2.6.2."""
 
 from __future__ import annotations
 
@@ -40,13 +40,13 @@ def quick(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 def seals(*keys: bytes, old: bool = False) -> ConfiguredSeals:
-    """As a configuration with `seal "pocket"` says; `old`: with disabled = true."""
+    """Return the seals of a configuration with `seal "pocket"`. With `old`, the block has `disabled = true`."""
     settings = PocketSettings(keys)
     return ConfiguredSeals(None, settings) if old else ConfiguredSeals(settings)
 
 
 async def initialised(node: Any) -> dict[str, Any]:
-    """A new cluster with recovery shares, whose first server leads."""
+    """Initialise a cluster with recovery keys and wait until its first server leads."""
     status, body = await node.call("PUT", "sys/init", RECOVERY)
     assert status == 200, body
     node.keys, node.token = body["recovery_keys"], body["root_token"]
@@ -72,7 +72,7 @@ async def give(node: Any, *shares: str, **more: Any) -> tuple[int, Any]:
     return status, body
 
 
-async def test_recovery_shares_of_a_new_cluster(pocket: Any) -> None:
+async def test_init_returns_recovery_keys(pocket: Any) -> None:
     node = await pocket("raft1")
     assert about(node, "type", "recovery_seal", "t", "n", "initialized") == ("pocket", True, 0, 0, False)
     body = await initialised(node)
@@ -110,7 +110,7 @@ async def test_recovery_shares_of_a_new_cluster(pocket: Any) -> None:
         ({**RECOVERY, "recovery_pgp_keys": ["x"] * 5}, "key 1 of recovery_pgp_keys is not base64"),
     ],
 )
-async def test_what_init_refuses_with_auto_unseal(pocket: Any, body: dict[str, Any], text: str) -> None:
+async def test_invalid_init_requests_with_auto_unseal(pocket: Any, body: dict[str, Any], text: str) -> None:
     node = await pocket("raft1")
     status, answer = await node.call("PUT", "sys/init", body)
     assert (status, text in answer["errors"][0]) == (400, True), answer
@@ -118,7 +118,7 @@ async def test_what_init_refuses_with_auto_unseal(pocket: Any, body: dict[str, A
     await node.core.shutdown()
 
 
-async def test_recovery_shares_make_a_root_token(pocket: Any) -> None:
+async def test_recovery_keys_generate_a_root_token(pocket: Any) -> None:
     node = await pocket("raft1")
     await initialised(node)
     _, begun = await node.call("PUT", "sys/generate-root-token/attempt", {})
@@ -130,8 +130,8 @@ async def test_recovery_shares_make_a_root_token(pocket: Any) -> None:
     await node.core.shutdown()
 
 
-async def test_a_server_that_was_sealed_waits_for_recovery_shares(pocket: Any) -> None:
-    """They open nothing themselves: its seal does."""
+async def test_a_manually_sealed_server_waits_for_recovery_keys(pocket: Any) -> None:
+    """The recovery keys only authorise the unseal. The seal does the decryption."""
     node = await pocket("raft1")
     await initialised(node)
     assert (await node.call("PUT", "sys/seal"))[0] == 204
@@ -142,7 +142,7 @@ async def test_a_server_that_was_sealed_waits_for_recovery_shares(pocket: Any) -
     await node.core.shutdown()
 
 
-async def test_from_shares_to_auto_unseal_and_back(restart: Any, leader: Any) -> None:
+async def test_seal_migration_from_shamir_to_auto_unseal_and_back(restart: Any, leader: Any) -> None:
     shares = leader.keys
     kek = shamir.combine_key([Key.from_hex(key) for key in shares[:3]], 3)
     before = await open_root_key(seal_of_shares(kek), await stored(leader, UNSEAL_KEYS_KEY))
@@ -158,17 +158,17 @@ async def test_from_shares_to_auto_unseal_and_back(restart: Any, leader: Any) ->
     assert await stored(node, RECOVERY_KEY_KEY)
     assert not await stored(node, SEAL_KEY_KEY)
     assert (await node.call("GET", "sys/mounts"))[0] == 200
-    with pytest.raises(BarrierError):  # so the shares and an old copy of the data do not open those of today
+    with pytest.raises(BarrierError):  # so the old keys and an old copy of the data cannot decrypt current data
         Keyring.open(before, await stored(node, KEYRING_KEY))
 
-    # From now on it opens by itself, and whoever keeps its old configuration hears why that does not do.
+    # From now on the server unseals itself. With the old configuration it explains why it cannot.
     node = await again(restart, node, seals=seals(OLD))
     await eventually(lambda: not node.core.sealed())
     late = await again(restart, node)
     status, body = await give(late, *shares[:3])
     assert (status, "configuration has no block for it" in body["errors"][0]) == (503, True), body
 
-    # And back: the shares are those of the beginning.
+    # Migrate back. The original keys become unseal keys again.
     node = await again(restart, node, seals=seals(OLD, old=True))
     assert about(node, "type", "migration", "recovery_seal", "t", "n") == ("shamir", True, False, 3, 5)
     assert (await give(node, *shares[1:4], migrate=True))[1]["sealed"] is False
@@ -181,7 +181,7 @@ async def test_from_shares_to_auto_unseal_and_back(restart: Any, leader: Any) ->
     await node.core.shutdown()
 
 
-async def test_the_leader_waits_until_every_server_can_open_it(restart: Any, three: Any, caplog: Any) -> None:
+async def test_seal_migration_waits_until_every_server_has_the_new_seal(restart: Any, three: Any, caplog: Any) -> None:
     node = await again(restart, three, seals=seals(OLD))
     await give(node, *three.keys[:3], migrate=True)
     await eventually(lambda: "raft2, raft3 cannot open pocket/7 yet" in caplog.text)
@@ -193,8 +193,8 @@ async def test_the_leader_waits_until_every_server_can_open_it(restart: Any, thr
     await node.core.shutdown()
 
 
-async def test_another_seal_waits_for_the_end_of_an_upgrade(restart: Any, leader: Any) -> None:
-    """The server can be used with its shares meanwhile: nobody else could finish the upgrade."""
+async def test_seal_migration_waits_for_the_end_of_an_upgrade(restart: Any, leader: Any) -> None:
+    """The unseal keys still work in the meantime. Otherwise nobody could finish the upgrade."""
     leader.cluster.format = 2
     node = await again(restart, leader, seals=seals(OLD))
     status, body = await give(node, leader.keys[0], migrate=True)
@@ -205,14 +205,14 @@ async def test_another_seal_waits_for_the_end_of_an_upgrade(restart: Any, leader
     await node.core.shutdown()
 
 
-async def test_migrate_is_for_a_migration(leader: Any) -> None:
+async def test_migrate_is_refused_without_a_pending_migration(leader: Any) -> None:
     await leader.call("PUT", "sys/seal")
     status, body = await give(leader, leader.keys[0], migrate=True)
     assert (status, body["errors"]) == (400, ["no seal migration is in progress; leave migrate out"])
 
 
-async def test_another_key_of_the_same_seal(pocket: Any, restart: Any, caplog: Any) -> None:
-    """After it the old key may go: nothing needs it, the recovery shares included."""
+async def test_seal_key_rotation(pocket: Any, restart: Any, caplog: Any) -> None:
+    """Afterwards the old key can be removed, because nothing depends on it, not even the recovery keys."""
     node = await pocket("raft1", OLD)
     await initialised(node)
     node = await again(restart, node, seals=seals(NEW, OLD))
@@ -228,8 +228,8 @@ async def test_another_key_of_the_same_seal(pocket: Any, restart: Any, caplog: A
     await node.core.shutdown()
 
 
-async def test_without_recovery_shares_there_is_no_way_back(pocket: Any, restart: Any, caplog: Any) -> None:
-    """They would be the unseal shares."""
+async def test_migration_to_shamir_needs_recovery_keys(pocket: Any, restart: Any, caplog: Any) -> None:
+    """The recovery keys would become the unseal keys."""
     node = await pocket("raft1")
     await node.call("PUT", "sys/init", {})
     node = await again(restart, node, seals=seals(OLD, old=True))
@@ -238,8 +238,8 @@ async def test_without_recovery_shares_there_is_no_way_back(pocket: Any, restart
     await node.core.shutdown()
 
 
-async def test_a_forced_restore_opens_by_itself_if_the_seal_can(pocket: Any) -> None:
-    """Two clusters with one seal key, and a third with another."""
+async def test_a_forced_restore_auto_unseals_if_the_seal_key_matches(pocket: Any) -> None:
+    """Two clusters share a seal key, and a third has a different one."""
     one, other, third = await pocket("raft1"), await pocket("raft2"), await pocket("raft3", NEW)
     for node in (one, other, third):
         await initialised(node)
@@ -254,7 +254,7 @@ async def test_a_forced_restore_opens_by_itself_if_the_seal_can(pocket: Any) -> 
 
 
 async def changed(node: Any, kind: str) -> None:
-    """Wait until the cluster has another kind of seal."""
+    """Wait until the cluster's seal type is `kind`."""
     async with asyncio.timeout(5):
         while json.loads(await stored(node, SEAL_CONFIG_KEY))["type"] != kind:
             await asyncio.sleep(0.01)
@@ -262,6 +262,6 @@ async def changed(node: Any, kind: str) -> None:
 
 
 async def again(restart: Any, node: Any, **options: Any) -> Any:
-    """The same server in a new process."""
+    """Shut the server down and return it restarted."""
     await node.core.shutdown()
     return await restart(node, **options)

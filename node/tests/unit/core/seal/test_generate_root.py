@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Another root token, made with the unseal shares. Texts and fields as a live OpenBao 2.6.2 has them."""
+"""Tests of root token generation with unseal keys. Messages and fields are those of OpenBao 2.6.2."""
 
 from __future__ import annotations
 
@@ -41,7 +41,7 @@ async def test_the_last_share_returns_a_root_token_that_only_the_one_time_passwo
     for number, share in enumerate(leader.keys[:2], 1):
         status, found = await give(leader, share, nonce)
         assert (status, found["progress"], found["complete"], found["encoded_token"]) == (200, number, False, "")
-    assert (await leader.call("GET", ATTEMPT))[1]["data"]["otp"] == ""  # told once
+    assert (await leader.call("GET", ATTEMPT))[1]["data"]["otp"] == ""  # returned only once
     status, found = await give(leader, leader.keys[2], nonce)
     assert (status, found["progress"], found["complete"]) == (200, 3, True)
     token = await decoded(leader, found["encoded_token"], otp)
@@ -51,7 +51,7 @@ async def test_the_last_share_returns_a_root_token_that_only_the_one_time_passwo
     assert not (await leader.call("GET", ATTEMPT))[1]["data"]["started"]
 
 
-async def test_for_a_pgp_key(leader: Any) -> None:
+async def test_the_root_token_can_be_encrypted_for_a_pgp_key(leader: Any) -> None:
     ann = pysequoia.Tsk.generate("ann <ann@example.com>")
     attempt = await begin(leader, pgp_key=base64.b64encode(bytes(ann.extract_certificate())).decode())
     assert (attempt["otp"], attempt["pgp_fingerprint"]) == ("", str(ann.extract_certificate().fingerprint).lower())
@@ -96,7 +96,7 @@ async def test_wrong_shares_make_no_token(leader: Any) -> None:
         ({"pgp_key": "?"}, "key 1 of pgp_key is not base64"),
     ],
 )
-async def test_what_cannot_be_begun(leader: Any, body: dict[str, str], text: str) -> None:
+async def test_invalid_attempts_are_refused(leader: Any, body: dict[str, str], text: str) -> None:
     status, answer = await leader.call("PUT", ATTEMPT, body)
     assert status == 400
     assert text in answer["errors"][0]
@@ -115,8 +115,8 @@ async def test_one_at_a_time_until_it_is_cancelled(leader: Any) -> None:
     assert (await leader.call("DELETE", ATTEMPT))[0] == 204
 
 
-async def test_shares_alone_do_not_do(leader: Any) -> None:
-    """A token has to permit it, and no policy that comes with a token does."""
+async def test_unseal_keys_alone_are_not_enough(leader: Any) -> None:
+    """The request also needs a token with permission, which the default policy does not grant."""
     nonce = (await begin(leader))["nonce"]
     _, body = await leader.call("POST", "auth/token/create", {"policies": ["default"]})
     for token in ("", body["auth"]["client_token"]):
@@ -131,8 +131,8 @@ async def test_an_attempt_ends_with_the_leaders_term(leader: Any) -> None:
     assert not (await leader.call("GET", ATTEMPT))[1]["data"]["started"]
 
 
-async def test_a_token_that_could_not_be_stored_leaves_the_attempt(leader: Any, monkeypatch: Any) -> None:
-    """The shares are given again, and nobody has to begin anew with another password."""
+async def test_the_attempt_survives_a_failure_to_store_the_token(leader: Any, monkeypatch: Any) -> None:
+    """The key holders only enter their keys again. They need no new attempt or one-time password."""
     nonce = (await begin(leader))["nonce"]
     tokens = leader.core.unsealed().tokens
 
@@ -150,12 +150,12 @@ async def test_a_token_that_could_not_be_stored_leaves_the_attempt(leader: Any, 
 
 
 @pytest.mark.parametrize("body", [{}, {"encoded_token": "!!", "otp": "aa"}, {"encoded_token": "aaaa", "otp": "aa"}])
-async def test_what_cannot_be_decoded(leader: Any, body: dict[str, str]) -> None:
+async def test_decode_token_refuses_invalid_input(leader: Any, body: dict[str, str]) -> None:
     assert (await leader.call("PUT", "sys/decode-token", body, token=""))[0] == 400
 
 
 async def test_a_token_is_made_before_a_cancellation_or_not_at_all(leader: Any, monkeypatch: Any) -> None:
-    """It was answered with 204, and the token came all the same, and took the next attempt with it."""
+    """A cancellation that returned 204 must not be followed by a token or affect the next attempt."""
     store = leader.core.unsealed().tokens
     real, begun = store.create, asyncio.Event()
 

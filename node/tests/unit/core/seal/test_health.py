@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""An unsealed server finds out that its seal is dead, and says so."""
+"""Tests that an unsealed server detects and reports an unavailable seal."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ async def milliseconds(node: Any) -> list[Any]:
 
 
 @pytest.mark.parametrize("broken", ["open", "wrap", "unwrap"])
-async def test_a_dead_seal_is_reported_until_it_works_again(
+async def test_an_unavailable_seal_is_reported_until_it_works_again(
     node: Any, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture, broken: str
 ) -> None:
     async def fail(*_: Any) -> None:
@@ -57,13 +57,13 @@ async def test_a_dead_seal_is_reported_until_it_works_again(
     assert await milliseconds(node) == [0]
 
 
-async def test_an_unsealed_server_never_says_that_it_stays_sealed(node: Any) -> None:
+async def test_an_unsealed_server_shows_no_stale_unseal_warning(node: Any) -> None:
     node.core.opener.trouble = "left over from the last attempt"
     assert not node.core.sealed()
     assert "warnings" not in seal_status(node.core)
 
 
-async def test_a_server_without_the_block_of_a_new_seal_says_so(leader: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_a_server_without_the_new_seal_block_warns(leader: Any, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(seal_health_module, "_HEALTHY", 0.01)
     leader.core.seal_health.start()
     await leader.storage.transaction({}, {SEAL_CONFIG_KEY: SealConfig(1, 1, "pocket").to_bytes()})

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Who may decide about a cluster: the holders of its unseal shares, or of its recovery shares."""
+"""Tests of how key holders authorise an operation with unseal keys or recovery keys."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from holdfast.logical.response import ApiError
 from tests.http_stub import eventually
 
 
-async def test_enough_unseal_shares_prove_it(leader: Any) -> None:
+async def test_a_threshold_of_unseal_keys_authorises(leader: Any) -> None:
     holders: KeyHolders = leader.core.unsealed().keyholders
     assert (await holders.threshold(), (await holders.config()).shares, await holders.unseal()) == (3, 5, True)
     shares = [Key.from_hex(share) for share in leader.keys]
@@ -24,7 +24,7 @@ async def test_enough_unseal_shares_prove_it(leader: Any) -> None:
     assert refused.value.status == 400
 
 
-async def test_with_auto_unseal_it_is_the_recovery_shares(pocket: Any) -> None:
+async def test_with_auto_unseal_the_recovery_keys_authorise(pocket: Any) -> None:
     node = await pocket("raft9")
     _, made = await node.call("PUT", "sys/init", {"recovery_shares": 5, "recovery_threshold": 3})
     await eventually(node.core.is_active)
@@ -37,7 +37,7 @@ async def test_with_auto_unseal_it_is_the_recovery_shares(pocket: Any) -> None:
     await node.core.shutdown()
 
 
-async def test_there_may_be_no_recovery_shares(pocket: Any) -> None:
+async def test_a_cluster_may_have_no_recovery_keys(pocket: Any) -> None:
     node = await pocket("raft9")
     _, made = await node.call("PUT", "sys/init", {})
     assert "recovery_keys" not in made

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Answers of a real OpenBao 2.6.2 to what changes keys, replayed in order, with this run's shares and nonces."""
+"""Replay of OpenBao 2.6.2 responses to rekey and key rotation requests, using this run's keys and nonces."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ OWN = FREE | {"verification_nonce"}
 
 
 class Values:
-    """What requests have to repeat of earlier answers: `<share 1>`, `<new 1>`, `<nonce>`, `<verification>`."""
+    """Values from earlier responses that fill the placeholders `<share 1>`, `<new 1>`, `<nonce>` and `<verification>`."""
 
     def __init__(self, shares: list[str]) -> None:
         self._known = {f"<share {number}>": share for number, share in enumerate(shares, 1)}
@@ -39,7 +39,7 @@ class Values:
 
 
 @pytest.mark.parametrize("scenario", sorted(RECORDS))
-async def test_as_recorded(leader: Any, scenario: str) -> None:
+async def test_key_operations_respond_as_recorded(leader: Any, scenario: str) -> None:
     values, found = Values(leader.keys), []
     for method, path, body, status, expected in RECORDS[scenario]:
         ours, answer = await leader.call(method, path, values.fill(body))

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What a new kind of seal needs: one file like pocket.py, and one line in the registry."""
+"""Proof that a new seal type needs only one file, like pocket.py, and one line in the registry."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ def registered(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 def configured(folder: Path, key: str = "07" * 32) -> AutoSeal:
-    """What the server makes of such a block."""
+    """Return the seal that the server builds from a `seal "pocket"` block."""
     file = folder / "server.hcl"
     file.write_text(
         f'storage "inmem" {{}}\nlistener "tcp" {{\n tls_disable = 1\n}}\nseal "pocket" {{\n key = "{key}"\n}}\n'
@@ -44,7 +44,7 @@ async def started(new_node: NewNode, name: str, seal: AutoSeal | None = None) ->
     return node
 
 
-async def test_a_server_with_such_a_seal_unseals_by_itself(
+async def test_a_server_with_the_new_seal_type_auto_unseals(
     registered: None, new_node: NewNode, restart: Any, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, caplog: Any
 ) -> None:
     monkeypatch.setattr("holdfast.core.seal.unseal._RETRY", 0.01)
@@ -82,7 +82,7 @@ async def test_a_server_with_such_a_seal_unseals_by_itself(
     async with serving(again) as server:
         second = await started(new_node, "raft2", seal)
         assert (await second.call("POST", "sys/storage/raft/join", {"leader_api_addr": server.url}))[0] == 200
-        await eventually(lambda: not second.core.sealed())  # nobody has entered a share
+        await eventually(lambda: not second.core.sealed())  # no unseal key was entered
         other = await started(new_node, "raft3", configured(tmp_path, "08" * 32))
         status, body = await other.call("POST", "sys/storage/raft/join", {"leader_api_addr": server.url})
         assert (status, "message authentication failed" in body["errors"][0]) == (500, True)

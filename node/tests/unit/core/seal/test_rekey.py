@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Other shares and a new root key: who may ask for them, from when on they count, and what other servers do."""
+"""Tests of rekeying and root key rotation: authorisation, when new keys take effect, and how standbys follow."""
 
 from __future__ import annotations
 
@@ -20,12 +20,12 @@ ROOT, RECOVERY, OLDER = "sys/rotate/root", "sys/rotate/recovery", "sys/rekey"
 
 @pytest.fixture(params=[InmemStorage, Slow])
 def backend(request: pytest.FixtureRequest) -> Any:
-    """Also on storage that suspends at every call."""
+    """Run each test also on a storage backend that suspends at every call."""
     return request.param
 
 
 async def ask(node: Any, method: str, path: str, **body: Any) -> dict[str, Any]:
-    """The data of a 200, in either form."""
+    """Send a request that must return 200, and return its data, with or without an envelope."""
     status, answer = await node.call(method, path, body)
     assert status == 200, answer
     found: dict[str, Any] = answer.get("data", answer)
@@ -46,14 +46,14 @@ async def give(node: Any, path: str, shares: list[str], nonce: str) -> dict[str,
 
 
 async def rekeyed(node: Any, path: str = ROOT, **wanted: Any) -> dict[str, Any]:
-    """The answer to the last share."""
+    """Perform a rekey and return the response to the last key."""
     body = {"secret_shares": 4, "secret_threshold": 2, **wanted}
     attempt = await ask(node, "POST", f"{path}/init", **body)
     return await give(node, f"{path}/update", node.keys[: attempt["required"]], attempt["nonce"])
 
 
 async def unseals(node: Any, restart: Any, shares: list[str]) -> bool:
-    """Whether these shares open the server after a restart."""
+    """Return whether these keys unseal the server after a restart."""
     await node.core.shutdown()
     again = await restart(node)
     node.core, node.pipeline = again.core, again.pipeline
@@ -66,7 +66,7 @@ async def unseals(node: Any, restart: Any, shares: list[str]) -> bool:
 
 
 @pytest.mark.parametrize("path", [ROOT, OLDER])
-async def test_only_the_new_shares_open_it_then(leader: Any, restart: Any, path: str) -> None:
+async def test_only_the_new_keys_unseal_after_a_rekey(leader: Any, restart: Any, path: str) -> None:
     old, root_key = leader.keys, bytes(leader.core._unsealed_state.barrier.keyring.root_key)
     before = await ask(leader, "GET", f"{path}/init")
     assert {name: before[name] for name in ("started", "t", "n", "required")} == {
@@ -84,7 +84,7 @@ async def test_only_the_new_shares_open_it_then(leader: Any, restart: Any, path:
     assert (await leader.call("GET", "auth/token/lookup-self"))[0] == 200
 
 
-async def test_every_share_is_judged(leader: Any) -> None:
+async def test_every_submitted_key_is_validated(leader: Any) -> None:
     assert await refused(leader, f"{ROOT}/update", key=leader.keys[0], nonce="x") == "no rotation in progress"
     assert await refused(leader, f"{ROOT}/update", key=leader.keys[0]) == "missing required field 'nonce'"
     attempt = await ask(leader, "POST", f"{ROOT}/init", secret_shares=1, secret_threshold=1)
@@ -114,13 +114,13 @@ async def test_every_share_is_judged(leader: Any) -> None:
         ({"secret_shares": 1, "secret_threshold": 1, "backup": True}, "without providing PGP keys"),
     ],
 )
-async def test_what_cannot_be_is_refused_before_anybody_gives_a_share(leader: Any, body: Any, text: str) -> None:
+async def test_invalid_rekey_parameters_are_refused_at_init(leader: Any, body: Any, text: str) -> None:
     for path in (ROOT, OLDER):
         assert text in await refused(leader, f"{path}/init", **body)
     assert not (await ask(leader, "GET", f"{ROOT}/init"))["started"]
 
 
-async def test_new_shares_that_have_to_be_shown(leader: Any, restart: Any) -> None:
+async def test_rekey_with_required_verification(leader: Any, restart: Any) -> None:
     made = await rekeyed(leader, require_verification=True)
     assert made["verification_required"]
     assert "verification must be performed" in await refused(
@@ -134,7 +134,8 @@ async def test_new_shares_that_have_to_be_shown(leader: Any, restart: Any) -> No
     again = await ask(leader, "DELETE", f"{ROOT}/verify")
     assert (again["progress"], again["nonce"] == nonce) == (0, False)
     await ask(leader, "POST", f"{ROOT}/verify", key=new[0], nonce=again["nonce"])
-    old = next(key for key in leader.keys if key[-2:] != new[0][-2:])  # two of one place would not even be combined
+    # shares with the same index would be rejected before they are combined
+    old = next(key for key in leader.keys if key[-2:] != new[0][-2:])
     text = await refused(leader, f"{ROOT}/verify", key=old, nonce=again["nonce"])
     assert "incorrect key shares supplied" in text
     nonce = (await ask(leader, "GET", f"{ROOT}/verify"))["nonce"]
@@ -146,7 +147,7 @@ async def test_new_shares_that_have_to_be_shown(leader: Any, restart: Any) -> No
     assert await unseals(leader, restart, new[:2])
 
 
-async def test_for_pgp_keys_with_a_backup(leader: Any) -> None:
+async def test_rekey_with_pgp_keys_and_a_backup(leader: Any) -> None:
     assert await refused_read(leader, f"{ROOT}/backup") == "no backed-up keys found"
     keepers = [pysequoia.Tsk.generate(f"{name} <{name}@example.com>") for name in ("ann", "bob")]
     keys = [base64.b64encode(bytes(keeper.extract_certificate())).decode() for keeper in keepers]
@@ -172,8 +173,8 @@ async def refused_read(node: Any, path: str) -> str:
     return str(answer["errors"][0])
 
 
-async def test_other_servers_follow_without_a_share(leader: Any, standby: Any) -> None:
-    """It had nothing to do since before the last rotation, which is all that leads it to the new root key."""
+async def test_standbys_follow_a_rekey_without_unseal_keys(leader: Any, standby: Any) -> None:
+    """The standby has been idle since before the rotations, whose records are its only way to the new root key."""
     await leader.call("POST", "sys/mounts/kv", {"type": "kv"})
     for number in range(3):
         assert (await leader.call("POST", "sys/rotate"))[0] == 204
@@ -195,7 +196,7 @@ async def rekeyed_by(node: Any, shares: list[str]) -> dict[str, Any]:
 
 
 async def test_a_state_from_before_a_rekey_is_restored(leader: Any, restart: Any) -> None:
-    """The keys that the server knows lead to the old root key; the old shares open it then."""
+    """The keys in memory lead to the old root key, so the old unseal keys are valid again."""
     world, old = leader.cluster.world, leader.keys
     await eventually(lambda: leader.core._unsealed_state.barrier.counts)
     before = await values_of(world.storage)
@@ -207,7 +208,7 @@ async def test_a_state_from_before_a_rekey_is_restored(leader: Any, restart: Any
     assert await unseals(leader, restart, old[:3])
 
 
-async def test_a_new_root_key_keeps_the_shares(leader: Any, restart: Any) -> None:
+async def test_root_key_rotation_keeps_the_unseal_keys(leader: Any, restart: Any) -> None:
     root_key = bytes(leader.core._unsealed_state.barrier.keyring.root_key)
     assert (await leader.call("POST", ROOT))[0] == 204
     assert bytes(leader.core._unsealed_state.barrier.keyring.root_key) != root_key
@@ -221,14 +222,14 @@ async def test_an_attempt_ends_with_the_term(leader: Any) -> None:
     assert not (await ask(leader, "GET", f"{ROOT}/init"))["started"]
 
 
-async def test_not_before_the_end_of_an_upgrade(leader: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_rekey_waits_for_the_end_of_an_upgrade(leader: Any, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(type(leader.cluster), "format", 2)
     text = "has to wait until the upgrade is finished"
     assert text in await refused(leader, f"{ROOT}/init", secret_shares=1, secret_threshold=1)
     assert text in await refused(leader, ROOT)
 
 
-async def test_what_cannot_be_stored_changes_nothing(
+async def test_a_rekey_that_cannot_be_stored_changes_nothing(
     leader: Any, restart: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     attempt = await ask(leader, "POST", f"{ROOT}/init", secret_shares=1, secret_threshold=1)
@@ -245,10 +246,10 @@ async def test_what_cannot_be_stored_changes_nothing(
 
 
 @pytest.mark.parametrize("arrives", [True, False])
-async def test_new_shares_are_told_when_nobody_knows_whether_they_count(
+async def test_new_keys_are_returned_when_the_commit_outcome_is_unknown(
     leader: Any, monkeypatch: pytest.MonkeyPatch, arrives: bool
 ) -> None:
-    """They would be lost else, and the cluster with them at its next restart."""
+    """Otherwise the new keys could be lost, and the cluster could not be unsealed after its next restart."""
     monkeypatch.setattr(module, "_PATIENCE", 0.2)
     attempt = await ask(leader, "POST", f"{ROOT}/init", secret_shares=1, secret_threshold=1)
     await give(leader, f"{ROOT}/update", leader.keys[:2], attempt["nonce"])
@@ -275,7 +276,7 @@ async def with_auto_unseal(pocket: Any, **wanted: int) -> Any:
     return node
 
 
-async def test_recovery_shares(pocket: Any) -> None:
+async def test_rekey_of_recovery_keys(pocket: Any) -> None:
     node = await with_auto_unseal(pocket, recovery_shares=5, recovery_threshold=3)
     old = node.keys
     made = await rekeyed(node, RECOVERY)
@@ -295,7 +296,7 @@ async def test_recovery_shares(pocket: Any) -> None:
     await node.core.shutdown()
 
 
-async def test_first_recovery_shares_need_a_token(pocket: Any) -> None:
+async def test_the_first_recovery_keys_need_a_token(pocket: Any) -> None:
     node = await with_auto_unseal(pocket)
     body = {"secret_shares": 3, "secret_threshold": 2}
     assert "no recovery keys" in await refused(node, "sys/rekey-recovery-key/init", **body)
@@ -307,7 +308,7 @@ async def test_first_recovery_shares_need_a_token(pocket: Any) -> None:
     await node.core.shutdown()
 
 
-async def test_unseal_shares_are_no_recovery_shares(leader: Any) -> None:
+async def test_recovery_rekey_is_refused_with_a_shamir_seal(leader: Any) -> None:
     assert (
         await refused(leader, f"{RECOVERY}/init", secret_shares=1, secret_threshold=1) == "recovery keys not supported"
     )

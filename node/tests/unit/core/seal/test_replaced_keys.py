@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Replaced keys open nothing that is written afterwards, and no single failure of a rekey leaves everybody without keys."""
+"""Tests that replaced keys cannot decrypt newer data, and that no single failure during a rekey loses the keys."""
 
 from __future__ import annotations
 
@@ -62,7 +62,7 @@ def reasons(caplog: pytest.LogCaptureFixture) -> list[str]:
         ("seal key", "the seal has a new key"),
     ],
 )
-async def test_old_keys_open_nothing_new_in_a_snapshot(
+async def test_old_keys_decrypt_no_new_data_in_a_snapshot(
     leader: Any, pocket: Any, restart: Any, caplog: pytest.LogCaptureFixture, change: str, reason: str
 ) -> None:
     caplog.set_level(logging.INFO)
@@ -81,7 +81,7 @@ async def test_old_keys_open_nothing_new_in_a_snapshot(
         node = await reconfigured(node, restart, own, migrate=change != "seal key")
     await eventually(lambda: bool(reasons(caplog)))
     await node.done("POST", "kv/today", {"v": 1})
-    await asyncio.sleep(0.05)  # The leader looks several times whether a rotation is due.
+    await asyncio.sleep(0.05)  # The leader checks several times whether a rotation is due.
     assert reasons(caplog) == [reason]
     assert keyring(node).root_key != old.root_key
     opened = []
@@ -94,14 +94,14 @@ async def test_old_keys_open_nothing_new_in_a_snapshot(
     await node.core.shutdown()
 
 
-async def test_new_recovery_keys_bring_a_new_data_key(pocket: Any) -> None:
+async def test_new_recovery_keys_rotate_the_data_key(pocket: Any) -> None:
     node = await with_auto_unseal(pocket, recovery_shares=1, recovery_threshold=1)
     await rekeyed(node, RECOVERY)
     assert keyring(node).active_term == 2
     await node.core.shutdown()
 
 
-async def test_the_way_to_a_new_key_ends_after_a_day_under_any_leader(
+async def test_a_key_upgrade_record_expires_after_a_day_under_any_leader(
     leader: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     for _ in range(2):
@@ -115,8 +115,8 @@ async def test_the_way_to_a_new_key_ends_after_a_day_under_any_leader(
 
 
 @pytest.mark.parametrize("change", ["rekey", "root key"])
-async def test_a_server_that_was_away_for_longer_comes_back(leader: Any, standby: Any, change: str) -> None:
-    """It needs the new unseal keys if there are any."""
+async def test_a_server_that_missed_the_key_upgrade_record_recovers(leader: Any, standby: Any, change: str) -> None:
+    """After a rekey, the server needs the new unseal keys."""
     loader = standby.core._loader
     loader._watching.cancel()
     if change == "rekey":
@@ -162,7 +162,7 @@ async def test_new_keys_are_sent_although_their_audit_entry_fails(leader: Any, r
     assert await unseals(leader, restart, answer["data"]["keys"])
 
 
-async def test_nothing_changes_for_a_client_that_has_gone(leader: Any, restart: Any) -> None:
+async def test_a_rekey_changes_nothing_if_the_client_has_disconnected(leader: Any, restart: Any) -> None:
     request = Request(Operation.UPDATE, f"{ROOT}/update", await last_share(leader), leader.token, abandoned=True)
     with pytest.raises(ApiError, match="nothing was changed"):
         await leader.pipeline.run(request)
@@ -205,7 +205,7 @@ async def test_a_server_that_died_before_its_response_sends_it_while_sealed(lead
 
 
 @pytest.mark.parametrize("end", ["a day", "the next rekey", "delete"])
-async def test_the_response_is_not_kept_for_ever(leader: Any, clocks: Any, end: str) -> None:
+async def test_the_stored_response_is_eventually_removed(leader: Any, clocks: Any, end: str) -> None:
     body = await last_share(leader)
     leader.keys = (await ask(leader, "POST", f"{ROOT}/update", **body))["keys"]
     await rekey_response.remove_expired(leader.storage)
@@ -223,7 +223,7 @@ async def test_the_response_is_not_kept_for_ever(leader: Any, clocks: Any, end: 
 
 
 @pytest.mark.parametrize("failure", ["the storage fails", "the server is sealed"])
-async def test_new_keys_are_sent_whatever_follows_their_commit(
+async def test_new_keys_are_sent_despite_failures_after_their_commit(
     leader: Any, restart: Any, monkeypatch: pytest.MonkeyPatch, failure: str
 ) -> None:
     async def away(*_: Any) -> None:
@@ -282,7 +282,7 @@ async def test_the_backup_has_the_valid_shares(leader: Any, end: str) -> None:
         ("forgotten seal key", "a different seal key protects the snapshot"),
     ],
 )
-async def test_a_restore_tells_whether_other_keys_are_valid(
+async def test_a_restore_reports_whether_different_keys_are_needed(
     leader: Any, pocket: Any, restart: Any, change: str, text: str
 ) -> None:
     node = leader
@@ -316,7 +316,7 @@ async def test_a_response_that_an_earlier_version_left_behind_is_not_sent(leader
 
 
 async def test_a_restore_leaves_leader_and_standby_in_the_same_state(leader: Any, standby: Any) -> None:
-    """A leader that alone stays unsealed would hide that the others need the keys of the snapshot."""
+    """A leader that alone stayed unsealed would hide that the other servers need the snapshot's keys."""
     states = [await values_of(leader.storage)]
     await rekeyed(leader)
     states.append(await values_of(leader.storage))

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Another data key: asked for, by itself, and how servers that do not lead take it up."""
+"""Tests of data key rotation: manual, automatic, and how standbys pick up the new key."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ RANGE = "max_operations must be in the range [1000000,3865470566]"
 
 @pytest.fixture(params=[InmemStorage, Slow])
 def backend(request: pytest.FixtureRequest) -> Any:
-    """Also on storage that suspends at every call."""
+    """Run each test also on a storage backend that suspends at every call."""
     return request.param
 
 
@@ -39,7 +39,7 @@ async def until(condition: Callable[[], bool]) -> None:
 
 
 def term(node: Any) -> int:
-    """Of the key that the server would encrypt with."""
+    """Return the term of the key that the server encrypts with."""
     return int(node.core._unsealed_state.barrier.keyring.active_term)
 
 
@@ -48,7 +48,7 @@ def stored_count(leader: Any, value: bytes) -> int:
 
 
 @pytest.mark.parametrize("path", ["sys/rotate", "sys/rotate/keyring"])
-async def test_new_values_have_a_new_key_and_old_ones_stay(leader: Any, path: str) -> None:
+async def test_new_values_use_the_new_key_and_old_ones_stay_readable(leader: Any, path: str) -> None:
     await leader.call("POST", "sys/mounts/kv", {"type": "kv"})
     await leader.call("POST", "kv/old", {"v": 1})
     before = await status(leader)
@@ -62,15 +62,15 @@ async def test_new_values_have_a_new_key_and_old_ones_stay(leader: Any, path: st
     assert {value[3] for value in stored.values()} == {1, 2}
 
 
-async def test_it_needs_sudo(leader: Any) -> None:
+async def test_rotation_needs_sudo(leader: Any) -> None:
     await leader.call("PUT", "sys/policies/acl/p", {"policy": 'path "sys/rotate*" { capabilities = ["update"] }'})
     token = (await leader.call("POST", "auth/token/create", {"policies": ["p"]}))[1]["auth"]["client_token"]
     assert (await leader.call("POST", "sys/rotate", token=token))[0] == 403
     assert (await leader.call("POST", "sys/rotate/keyring", token=token))[0] == 403
 
 
-async def test_what_is_stored_has_openbaos_form(leader: Any) -> None:
-    """The new key is at core/upgrade/<term> under the old one; the root key is under the new one."""
+async def test_rotated_keys_are_stored_in_openbaos_format(leader: Any) -> None:
+    """core/upgrade/<term> holds the new key, encrypted with the old one. The root key is encrypted with the new one."""
     old = leader.core._unsealed_state.barrier.keyring
     await leader.call("POST", "sys/rotate")
     new = leader.core._unsealed_state.barrier.keyring
@@ -101,7 +101,7 @@ async def test_uses_are_counted_and_stored_ahead(leader: Any) -> None:
     await until(lambda: barrier.counts)
 
 
-async def test_settings(leader: Any) -> None:
+async def test_rotation_settings(leader: Any) -> None:
     for path in ("sys/rotate/config", "sys/rotate/keyring/config"):
         found = (await leader.call("GET", path))[1]["data"]
         assert found == {"enabled": True, "interval": 0, "max_operations": 3_865_470_566}
@@ -120,7 +120,7 @@ async def test_settings(leader: Any) -> None:
     assert found == {"enabled": False, "interval": "48h0m0s", "max_operations": 10**6}
 
 
-async def test_by_itself_before_the_limit(leader: Any) -> None:
+async def test_automatic_rotation_before_the_operation_limit(leader: Any) -> None:
     await leader.call("POST", "sys/rotate/config", {"max_operations": 10**6})
     barrier = leader.core._unsealed_state.barrier
     barrier.open(barrier.keyring.counted(10**6 - 600), barrier.opened, 10**6 - 1_100)
@@ -131,7 +131,7 @@ async def test_by_itself_before_the_limit(leader: Any) -> None:
 
 
 @pytest.mark.parametrize(("enabled", "expected"), [(True, 2), (False, 1)])
-async def test_by_itself_after_the_interval(
+async def test_automatic_rotation_after_the_interval(
     leader: Any, monkeypatch: pytest.MonkeyPatch, enabled: bool, expected: int
 ) -> None:
     monkeypatch.setattr(DataKey, "age", lambda _: 90_000.0)
@@ -142,8 +142,8 @@ async def test_by_itself_after_the_interval(
     assert term(leader) >= expected
 
 
-async def test_after_a_restore(leader: Any) -> None:
-    """The count in the snapshot is old. A new cluster, whose values have one version too, keeps its first key."""
+async def test_automatic_rotation_after_a_restore(leader: Any) -> None:
+    """The snapshot's encryption count is stale. A new cluster keeps its first key, although its state looks similar."""
     assert term(leader) == 1
     await until(lambda: leader.core._unsealed_state.barrier.counts)
     world = leader.cluster.world
@@ -155,7 +155,9 @@ async def test_after_a_restore(leader: Any) -> None:
     assert (await leader.call("GET", "auth/token/lookup-self"))[0] == 200
 
 
-async def test_after_an_upgrade_and_not_before(leader: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_automatic_rotation_only_after_an_upgrade_is_finished(
+    leader: Any, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setattr(module, "_UPGRADING", 0.01)
     monkeypatch.setattr(type(leader.cluster), "format", 2)
     barrier, storage = leader.core._unsealed_state.barrier, leader.storage
@@ -173,8 +175,8 @@ async def test_after_an_upgrade_and_not_before(leader: Any, monkeypatch: pytest.
     await until(lambda: term(leader) == 2)
 
 
-async def test_a_standby_reads_what_has_the_new_key(leader: Any, standby: Any) -> None:
-    """At once, and without the leader: tokens of requests that it forwards are looked up there."""
+async def test_a_standby_reads_values_encrypted_with_the_new_key(leader: Any, standby: Any) -> None:
+    """A standby needs the new key at once, because it looks up the tokens of forwarded requests itself."""
     standby.cluster.answers = isinstance(leader.cluster.world.storage, InmemStorage)
     await leader.call("POST", "sys/mounts/kv", {"type": "kv"})
     for number in range(1, 5):
@@ -189,9 +191,7 @@ async def test_a_standby_reads_what_has_the_new_key(leader: Any, standby: Any) -
     assert (await standby.call("GET", "kv/a"))[1]["data"] == {"v": 4}
 
 
-async def test_a_standby_takes_up_keys_that_nobody_asks_for(
-    leader: Any, standby: Any, monkeypatch: pytest.MonkeyPatch
-) -> None:
+async def test_an_idle_standby_picks_up_new_keys(leader: Any, standby: Any, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(loader_module, "_LOOK", 0.001)
     standby.core._loader._watching.cancel()
     standby.core._loader._watching = asyncio.create_task(standby.core._loader._watch())
@@ -199,13 +199,13 @@ async def test_a_standby_takes_up_keys_that_nobody_asks_for(
     await until(lambda: term(standby) == 2)
 
 
-async def test_what_leads_to_a_key_stays_until_every_server_has_taken_it(
+async def test_a_key_upgrade_record_stays_until_every_server_has_the_key(
     leader: Any, standby: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     data_keys = leader.core._unsealed_state.data_keys
     await leader.call("POST", "sys/rotate")
     leader.cluster.world.dead.add("raft2")
-    monkeypatch.setattr(module, "_LOOK", 1.0)  # the imaginary servers were heard 1.5 s ago
+    monkeypatch.setattr(module, "_LOOK", 1.0)  # the fake servers were last heard from 1.5 s ago
     await asyncio.sleep(0.001)
     monkeypatch.setattr(module, "_GRACE", 0.5)
     await data_keys._forget_upgrades()
