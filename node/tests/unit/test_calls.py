@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The work of a request does not grow unnoticed. Calls are the same whatever else a machine does; processor time is not."""
+"""A guard against unnoticed growth of the work per request. It counts calls, which do not depend on machine load."""
 
 from __future__ import annotations
 
@@ -15,9 +15,10 @@ from tests import calls
     sys.version_info[:2] != (3, 11), reason="recorded with Python 3.11: others call more or less themselves"
 )
 def test_a_request_calls_no_more_than_recorded() -> None:
-    """More on purpose: `python -m tests.calls --record`, and say in the commit what they buy.
+    """If an increase is intended, run `python -m tests.calls --record` and justify it in the commit message.
 
-    In a process of its own, since what other tests leave behind calls functions, too."""
+    The count runs in its own process, because leftovers of other tests also call functions.
+    """
     place = calls.RECORDED.parents[1]
     done = subprocess.run([sys.executable, "-m", "tests.calls"], cwd=place, capture_output=True, text=True, check=False)
     assert done.returncode == 0, done.stdout + done.stderr

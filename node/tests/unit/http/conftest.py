@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A core that records what it is asked, and a server over it on a free loopback port."""
+"""Fixtures for an HTTP server on a free loopback port, backed by a fake core that records its requests."""
 
 from __future__ import annotations
 
@@ -37,7 +37,10 @@ def fake_status(monkeypatch: pytest.MonkeyPatch) -> None:
 
 @dataclass
 class FakeCore:
-    """Answers with what a test has put into `answer`; keeps every request. `tokens`: the valid tokens, None for all."""
+    """A core that records every request and responds by calling `answer`.
+
+    `tokens` is the set of valid tokens, or None to accept all.
+    """
 
     answer: Callable[[Request], Any] = lambda request: Response(data={"echo": request.data})
     requests: list[Request] = field(default_factory=list)
@@ -64,7 +67,7 @@ class FakeCore:
         self.saved.append(taken)
 
     async def look(self) -> None:
-        """What is stored stays as it is."""
+        """Do nothing, because the fake's stored state never changes."""
 
     async def handle(self, request: Request) -> Any:
         self.requests.append(request)
@@ -112,7 +115,10 @@ class FakeCore:
 
 
 class FakePipeline(Pipeline):
-    """The real head half and routes over a `FakeCore`; only routes of this server, and streams, have their real handlers."""
+    """A pipeline with the real routes and pre-body checks over a `FakeCore`.
+
+    Only local routes and streaming routes run their real handlers.
+    """
 
     def __init__(self, core: Any) -> None:
         super().__init__(core, router())
@@ -147,7 +153,7 @@ class Received:
 
 
 class Connection:
-    """A raw connection: bytes out, responses in."""
+    """A client connection that sends raw bytes and parses the responses."""
 
     def __init__(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         self.reader, self.writer = reader, writer
@@ -176,7 +182,7 @@ class Connection:
         return Received(status, headers, body)
 
     async def ask(self, method: str, path: str, body: Any = None, **headers: str) -> Received:
-        """One request and its response; `body` is bytes or something for JSON."""
+        """Send a request and return its response. `body` is bytes or a value to encode as JSON."""
         data = b"" if body is None else body if isinstance(body, bytes) else json.dumps(body).encode()
         lines = [f"{method} {path} HTTP/1.1", "Host: test"]
         lines += [f"{name.replace('_', '-')}: {value}" for name, value in headers.items()]
@@ -215,20 +221,20 @@ async def run_server(listener: Listener | None = None, **settings: Any) -> Async
 
 @pytest.fixture
 def serve() -> Callable[..., Any]:
-    """`async with serve(**context settings) as running`."""
+    """Return the context manager for `async with serve(**settings) as running`."""
     return run_server
 
 
 @pytest.fixture
 async def running() -> AsyncIterator[Running]:
-    """A server with default settings."""
+    """Yield a server with default settings."""
     async with run_server() as found:
         yield found
 
 
 @pytest.fixture
 async def connection(running: Running) -> AsyncIterator[Connection]:
-    """A connection to it."""
+    """Yield a connection to the `running` server."""
     found = await running.connect()
     yield found
     found.writer.close()

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Accepting: the limit on connections, who gives way, and what happens without descriptors."""
+"""Tests of accepting connections: the connection limit, eviction, and running out of file descriptors."""
 
 from __future__ import annotations
 
@@ -37,8 +37,10 @@ from holdfast.logical.response import Response
         (100, 64, 8),
     ],
 )
-def test_the_limit_leaves_enough_for_everything_else(soft: int, memory: int, limit: int, monkeypatch: Any) -> None:
-    """`soft`: descriptors; `memory`: GiB."""
+def test_the_connection_limit_reserves_descriptors_and_memory(
+    soft: int, memory: int, limit: int, monkeypatch: Any
+) -> None:
+    """`soft` is the file descriptor limit, and `memory` is in GiB."""
     monkeypatch.setattr(resource, "getrlimit", lambda kind: (soft, soft))
     monkeypatch.setattr(os, "sysconf", {"SC_PHYS_PAGES": memory << 18, "SC_PAGE_SIZE": 4096}.__getitem__)
     assert connection_limit() == limit
@@ -64,7 +66,7 @@ async def serve(pipeline: Any, total: int, context: ssl.SSLContext | None = None
 
 
 async def given_back(server: HttpServer) -> None:
-    """Wait until no place is taken."""
+    """Wait until all connection slots are free."""
     async with asyncio.timeout(5):
         while server._slots.taken:
             await asyncio.sleep(0.01)
@@ -80,7 +82,7 @@ async def ended(reader: asyncio.StreamReader) -> bool:
 _GET = b"GET /v1/secret/a HTTP/1.1\r\nHost: t\r\n\r\n"
 
 
-async def test_those_who_wait_give_way_to_new_ones(running: Any) -> None:
+async def test_idle_connections_are_evicted_for_new_ones(running: Any) -> None:
     server = await serve(running.context.pipeline, 3)
     release = asyncio.Event()
 
@@ -112,7 +114,7 @@ async def test_those_who_wait_give_way_to_new_ones(running: Any) -> None:
     await given_back(server)
 
 
-async def test_without_anyone_who_waits_a_new_connection_is_closed(running: Any, caplog: Any) -> None:
+async def test_a_new_connection_is_closed_if_none_can_be_evicted(running: Any, caplog: Any) -> None:
     server = await serve(running.context.pipeline, 1)
     release = asyncio.Event()
 
@@ -136,7 +138,7 @@ async def test_without_anyone_who_waits_a_new_connection_is_closed(running: Any,
     assert len([record for record in caplog.records if "which is the limit" in record.getMessage()]) == 1
 
 
-async def test_who_takes_no_answer_gives_way(running: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_a_client_that_does_not_read_is_evicted(running: Any, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(protocol, "_STUCK", 0.1)
     running.core.answer = lambda request: Response(data={"a": "x" * 100_000})
     server = await serve(running.context.pipeline, 1)
@@ -160,7 +162,9 @@ async def test_who_takes_no_answer_gives_way(running: Any, monkeypatch: pytest.M
     await given_back(server)
 
 
-async def test_who_does_not_end_a_request_gives_way(running: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_a_client_that_does_not_finish_its_request_is_evicted(
+    running: Any, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setattr(protocol, "_STUCK", 0.2)
     running.core.answer = lambda request: Response(data={"ok": 1})
     server = await serve(running.context.pipeline, 1)
@@ -177,8 +181,10 @@ async def test_who_does_not_end_a_request_gives_way(running: Any, monkeypatch: p
     await given_back(server)
 
 
-async def test_who_does_not_take_its_last_answer_gives_way(running: Any, monkeypatch: pytest.MonkeyPatch) -> None:
-    """The connection is to be closed after it, which waits for the client for ever."""
+async def test_a_client_that_does_not_read_its_last_response_is_evicted(
+    running: Any, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """Closing the connection after that response would wait for the client forever."""
     monkeypatch.setattr(protocol, "_STUCK", 0.2)
     running.core.answer = lambda request: Response(data={"a": "x" * 250_000})
     server = await serve(running.context.pipeline, 1)
@@ -204,8 +210,8 @@ async def test_who_does_not_take_its_last_answer_gives_way(running: Any, monkeyp
     await given_back(server)
 
 
-async def test_a_flood_at_one_listener_is_no_matter_of_another(running: Any) -> None:
-    """The places are those of the process: whoever has most of them gives some back."""
+async def test_a_flood_at_one_listener_does_not_starve_another(running: Any) -> None:
+    """All listeners share the slots, so the listener that holds the most gives some up."""
     running.core.answer = lambda request: Response(data={"ok": 1})
     flooded = await serve(running.context.pipeline, 4)
     listener = Listener(address=("127.0.0.1", 0), tls_disable=True)
@@ -231,8 +237,8 @@ async def test_a_flood_at_one_listener_is_no_matter_of_another(running: Any) -> 
     await given_back(quiet)
 
 
-async def test_a_connection_that_has_just_been_opened_keeps_its_place(running: Any, monkeypatch: Any) -> None:
-    """Room is sought between the end of its task and the note of that: the connection was open then, and nobody counted it."""
+async def test_a_connection_that_has_just_been_opened_keeps_its_slot(running: Any, monkeypatch: Any) -> None:
+    """Eviction can run after the opening task has finished but before its callback. The connection must still count."""
     release = asyncio.Event()
 
     async def answer(request: Any) -> Response:
@@ -266,7 +272,7 @@ async def test_a_connection_that_has_just_been_opened_keeps_its_place(running: A
     await given_back(server)
 
 
-async def test_handshakes_that_do_not_end_give_way(running: Any) -> None:
+async def test_stalled_handshakes_are_evicted(running: Any) -> None:
     server = await serve(running.context.pipeline, 2, ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER))
     try:
         opened = [await asyncio.open_connection("127.0.0.1", server.port) for _ in range(5)]
@@ -279,7 +285,7 @@ async def test_handshakes_that_do_not_end_give_way(running: Any) -> None:
     await given_back(server)
 
 
-async def test_who_says_nothing_gives_way_before_a_handshake(running: Any) -> None:
+async def test_silent_connections_are_evicted_before_handshakes(running: Any) -> None:
     server = await serve(running.context.pipeline, 3, ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER))
     try:
         spoke, writer = await asyncio.open_connection("127.0.0.1", server.port)
@@ -297,8 +303,8 @@ async def test_who_says_nothing_gives_way_before_a_handshake(running: Any) -> No
     await given_back(server)
 
 
-async def test_one_look_makes_room_for_several(running: Any, monkeypatch: pytest.MonkeyPatch) -> None:
-    """At the limit each new connection would cost a look at all of them, which takes longer than to open it."""
+async def test_one_scan_evicts_several_connections(running: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Otherwise, at the limit, every new connection would cost a scan of all connections."""
     monkeypatch.setattr(accept, "_BATCH", 2)
     server = await serve(running.context.pipeline, 8)
     try:
@@ -317,8 +323,8 @@ async def test_one_look_makes_room_for_several(running: Any, monkeypatch: pytest
     await given_back(server)
 
 
-async def test_a_connection_that_says_nothing_gets_no_buffers_of_tls(running: Any, monkeypatch: Any) -> None:
-    """They take 300 KiB, and thousands may wait."""
+async def test_a_silent_connection_gets_no_tls_buffers(running: Any, monkeypatch: Any) -> None:
+    """The buffers take 300 KiB per connection, and thousands of connections may be waiting."""
     made: list[object] = []
     real = SSLProtocol.__init__
 
@@ -339,7 +345,7 @@ async def test_a_connection_that_says_nothing_gets_no_buffers_of_tls(running: An
         await server.stop(1)
 
 
-async def test_without_descriptors_the_server_goes_on(running: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_the_server_survives_running_out_of_descriptors(running: Any, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(accept, "_PAUSE", 0.05)
     server = await serve(running.context.pipeline, 10)
     acceptor = server._acceptor
@@ -347,7 +353,7 @@ async def test_without_descriptors_the_server_goes_on(running: Any, monkeypatch:
     real, failures = acceptor.sock, [errno.EMFILE, 0, errno.ENFILE, errno.ENOBUFS]
 
     class Failing:
-        """The socket, as it is when the system has no descriptor left now and then."""
+        """A listening socket that intermittently runs out of file descriptors."""
 
         def accept(self) -> Any:
             if failures and (number := failures.pop(0)):

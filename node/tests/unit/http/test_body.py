@@ -27,7 +27,7 @@ DEFAULT = JsonLimits()
 
 
 async def refusal(body: bytes, limits: JsonLimits = DEFAULT) -> str:
-    """Why a body is refused; "" when it is not."""
+    """Return the error for `body`, or "" if it is accepted."""
     try:
         await decode_object(body, limits)
     except ApiError as error:
@@ -36,7 +36,7 @@ async def refusal(body: bytes, limits: JsonLimits = DEFAULT) -> str:
 
 
 def strings(count: int) -> bytes:
-    """An object with `count` strings, its one key included."""
+    """Return a JSON object with `count` strings, including its only key."""
     return json.dumps({"k": ["x"] * (count - 1)}).encode()
 
 
@@ -44,7 +44,7 @@ def nested(depth: int) -> bytes:
     return b'{"k":' + b"[" * (depth - 1) + b"]" * (depth - 1) + b"}"
 
 
-async def test_number_of_strings() -> None:
+async def test_the_number_of_strings_is_limited() -> None:
     assert await refusal(strings(1000)) == ""
     assert await refusal(strings(1001)) == STRINGS
     assert await refusal(b'{"k":"' + b'\\"' * 5000 + b'"}') == ""
@@ -61,19 +61,19 @@ async def test_number_of_strings() -> None:
         ('{"é": "[{,:}]"}'.encode(), 88 + 34 + 38),
     ],
 )
-async def test_estimated_memory(body: bytes, memory: int) -> None:
+async def test_estimated_memory_is_limited(body: bytes, memory: int) -> None:
     assert await refusal(body, JsonLimits(memory=memory)) == ""
     assert await refusal(body, JsonLimits(memory=memory - 1)) == MEMORY
 
 
-async def test_what_openbao_takes_is_taken_and_what_it_refuses_refused() -> None:
+async def test_the_memory_limit_matches_openbao() -> None:
     fits = (34_078_720 - 88 - 33 - 40) // 40
     for count, text in ((fits, ""), (fits + 1, MEMORY)):
         assert await refusal(b'{"k":[' + b",".join([b"[]"] * count) + b"]}") == text
     assert await refusal(b"[" + b"{}," * 1_000_000 + b"{}]") == MEMORY
 
 
-async def test_depth() -> None:
+async def test_nesting_depth_is_limited() -> None:
     assert await refusal(nested(100)) == ""
     assert await refusal(nested(101)) == DEEP
     assert await refusal(b'{"a":[' + b",".join([b"[" * 98 + b"]" * 98] * 2000) + b"]}") == ""
@@ -90,14 +90,14 @@ async def test_limits_hold_on_every_path(running: Any, connection: Any, path: st
     assert not running.core.calls
 
 
-async def test_limits_are_the_listeners(serve: Any) -> None:
+async def test_limits_come_from_the_listener(serve: Any) -> None:
     async with serve(json_limits=JsonLimits(strings=2)) as running:
         connection = await running.connect()
         assert (await connection.ask("PUT", "/v1/secret/a", strings(2))).status == 200
         assert (await connection.ask("PUT", "/v1/secret/a", strings(3))).status == 400
 
 
-async def test_limits_hold_for_what_a_standby_forwards(running: Any) -> None:
+async def test_limits_apply_to_forwarded_requests(running: Any) -> None:
     call = msgpack.packb(["PUT", "/v1/secret/a", [], ""])
     head, body = await running.app.forwarded(call, BufferedBody(strings(1001)))
     answer = b"".join([piece async for piece in body])
@@ -105,7 +105,7 @@ async def test_limits_hold_for_what_a_standby_forwards(running: Any) -> None:
     assert not running.core.requests
 
 
-async def test_a_large_body_leaves_turns_to_others() -> None:
+async def test_decoding_a_large_body_yields_to_other_tasks() -> None:
     turns = 0
 
     async def others() -> None:
@@ -123,7 +123,7 @@ async def test_a_large_body_leaves_turns_to_others() -> None:
 
 
 @pytest.mark.parametrize(("size", "at_once"), [(LARGE, 5), (LARGE + 1, 1)])
-async def test_large_documents_of_strangers_are_read_one_at_a_time(
+async def test_large_unauthenticated_bodies_are_decoded_one_at_a_time(
     running: Any, monkeypatch: pytest.MonkeyPatch, size: int, at_once: int
 ) -> None:
     under_way: list[int] = []
@@ -169,7 +169,7 @@ async def test_large_documents_of_strangers_are_read_one_at_a_time(
     ],
 )
 @pytest.mark.parametrize("padding", [0, 100_000])
-async def test_what_is_no_json_is_refused(running: Any, connection: Any, body: bytes, padding: int) -> None:
+async def test_invalid_json_is_refused(running: Any, connection: Any, body: bytes, padding: int) -> None:
     answer = await connection.ask("PUT", "/v1/secret/a", body + b" " * padding)
     assert answer.status == 400
     assert answer.json()["errors"][0].startswith("failed to decode JSON input: ")
@@ -178,14 +178,14 @@ async def test_what_is_no_json_is_refused(running: Any, connection: Any, body: b
 
 @pytest.mark.parametrize("padding", [0, 100_000])
 async def test_half_a_surrogate_pair_is_replaced(running: Any, connection: Any, padding: int) -> None:
-    """Whatever encodes such a text later would fail."""
+    """A lone surrogate would make any later encoding of the string fail."""
     body = b'{"a\\uDFFF": ["x\\ud83d", "\\ud83d\\ude00"], "b": "\\\\ud83d", "c": 1}'
     answer = await connection.ask("PUT", "/v1/secret/a", body + b" " * padding)
     assert answer.status == 200
     assert running.core.requests[0].data == {"a\ufffd": ["x\ufffd", "\U0001f600"], "b": "\\ud83d", "c": 1}
 
 
-async def test_an_answer_is_always_json(running: Any, connection: Any) -> None:
+async def test_a_response_is_always_valid_json(running: Any, connection: Any) -> None:
     running.core.answer = lambda request: Response(data={"a": float("inf"), "b": "half of \ud83d, é"})
     answer = await connection.ask("GET", "/v1/secret/a")
     assert answer.status == 200
@@ -233,7 +233,9 @@ DOCUMENTS = [
 
 @pytest.mark.parametrize("piece", [1, 7, 16 * 1024])
 @pytest.mark.parametrize("text", DOCUMENTS)
-def test_the_decoder_in_steps_says_what_pythons_says(text: str, piece: int, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_the_stepwise_decoder_agrees_with_the_json_module(
+    text: str, piece: int, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setattr(stepwise, "_PIECE", piece)
     monkeypatch.setattr(stepwise, "STRING_PIECE", max(piece, 6))
     monkeypatch.setattr(complexity, "_PIECE", piece)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Files of a company's CA as they come: what is said of those that cannot be used."""
+"""Tests of the error messages for unusable certificate and key files."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from holdfast.http.tls import TlsError, server_context
 from tests.certificates import chain
 
 
-def test_what_is_wrong(tmp_path: Path) -> None:
+def test_unusable_certificate_files_are_explained(tmp_path: Path) -> None:
     _, middle, server = chain(tmp_path)
     certificate, key = tmp_path / "cert", tmp_path / "key"
     good, secret = server.cert.read_bytes(), server.key.read_bytes()

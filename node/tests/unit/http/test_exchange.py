@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Connections: order of answers, refusals before a body is complete, 100-continue, keep-alive, streams in between."""
+"""Tests of connections: response order, errors before a body is complete, 100-continue, keep-alive and limits."""
 
 from __future__ import annotations
 
@@ -25,11 +25,11 @@ def post(size: int, *headers: bytes) -> bytes:
 async def closed(connection: Any) -> bool:
     try:
         return bool(await asyncio.wait_for(connection.reader.read(), 5) == b"")
-    except ConnectionResetError:  # it was closed while something was still on its way to it
+    except ConnectionResetError:  # the server closed it while data was still in flight
         return True
 
 
-async def test_answers_keep_the_order_of_requests(serve: Any) -> None:
+async def test_responses_keep_the_order_of_requests(serve: Any) -> None:
     async with serve(max_request_size=20) as running:
         release = asyncio.Event()
 
@@ -48,7 +48,7 @@ async def test_answers_keep_the_order_of_requests(serve: Any) -> None:
         assert [found.json()["data"]["path"] for found in answers[::2]] == ["secret/a", "secret/b"]
 
 
-async def test_a_body_too_large_in_chunks_is_refused_in_its_turn(serve: Any) -> None:
+async def test_an_oversized_chunked_body_is_refused_in_request_order(serve: Any) -> None:
     async with serve(max_request_size=20) as running:
         connection = await running.connect()
         head = b"POST /v1/a HTTP/1.1\r\nHost: t\r\nTransfer-Encoding: chunked\r\n\r\n"
@@ -65,7 +65,7 @@ async def test_continue_is_sent_before_the_body(running: Any, connection: Any) -
     assert running.core.requests[0].data == {"a": 1}
 
 
-async def test_no_continue_for_what_is_too_large(serve: Any) -> None:
+async def test_no_continue_for_an_oversized_body(serve: Any) -> None:
     async with serve(max_request_size=20) as running:
         connection = await running.connect()
         await connection.send(post(21, b"Expect: 100-continue"))
@@ -93,7 +93,7 @@ async def test_the_time_limit_of_a_body_ends_with_the_body(serve: Any) -> None:
 
 
 @pytest.mark.parametrize(("version", "header"), [(b"1.0", b"Host: t"), (b"1.1", b"Connection: close")])
-async def test_connections_that_end(connection: Any, version: bytes, header: bytes) -> None:
+async def test_connections_without_keep_alive_are_closed(connection: Any, version: bytes, header: bytes) -> None:
     await connection.send(b"GET /v1/a HTTP/" + version + b"\r\n" + header + b"\r\n\r\n")
     answer = await connection.answer()
     assert (answer.status, answer.headers["connection"]) == (200, "close")
@@ -144,13 +144,13 @@ async def test_stopping_waits_for_a_request_that_is_still_arriving(running: Any,
     assert await closed(connection)
 
 
-# -- what nobody may take without end
+# -- resource limits
 
 _CHUNKED = b"POST /v1/a HTTP/1.1\r\nHost: t\r\nTransfer-Encoding: chunked\r\n"
 
 
 async def send_until_closed(connection: Any, piece: bytes) -> int:
-    """Send `piece` again and again; how many bytes the server took before it closed the connection."""
+    """Send `piece` repeatedly and return how many bytes the server accepted before it closed the connection."""
     sent = 0
     async with asyncio.timeout(10):
         while not connection.reader.at_eof() and sent < 50_000_000:
@@ -167,13 +167,13 @@ async def send_until_closed(connection: Any, piece: bytes) -> int:
 
 
 @pytest.mark.parametrize("piece", [b"x: " + b"y" * 1000 + b"\r\n", b"y" * 1000], ids=["many", "one"])
-async def test_trailers_have_an_end(running: Any, connection: Any, piece: bytes) -> None:
+async def test_trailer_size_is_limited(running: Any, connection: Any, piece: bytes) -> None:
     await connection.send(_CHUNKED + b"\r\n2\r\n{}\r\n0\r\n", b"x: ")
     assert await send_until_closed(connection, piece) < 2_000_000
     assert not running.core.requests
 
 
-async def test_trailers_are_read_and_mean_nothing(running: Any, connection: Any) -> None:
+async def test_trailers_are_ignored(running: Any, connection: Any) -> None:
     await connection.send(_CHUNKED + b"\r\n2\r\n{}\r\n0\r\nX-Vault-Token: t\r\nX-Vault-Wrap-TTL: 60\r\n\r\n")
     assert (await connection.answer()).status == 200
     assert running.core.requests[0].token == ""
@@ -206,7 +206,7 @@ async def test_a_body_above_the_limit_is_refused_with_a_token_too(serve: Any) ->
         assert (answer.status, answer.json()) == (413, {"errors": ["http: request body too large"]})
 
 
-async def test_bodies_of_all_connections_are_bounded_and_given_back(serve: Any) -> None:
+async def test_the_shared_body_budget_is_enforced_and_released(serve: Any) -> None:
     async with serve(bodies=Budget(100_000)) as running:
         first, second, third = [await running.connect() for _ in range(3)]
         await first.send(post(90_000) + b" " * 60_000)
@@ -224,7 +224,7 @@ async def test_bodies_of_all_connections_are_bounded_and_given_back(serve: Any) 
         assert running.context.bodies.take(100_000)
 
 
-async def test_strangers_have_a_share_of_their_own(serve: Any) -> None:
+async def test_unauthenticated_bodies_have_a_separate_budget(serve: Any) -> None:
     join = b"POST /v1/sys/storage/raft/join HTTP/1.1\r\nhost: a\r\ncontent-length: 90000\r\n\r\n"
     async with serve(strangers=Budget(100_000)) as running:
         first, second, user = [await running.connect() for _ in range(3)]
@@ -243,7 +243,7 @@ async def test_strangers_have_a_share_of_their_own(serve: Any) -> None:
 
 
 @pytest.mark.parametrize("patience", [0.0, 30.0])
-async def test_after_an_early_refusal_the_rest_is_not_awaited_for_ever(
+async def test_draining_a_refused_body_is_time_limited(
     serve: Any, patience: float, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("holdfast.http.exchange.ADMITTED_DRAIN", (100, 0.1))
@@ -265,7 +265,7 @@ async def test_an_idle_connection_has_a_timer_whatever_came_before(serve: Any, l
         assert await closed(connection)
 
 
-async def test_a_body_in_drips_has_a_total_time(serve: Any) -> None:
+async def test_a_trickling_body_hits_the_read_timeout(serve: Any) -> None:
     async with serve(read_timeout=0.3) as running:
         connection = await running.connect()
         await connection.send(_CHUNKED + b"\r\n")
@@ -281,7 +281,7 @@ async def test_a_body_in_drips_has_a_total_time(serve: Any) -> None:
         task.cancel()
 
 
-async def test_what_is_answered_holds_no_memory(running: Any, connection: Any) -> None:
+async def test_a_finished_request_releases_its_body(running: Any, connection: Any) -> None:
     await connection.ask("POST", "/v1/a", {"a": "x" * 10_000})
     (kept,) = running.server._state.connections
     assert (kept.cycle.request.body, kept.cycle.request.data) == (b"", {})
@@ -289,7 +289,7 @@ async def test_what_is_answered_holds_no_memory(running: Any, connection: Any) -
 
 
 @pytest.mark.parametrize(("size", "kept"), [(60_000, True), (70_000, False)])
-async def test_a_connection_with_a_large_body_of_a_stranger_ends(connection: Any, size: int, kept: bool) -> None:
+async def test_a_large_unauthenticated_body_closes_the_connection(connection: Any, size: int, kept: bool) -> None:
     answer = await connection.ask("POST", "/v1/sys/unseal", {"key": "x" * size})
     assert answer.status == 200
     assert ("connection" not in answer.headers) is kept

@@ -17,7 +17,7 @@ from holdfast.storage.types import Body, BufferedBody, Leader, NotLeader, Outcom
 
 @dataclass
 class FakeCluster:
-    """A cluster of which this node is a standby; `link` is the leader's handler."""
+    """A fake cluster in which this node is a standby. `link` is the leader's handler."""
 
     node_id: str = "n2"
     known: Leader | None = field(default_factory=lambda: Leader("n1", "127.0.0.1:1", "http://leader:8200"))
@@ -42,13 +42,13 @@ class FakeCluster:
 
 
 def packed(method: str, target: str, headers: dict[bytes, bytes] | None = None) -> bytes:
-    """The head of a forwarded request."""
+    """Return the encoded head of a forwarded request."""
     data: bytes = msgpack.packb([method, target, list((headers or {}).items()), "127.0.0.1"])
     return data
 
 
 async def ask(node: Any, head: bytes, body: bytes = b"") -> tuple[int, bytes]:
-    """Status and body of what `node` answers as a leader."""
+    """Send a forwarded request to the leader `node` and return the status and body."""
     answer, pieces = await node.app.forwarded(head, BufferedBody(body))
     return msgpack.unpackb(answer)[0], b"".join([piece async for piece in pieces])
 
@@ -88,7 +88,7 @@ async def test_a_very_long_list_comes_through_a_standby(serve: Any) -> None:
 
 @pytest.mark.parametrize(("own", "others"), [(100, 10_000), (10_000, 100)])
 async def test_the_limits_are_those_of_the_listener_that_took_the_request(serve: Any, own: int, others: int) -> None:
-    """A standby's requests met the limits of the leader's first listener."""
+    """A forwarded request is subject to the standby listener's limits, not to those of the leader's first listener."""
     strict = {"max_request_size": others, "json_limits": JsonLimits(strings=others // 50)}
     standbys = {"max_request_size": own, "json_limits": JsonLimits(strings=own // 50)}
     async with serve(**strict) as leader, serve(cluster=FakeCluster(), **standbys) as standby:
@@ -101,7 +101,7 @@ async def test_the_limits_are_those_of_the_listener_that_took_the_request(serve:
         assert ("complexity" in many.json()["errors"][0]) == (own < 1000)
 
 
-async def test_the_leader_knows_that_the_client_of_a_standby_asks_for_wrapping(serve: Any) -> None:
+async def test_the_wrapping_header_is_forwarded(serve: Any) -> None:
     async with serve() as leader:
         status, body = await ask(
             leader, packed("GET", "/v1/secret/a", {b"x-vault-wrap-ttl": b"60", b"x-vault-token": b"t"})
@@ -109,7 +109,7 @@ async def test_the_leader_knows_that_the_client_of_a_standby_asks_for_wrapping(s
         assert (status, leader.core.requests[0].wrap_ttl) == (200, 60), body
 
 
-async def test_no_leader(serve: Any) -> None:
+async def test_a_request_fails_without_a_leader(serve: Any) -> None:
     async with serve(cluster=FakeCluster(known=None), election_wait=0.05) as standby:
         standby.core.answer = lambda request: StandbyError()
         answer = await (await standby.connect()).ask("GET", "/v1/secret/x")
@@ -134,7 +134,7 @@ async def test_a_request_waits_for_an_election(serve: Any) -> None:
         assert (await (await node.connect()).ask("POST", "/v1/secret/x", {"a": 1})).json()["data"] == {"ok": 1}
 
 
-async def test_a_leader_that_lost_leadership_is_not_the_end(serve: Any) -> None:
+async def test_a_forwarded_request_is_retried_after_leadership_loss(serve: Any) -> None:
     async with serve() as other, serve(cluster=FakeCluster(), election_wait=5) as standby:
         standby.context.cluster.link = other.app.forwarded
         standby.core.answer = lambda request: StandbyError()
@@ -176,7 +176,7 @@ async def test_forwarded_requests_cannot_reach_local_endpoints(serve: Any) -> No
         assert (reply[0], leader.core.calls) == (404, [])
 
 
-async def test_a_read_whose_answer_was_lost_is_asked_again(serve: Any) -> None:
+async def test_a_read_whose_response_was_lost_is_retried(serve: Any) -> None:
     async with serve() as leader, serve(cluster=FakeCluster(), election_wait=5) as standby:
 
         async def lost_once(head: bytes, body: Body) -> tuple[bytes, Body]:
@@ -190,8 +190,8 @@ async def test_a_read_whose_answer_was_lost_is_asked_again(serve: Any) -> None:
         assert (await (await standby.connect()).ask("GET", "/v1/secret/x")).status == 200
 
 
-async def test_reads_and_writes_of_a_leader_that_is_lost(serve: Any) -> None:
-    """The leader froze: reads hung for 40 s and more although another led after 0.6 s."""
+async def test_forwarded_reads_and_writes_when_the_leader_freezes(serve: Any) -> None:
+    """Requests to a frozen leader must not keep waiting once another server leads."""
     async with serve() as leader, serve(cluster=FakeCluster(), election_wait=0.05) as standby:
 
         async def frozen_once(head: bytes, body: Body) -> tuple[bytes, Body]:
@@ -256,7 +256,7 @@ async def test_a_malformed_head_is_refused(serve: Any, head: bytes) -> None:
         assert not leader.core.requests
 
 
-async def test_headers_that_are_none_are_left_out(serve: Any) -> None:
+async def test_malformed_forwarded_headers_are_dropped(serve: Any) -> None:
     async with serve() as leader:
         leader.core.answer = lambda request: None
         headers = [[b"x-vault-token", b"t"], [b"a", b"b\r\nc: d"], [b"a"], "b", [1, b"c"]]

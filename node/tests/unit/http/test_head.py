@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The head half: route and token are judged before a byte of a body is kept, and a refusal reaches the client."""
+"""Tests that route and token are checked before any of the body is buffered, and that errors reach the client."""
 
 from __future__ import annotations
 
@@ -43,7 +43,7 @@ async def test_a_client_that_sends_its_body_first_reads_the_refusal(running: Any
     assert await closed(connection)
 
 
-async def test_a_refused_body_is_thrown_away_for_a_while_only(running: Any, connection: Any) -> None:
+async def test_draining_a_refused_body_is_limited(running: Any, connection: Any) -> None:
     running.core.tokens = {"t"}
     await connection.send(head(30 * _MIB))
     assert (await connection.answer()).status == 403
@@ -81,14 +81,16 @@ async def test_nothing_is_read_while_the_token_is_looked_up(running: Any, connec
     ("path", "status"),
     [(b"/v1/sys/unseal", 413), (b"/v1/sys/storage/raft/bootstrap/answer", 413), (b"/v1/secret/a", 200)],
 )
-async def test_rows_without_a_token_have_small_limits(running: Any, connection: Any, path: bytes, status: int) -> None:
+async def test_unauthenticated_routes_have_small_body_limits(
+    running: Any, connection: Any, path: bytes, status: int
+) -> None:
     running.core.answer = lambda request: Response(data={})
     body = b'{"key":"' + b"x" * (_MIB + 10) + b'"}'
     await connection.send(head(len(body), path=path) + body)
     assert (await connection.answer()).status == status
 
 
-async def test_refusals_of_the_listener_pass_the_audit_point(serve: Any) -> None:
+async def test_requests_refused_by_the_listener_are_audited(serve: Any) -> None:
     seen: list[tuple[str, int]] = []
 
     class Device:
@@ -123,9 +125,7 @@ async def test_refusals_of_the_listener_pass_the_audit_point(serve: Any) -> None
     ]
 
 
-async def test_a_request_whose_time_ends_while_its_token_is_looked_up_is_seen_once(
-    serve: Any, monkeypatch: Any
-) -> None:
+async def test_a_request_that_times_out_during_token_lookup_is_audited_once(serve: Any, monkeypatch: Any) -> None:
     seen: list[int] = []
 
     class Device:
@@ -154,9 +154,7 @@ async def test_a_request_whose_time_ends_while_its_token_is_looked_up_is_seen_on
 
 
 @pytest.mark.parametrize("more", [0, 1, 900_000])
-async def test_a_refused_body_takes_no_answer_from_the_requests_before_it(
-    running: Any, connection: Any, more: int
-) -> None:
+async def test_a_refused_body_does_not_drop_earlier_responses(running: Any, connection: Any, more: int) -> None:
     running.core.tokens = {"t"}
     release = asyncio.Event()
 
@@ -167,7 +165,7 @@ async def test_a_refused_body_takes_no_answer_from_the_requests_before_it(
     running.core.answer = lambda request: answer(request)
     first = head(2, b"X-Vault-Token: t") + b"{}"
     connection.writer.write(first + head(8 * _MIB, b"X-Vault-Token: no") + b"x" * more)
-    await asyncio.sleep(1.3)  # the time for which the rest of a refused body is read is over
+    await asyncio.sleep(1.3)  # the time limit for draining a refused body has passed
     release.set()
     answers = [await connection.answer(), await connection.answer()]
     assert [found.status for found in answers] == [200, 403]

@@ -38,7 +38,9 @@ async def test_top_level_repeats_data(running: Any, connection: Any) -> None:
     ("method", "status", "body"),
     [("GET", 404, b'{"errors":[]}\n'), ("LIST", 404, b'{"errors":[]}\n'), ("POST", 204, b""), ("DELETE", 204, b"")],
 )
-async def test_none(running: Any, connection: Any, method: str, status: int, body: bytes) -> None:
+async def test_a_handler_that_returns_none(
+    running: Any, connection: Any, method: str, status: int, body: bytes
+) -> None:
     running.core.answer = lambda request: None
     answer = await connection.ask(method, "/v1/secret/a", {} if method == "POST" else None)
     assert (answer.status, answer.body) == (status, body)
@@ -85,7 +87,7 @@ PATHS = [
         ("-5s", "error parsing X-Vault-Wrap-TTL header: requested wrap ttl cannot be negative"),
     ],
 )
-async def test_a_request_for_wrapping_that_cannot_be_read_has_no_effect(running: Any, value: str, text: str) -> None:
+async def test_an_invalid_wrap_ttl_is_refused_without_effect(running: Any, value: str, text: str) -> None:
     connection = await running.connect()
     for method, path in PATHS:
         body: dict[str, Any] | None = {} if method in ("PUT", "POST") else None
@@ -96,13 +98,13 @@ async def test_a_request_for_wrapping_that_cannot_be_read_has_no_effect(running:
 
 
 @pytest.mark.parametrize(("value", "seconds"), [("", 0), ("0", 0), ("0s", 0), (" 0 ", 0), ("60", 60), ("1m30s", 90)])
-async def test_for_how_long_wrapping_is_asked_for(running: Any, connection: Any, value: str, seconds: int) -> None:
+async def test_the_wrap_ttl_header_is_parsed(running: Any, connection: Any, value: str, seconds: int) -> None:
     assert (await connection.ask("GET", "/v1/secret/a", X_Vault_Wrap_TTL=value)).status == 200
     assert running.core.requests[0].wrap_ttl == seconds
 
 
-async def test_what_cannot_be_wrapped_is_refused_before_it_has_any_effect(running: Any, connection: Any) -> None:
-    """The shares of an init would be there for all to read. A status is no secret, and clients ask for it with the header too."""
+async def test_an_unwrappable_request_is_refused_before_it_has_any_effect(running: Any, connection: Any) -> None:
+    """Otherwise init would return its keys unwrapped. Status endpoints ignore the header, as they hold no secrets."""
     for path, more in (("/v1/sys/init", {}), ("/v1/secret/a", {"X_Vault_Wrap_Format": "jwt"})):
         assert (await connection.ask("PUT", path, {}, X_Vault_Wrap_TTL="60", **more)).status == 400
     assert not running.core.requests
@@ -121,11 +123,11 @@ async def test_what_cannot_be_wrapped_is_refused_before_it_has_any_effect(runnin
         ("X-Vault-Policy-Override", "true", 200),
     ],
 )
-async def test_other_headers_that_ask_for_something(connection: Any, name: str, value: str, status: int) -> None:
+async def test_other_feature_headers(connection: Any, name: str, value: str, status: int) -> None:
     assert (await connection.ask("GET", "/v1/secret/a", **{name: value})).status == status
 
 
-async def test_of_a_repeated_header_the_first_counts(running: Any, connection: Any) -> None:
+async def test_the_first_of_repeated_headers_wins(running: Any, connection: Any) -> None:
     head = b"GET /v1/a HTTP/1.1\r\nHost: t\r\n"
     await connection.send(head + b"X-Vault-Token: one\r\nX-Vault-Token: two\r\n\r\n")
     assert (await connection.answer()).status == 200
@@ -166,7 +168,9 @@ async def test_tokens_and_namespace(running: Any, connection: Any) -> None:
         ),
     ],
 )
-async def test_errors(running: Any, connection: Any, error: Exception, status: int, texts: list[str]) -> None:
+async def test_errors_map_to_statuses_and_messages(
+    running: Any, connection: Any, error: Exception, status: int, texts: list[str]
+) -> None:
     running.core.answer = lambda request: error
     answer = await connection.ask("POST", "/v1/secret/a", {"k": 1})
     assert answer.status == status
@@ -191,7 +195,7 @@ async def test_unexpected_error_hides_everything(running: Any, connection: Any, 
     record = next(record for record in caplog.records if record.message == "unexpected error")
     assert record.fields["request_id"] == request_id
     assert "RuntimeError" in record.fields["traceback"]
-    for _ in range(100):  # whoever has found such a request cannot fill the disk with it
+    for _ in range(100):  # repeating such a request cannot fill the disk with log lines
         assert (await connection.ask("GET", "/v1/secret/a")).status == 500
     assert sum(record.message == "unexpected error" for record in caplog.records) < 50
 
@@ -231,7 +235,9 @@ FORM = "application/x-www-form-urlencoded"
         (b"", FORM, {}),
     ],
 )
-async def test_forms(running: Any, connection: Any, body: bytes, kind: str, data: dict[str, Any]) -> None:
+async def test_form_bodies_are_decoded(
+    running: Any, connection: Any, body: bytes, kind: str, data: dict[str, Any]
+) -> None:
     assert (await connection.ask("POST", "/v1/a", body, Content_Type=kind)).status == 200
     assert running.core.requests[0].data == data
 
@@ -244,14 +250,16 @@ async def test_forms(running: Any, connection: Any, body: bytes, kind: str, data
         (b"a=" + b"x" * 70_000, FORM, "error parsing form data: it may have"),
     ],
 )
-async def test_no_forms(running: Any, connection: Any, body: bytes, kind: str, text: str) -> None:
+async def test_invalid_form_bodies_are_refused(
+    running: Any, connection: Any, body: bytes, kind: str, text: str
+) -> None:
     answer = await connection.ask("POST", "/v1/a", body, Content_Type=kind)
     assert answer.status == 400
     assert text in answer.json()["errors"][0]
     assert running.core.requests == []
 
 
-async def test_patch_wants_its_content_type(running: Any, connection: Any) -> None:
+async def test_patch_requires_the_merge_patch_content_type(running: Any, connection: Any) -> None:
     answer = await connection.ask("PATCH", "/v1/secret/a", {})
     assert (answer.status, answer.json()) == (400, {"errors": ["mime: no media type"]})
     answer = await connection.ask("PATCH", "/v1/secret/a", {}, Content_Type="application/json")
@@ -307,8 +315,8 @@ async def test_unclean_paths_are_redirected(running: Any, connection: Any, path:
         ("/v1/secret/a%2", "two hexadecimal digits"),
     ],
 )
-async def test_what_is_encoded_is_never_resolved(running: Any, connection: Any, path: str, text: str) -> None:
-    """A client that quotes what its users enter was sent to another secret; OpenBao refuses these as well."""
+async def test_encoded_path_segments_are_never_resolved(running: Any, connection: Any, path: str, text: str) -> None:
+    """Otherwise quoted user input could lead a client to another secret. OpenBao refuses these paths too."""
     answer = await connection.ask("GET", path)
     assert answer.status == 400
     assert text in answer.json()["errors"][0]

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What a listener does with its address, custom_response_headers, x_forwarded_for_* and http_write_timeout."""
+"""Tests of the listener settings address, custom_response_headers, x_forwarded_for_* and http_write_timeout."""
 
 from __future__ import annotations
 
@@ -83,7 +83,7 @@ async def test_forwarded_for(serve: Any, settings: str, headers: list[str], seen
             assert answer.status == (200 if seen[0].isdigit() else 400)
 
 
-async def test_who_takes_nothing_of_an_answer_is_cut_off(serve: Any) -> None:
+async def test_a_client_that_does_not_read_hits_the_write_timeout(serve: Any) -> None:
     async with serve(listener('http_write_timeout = "50ms"')) as running:
         running.core.answer = lambda request: Response({"much": "x" * 30_000_000})
         connection = await running.connect()

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""LIST and SCAN on the wire: every way of cutting the stream gives the same requests, and bodies are never touched."""
+"""Tests of parsing LIST and SCAN: any split of the stream yields the same requests, and bodies are never altered."""
 
 from __future__ import annotations
 
@@ -115,10 +115,10 @@ async def test_body_that_ends_in_a_prefix_of_the_verb(running: Any, connection: 
 )
 @pytest.mark.parametrize("chunked", [False, True])
 @pytest.mark.parametrize("size", [1, 7, 60, 1000])
-async def test_a_wish_for_another_protocol_changes_nothing(
+async def test_an_upgrade_header_is_ignored(
     running: Any, connection: Any, asks: bytes, chunked: bool, size: int
 ) -> None:
-    """The body was dropped, and what came in a later packet was a request of its own: one of a stranger, behind a proxy."""
+    """If the body were dropped, its bytes would be parsed as a new request, which allows smuggling behind a proxy."""
     body = b'\r\n\r\n{"a":\r\n"DELETE /v1/sys/mounts/secret HTTP/1.1"}'
     plain = (post(body, chunked), _GET, post(b"", chunked), _LIST)
     wishes = [raw.replace(b"Host: t", b"Host: t\r\n" + asks, 1) for raw in plain]
@@ -133,8 +133,8 @@ async def test_a_wish_for_another_protocol_changes_nothing(
     )
 
 
-async def test_what_follows_a_last_request_is_left_alone(running: Any, connection: Any) -> None:
-    """With and without a wish for another protocol: the first one is answered."""
+async def test_data_after_a_closing_request_is_ignored(running: Any, connection: Any) -> None:
+    """The first request is answered even if it has an Upgrade header."""
     await connection.send(_GET.replace(b"Host: t", b"Connection: close, Upgrade\r\nUpgrade: h2c\r\nHost: t") + _GET)
     assert (await connection.answer()).status == 200
 
@@ -146,7 +146,7 @@ async def test_connect_is_a_method_like_others(running: Any, connection: Any) ->
     assert [request.operation for request in running.core.requests] == [Operation.LIST]
 
 
-async def test_a_wish_for_another_protocol_with_a_connection_that_ends(running: Any, connection: Any) -> None:
+async def test_an_upgrade_header_with_connection_close(running: Any, connection: Any) -> None:
     end = b"Connection: close, Upgrade\r\nUpgrade: h2c\r\nHost: t"
     await connection.send(post(b'{"a": 1}').replace(b"Host: t", end))
     assert (await connection.answer()).headers["connection"] == "close"
@@ -164,7 +164,7 @@ async def test_large_head_is_refused(connection: Any) -> None:
     assert (await connection.answer()).status == 400
 
 
-async def test_heads_that_come_in_one_piece_count_each_for_itself(connection: Any) -> None:
+async def test_the_head_size_limit_applies_to_each_pipelined_request(connection: Any) -> None:
     head = b"GET /v1/a HTTP/1.1\r\nHost: t\r\nX-A: %s\r\n\r\n"
     await connection.send(head % (b"a" * 40_000) * 2 + head % (b"a" * 70_000))
     assert [(await connection.answer()).status for _ in range(3)] == [200, 200, 400]

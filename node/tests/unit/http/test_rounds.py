@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Strangers wait for each other, not others for them."""
+"""Tests of fair scheduling: unauthenticated clients wait for each other and do not delay authenticated ones."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from holdfast.logical.response import Response
 
 
 class Turns:
-    """Who had a turn, in this order."""
+    """A recorder of the order in which the scheduler admits clients."""
 
     def __init__(self) -> None:
         self.rounds = FairScheduler()
@@ -27,7 +27,7 @@ class Turns:
         return asyncio.create_task(one())
 
 
-async def test_few_have_a_turn_in_one_round() -> None:
+async def test_each_round_admits_few_requests() -> None:
     turns = Turns()
     tasks = [turns.ask("", "a") for _ in range(100)]
     seen = []
@@ -38,7 +38,7 @@ async def test_few_have_a_turn_in_one_round() -> None:
     await asyncio.gather(*tasks)
 
 
-async def test_addresses_take_turns_and_the_hurried_come_last() -> None:
+async def test_addresses_alternate_and_hurried_clients_come_last() -> None:
     turns = Turns()
     tasks = [turns.ask("hurried", "a", hurried=True) for _ in range(40)]
     tasks += [turns.ask("flood", "a") for _ in range(40)]
@@ -49,7 +49,7 @@ async def test_addresses_take_turns_and_the_hurried_come_last() -> None:
     assert turns.had[last:].count("hurried") >= 36
 
 
-async def test_who_has_gone_takes_no_turn() -> None:
+async def test_cancelled_waiters_are_skipped() -> None:
     turns = Turns()
     tasks = [turns.ask("gone", "a") for _ in range(40)]
     await asyncio.sleep(0)
@@ -59,8 +59,8 @@ async def test_who_has_gone_takes_no_turn() -> None:
     assert turns.had[-1] == "other"
 
 
-async def test_a_client_with_a_token_does_not_wait_for_strangers(serve: Any) -> None:
-    """Sixty of them have sent everything at once; nobody reads what they are answered."""
+async def test_a_client_with_a_token_does_not_wait_for_unauthenticated_ones(serve: Any) -> None:
+    """Sixty unauthenticated clients send all their requests at once and never read the responses."""
     strangers, begin = 0, asyncio.Event()
 
     async def answer(request: Request) -> Response:

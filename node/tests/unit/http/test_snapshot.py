@@ -161,7 +161,7 @@ async def test_save_and_restore(setup: Any) -> None:
         assert tokens == {"t", ""}
 
 
-async def test_the_answer_of_a_restore_carries_its_warnings(setup: Any) -> None:
+async def test_the_response_of_a_restore_carries_its_warnings(setup: Any) -> None:
     async with setup() as found:
         data = await download(found)
         found.running.core.warnings = ['policy "q" cannot be read']
@@ -204,7 +204,7 @@ async def test_a_refused_upload_does_not_go_on_for_ever(setup: Any, rest: bytes,
 
 
 def resummed(data: bytes, sums: Callable[[list[str]], list[str]], sealed: Callable[[list[str]], list[str]]) -> bytes:
-    """The archive with other lines in SHA256SUMS and in its sealed copy."""
+    """Return the archive with the lines of SHA256SUMS and of its sealed copy transformed."""
     members: dict[str, bytes] = {}
     with tarfile.open(fileobj=io.BytesIO(data)) as tar:
         for info in tar:
@@ -227,8 +227,8 @@ def reverse(lines: list[str]) -> list[str]:
 
 @pytest.mark.parametrize("sums", [list, reverse])
 @pytest.mark.parametrize("sealed", [list, reverse])
-async def test_the_lines_of_the_sums_come_in_any_order(setup: Any, sums: Any, sealed: Any) -> None:
-    """Of 400 archives of a real OpenBao 94 have other bytes in the sealed copy than in SHA256SUMS."""
+async def test_checksum_lines_may_come_in_any_order(setup: Any, sums: Any, sealed: Any) -> None:
+    """In about a quarter of OpenBao's archives, the sealed copy orders its lines differently from SHA256SUMS."""
     async with setup() as found:
         data = resummed(await download(found), sums, sealed)
         assert (await found.connection.ask("POST", PATH, data, X_Vault_Token="t")).status == 204
@@ -280,7 +280,7 @@ async def test_wrong_seal_key(setup: Any, monkeypatch: Any) -> None:
     ["core/versions/2.6.2", "core/wrapping/jwtkey", "core/mounts", "core/local-mounts", "core/auth", "core/local-auth"],
 )
 async def test_a_state_of_a_foreign_layout_is_refused(setup: Any, key: str, monkeypatch: Any) -> None:
-    """Forced in it was loaded, and then no token was known and no further restore allowed."""
+    """Even a forced restore is refused. It would leave no valid token, so no further restore would be possible."""
     async with setup() as found:
         monkeypatch.setitem(globals(), "ENTRIES", sorted([*ENTRIES, (key, b"x")]))
         for data in (await download(found), REAL.read_bytes()):
@@ -295,7 +295,7 @@ async def test_a_state_of_a_foreign_layout_is_refused(setup: Any, key: str, monk
 async def test_safeguards_are_not_restored_before_the_upgrade_is_finished(
     setup: Any, key: str, monkeypatch: Any
 ) -> None:
-    """They were in force until a server of the earlier version led."""
+    """A leader that runs the earlier version would not enforce them."""
     async with setup() as found:
         monkeypatch.setitem(globals(), "ENTRIES", sorted([*ENTRIES, (key, b"x")]))
         data = await download(found)
@@ -324,7 +324,7 @@ async def test_bad_bodies_change_nothing(setup: Any, kind: str, monkeypatch: Any
         assert status["last_error"] == answer.json()["errors"][0]
 
 
-async def test_no_right_no_bytes(setup: Any) -> None:
+async def test_snapshot_endpoints_need_permission(setup: Any) -> None:
     async with setup() as found:
         found.running.core.answer = lambda request: ApiError(403, "permission denied")
         for method, path in (("GET", PATH), ("POST", PATH), ("POST", PATH + "-force"), ("GET", PATH + "-status")):
@@ -334,7 +334,7 @@ async def test_no_right_no_bytes(setup: Any) -> None:
         assert not found.spool.exists()
 
 
-async def test_standby_redirects_who_wants_no_forwarding(setup: Any) -> None:
+async def test_a_standby_redirects_when_forwarding_is_declined(setup: Any) -> None:
     async with setup() as found:
         found.running.core.answer = lambda request: StandbyError()
         for method, path in (("GET", PATH), ("POST", PATH), ("POST", PATH + "-force")):
@@ -392,7 +392,7 @@ async def test_leadership_lost_during_restore(setup: Any) -> None:
         assert list(found.spool.iterdir()) == []
 
 
-async def test_an_upload_that_breaks_off(setup: Any) -> None:
+async def test_an_interrupted_upload(setup: Any) -> None:
     async with setup() as found:
         data = await download(found)
         await found.connection.send(f"POST {PATH} HTTP/1.1\r\nHost: t\r\nContent-Length: {len(data)}\r\n\r\n".encode())
@@ -405,7 +405,7 @@ async def test_an_upload_that_breaks_off(setup: Any) -> None:
         assert list(found.spool.iterdir()) == []
 
 
-async def test_verbs(setup: Any) -> None:
+async def test_unsupported_methods_return_405(setup: Any) -> None:
     async with setup() as found:
         for method, path in (("DELETE", PATH), ("GET", PATH + "-force"), ("POST", PATH + "-status"), ("HEAD", PATH)):
             assert (await found.connection.ask(method, path)).status == 405
@@ -413,10 +413,10 @@ async def test_verbs(setup: Any) -> None:
 
 @dataclass
 class Standby(FakeCluster):
-    """A cluster of which this node is a standby; `leader_app` answers what it sends on."""
+    """A fake cluster in which this node is a standby. `leader_app` handles the forwarded requests."""
 
     leader_app: Any = None
-    lost: list[Exception] = field(default_factory=list)  # what the next attempts run into
+    lost: list[Exception] = field(default_factory=list)  # errors that the next attempts raise
 
     def is_leader(self) -> bool:
         return False
@@ -431,7 +431,7 @@ class Standby(FakeCluster):
 
 @asynccontextmanager
 async def behind(setup: Any, serve: Any, tmp_path: Path) -> Any:
-    """A leader, and a connection to a standby of it."""
+    """Yield a leader and a connection to one of its standbys."""
     async with setup() as leader:
         cluster: Any = Standby(leader_app=leader.running.app)
         restorer = Restorer(cluster, FakeSealer(), tmp_path / "never", REQUIRED)
@@ -455,7 +455,7 @@ async def test_a_standby_streams_both_ways(setup: Any, serve: Any, tmp_path: Pat
         assert not (tmp_path / "never").exists()
 
 
-async def test_a_standby_answers_what_the_leader_answers(setup: Any, serve: Any, tmp_path: Path) -> None:
+async def test_a_standby_relays_the_errors_of_the_leader(setup: Any, serve: Any, tmp_path: Path) -> None:
     async with behind(setup, serve, tmp_path) as (leader, standby):
         leader.running.core.answer = lambda request: ApiError(403, "permission denied")
         for method, path in (("GET", PATH), ("POST", PATH), ("POST", PATH + "-force"), ("GET", PATH + "-status")):
@@ -480,7 +480,7 @@ async def test_a_broken_download_does_not_look_complete_behind_a_standby(
         assert leader.cluster.source.closed
 
 
-async def test_what_is_tried_again_when_the_leader_is_lost(setup: Any, serve: Any, tmp_path: Path) -> None:
+async def test_which_requests_are_retried_when_the_leader_is_lost(setup: Any, serve: Any, tmp_path: Path) -> None:
     async with behind(setup, serve, tmp_path) as (leader, standby):
         standby.cluster.lost = [OutcomeUnknown("leadership moved to n3"), NotLeader("not leader")]
         data = await download(standby)
@@ -495,7 +495,9 @@ async def test_what_is_tried_again_when_the_leader_is_lost(setup: Any, serve: An
         assert (answer.status, "nothing was changed" in answer.json()["errors"][0]) == (503, True)
 
 
-async def test_a_download_ends_with_its_client(setup: Any, serve: Any, tmp_path: Path, monkeypatch: Any) -> None:
+async def test_a_download_stops_when_its_client_disconnects(
+    setup: Any, serve: Any, tmp_path: Path, monkeypatch: Any
+) -> None:
     monkeypatch.setitem(globals(), "ENTRIES", [(f"{n:06}", os.urandom(4000)) for n in range(8000)])
     async with behind(setup, serve, tmp_path) as (leader, standby):
         for found in (leader, standby):
@@ -521,8 +523,8 @@ class Endless(Source):
             yield f"logical/{self.read:09}", b"x"
 
 
-async def test_a_client_that_goes_before_the_first_byte_ends_the_download(setup: Any) -> None:
-    """The whole state was gone through for each of them, in the threads that policies and the log's snapshots need."""
+async def test_a_disconnect_before_the_first_byte_stops_the_download(setup: Any) -> None:
+    """Otherwise abandoned downloads would occupy the threads that policy parsing and Raft snapshots need."""
     async with setup() as s:
         sources = [Endless() for _ in range(40)]
         waiting = iter(sources)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The bare endpoints: init, seal-status, unseal, seal, health, leader, join, bootstrap."""
+"""Tests of the endpoints without a response envelope: init, seal-status, unseal, seal, health, leader and join."""
 
 from __future__ import annotations
 
@@ -40,8 +40,8 @@ async def test_health(running: Any, connection: Any, state: dict[str, bool], que
 
 
 @pytest.mark.parametrize("code", [204, 304])
-async def test_a_status_without_a_body_has_none(connection: Any, code: int) -> None:
-    """A body would be taken for the next answer on the connection."""
+async def test_a_status_that_forbids_a_body_has_none(connection: Any, code: int) -> None:
+    """The client would read a body as the start of the next response."""
     assert (await connection.ask("GET", f"/v1/sys/health?activecode={code}")).status == code
     assert (await connection.ask("GET", "/v1/sys/health")).json()["initialized"]
 
@@ -54,7 +54,7 @@ async def test_health_bad_codes(connection: Any, code: str) -> None:
     assert (answer.status, answer.json()) == (400, {"errors": []})
 
 
-async def test_standbyok_that_is_no_boolean(connection: Any) -> None:
+async def test_a_non_boolean_standbyok_is_refused(connection: Any) -> None:
     answer = await connection.ask("GET", "/v1/sys/health?standbyok=abc")
     assert (answer.status, answer.json()) == (400, {"errors": []})
 
@@ -85,7 +85,9 @@ async def test_init(running: Any, connection: Any) -> None:
         ),
     ],
 )
-async def test_types(running: Any, connection: Any, path: str, body: Any, text: str) -> None:
+async def test_parameters_of_the_wrong_type_are_refused(
+    running: Any, connection: Any, path: str, body: Any, text: str
+) -> None:
     answer = await connection.ask("POST", "/v1/" + path, body)
     assert answer.status == 400
     assert answer.json() == {"errors": [f"failed to decode JSON input: json: cannot unmarshal {text}"]}

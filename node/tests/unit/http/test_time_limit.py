@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""One timer for all requests: each has its own time limit, and a cancellation from elsewhere stays one."""
+"""Tests of the shared request timer: each request has its own deadline, and a cancellation is not a timeout."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ async def fails() -> int:
     return 1 // 0
 
 
-async def test_late_work_is_cancelled_each_in_its_time() -> None:
+async def test_each_task_is_cancelled_at_its_own_deadline() -> None:
     limit, ended = TimeLimit(0.04), []
 
     async def forever(name: str) -> None:
@@ -65,7 +65,7 @@ async def test_ended_work_is_forgotten() -> None:
     assert len(limit) == 1
 
 
-async def test_what_is_over_is_forgotten_behind_one_that_takes_long() -> None:
+async def test_finished_work_is_forgotten_behind_a_slow_task() -> None:
     limit = TimeLimit(86_400)
     never = asyncio.Event()
     slow = asyncio.create_task(limit.run(never.wait()))

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""TLS contexts, server and clients: what they trust, and which versions and cipher suites they speak."""
+"""Tests of server and client TLS contexts: trust, protocol versions and cipher suites."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ def test_an_intermediate_ca_alone_is_an_anchor(tmp_path: Path) -> None:
         for context in contexts:
             if trusted is middle:
                 assert shake_hands(context, serving(server)).version() == "TLSv1.3"
-            else:  # the server does not send the certificate between itself and the root
+            else:  # the server does not send the intermediate certificate
                 with pytest.raises(ssl.SSLCertVerificationError):
                     shake_hands(context, serving(server))
 
@@ -56,7 +56,7 @@ def test_clients_of_an_intermediate_ca(tmp_path: Path) -> None:
 
 
 def _exchange(port: int, context: ssl.SSLContext | None, request: bytes) -> bytes:
-    """What a client gets that sends `request`."""
+    """Send `request` and return the bytes that the client receives."""
     with contextlib.ExitStack() as stack:
         stream = stack.enter_context(socket.create_connection(("127.0.0.1", port), timeout=5))
         if context is not None:

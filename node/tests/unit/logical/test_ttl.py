@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""How long tokens live within `default_lease_ttl` and `max_lease_ttl`."""
+"""Tests of token lifetimes under `default_lease_ttl` and `max_lease_ttl`."""
 
 from __future__ import annotations
 
@@ -48,7 +48,7 @@ def test_time_to_live(asked: dict[str, float], seconds: float, warning: str | No
 @pytest.mark.parametrize(
     "asked", [{"age": 86400}, {"explicit_max": 60, "age": 61}, {"period": 5, "explicit_max": 60, "age": 60}]
 )
-def test_past_its_time(asked: dict[str, float]) -> None:
+def test_a_lease_past_its_max_ttl_is_refused(asked: dict[str, float]) -> None:
     with pytest.raises(ApiError, match="past the max TTL"):
         time_to_live(LIMITS, **asked)
 

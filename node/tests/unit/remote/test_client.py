@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What the joiner's client makes of an address, of redirects, and of answers that are trusted or not."""
+"""Tests of the join client: addresses, redirects, trusted and untrusted responses, and TLS material."""
 
 from __future__ import annotations
 
@@ -40,7 +40,7 @@ async def test_the_endpoint_of_an_address(address: str, endpoint: str) -> None:
     assert client.verifies is address.lower().startswith("https:")
 
 
-async def test_targets_differ_by_what_is_asked_and_how() -> None:
+async def test_targets_differ_by_address_and_tls_settings() -> None:
     def opened(address: str, **tls: str) -> Any:
         return RemoteClient.open(address, TlsMaterial(**tls))
 
@@ -79,7 +79,7 @@ async def test_targets_differ_by_what_is_asked_and_how() -> None:
         ([(500, {}, {"errors": ["x" * 5000]})], "the server answered 500: " + "x" * 500, 500, True),
     ],
 )
-async def test_answers(
+async def test_bad_responses_are_reported_with_status_and_trust(
     monkeypatch: pytest.MonkeyPatch, answers: list[Any], reason: str, status: int, trusted: bool
 ) -> None:
     for scheme in ("https", "http"):
@@ -100,8 +100,8 @@ async def test_answers(
         assert (caught.value.status, caught.value.trusted) == (status, trusted and scheme == "https")
 
 
-def test_a_key_is_not_examined(tmp_path: Path) -> None:
-    """That takes seconds for a large one, in which no other thread runs; anybody may send one."""
+def test_a_private_key_is_not_validated(tmp_path: Path) -> None:
+    """Validating a large key blocks all threads for seconds, and an unauthenticated client can send one."""
     numbers = rsa.generate_private_key(65537, 2048).private_numbers()
     wrong = rsa.RSAPrivateNumbers(
         numbers.p, numbers.q, numbers.d + 2, numbers.dmp1, numbers.dmq1, numbers.iqmp, numbers.public_numbers
@@ -112,7 +112,7 @@ def test_a_key_is_not_examined(tmp_path: Path) -> None:
 
 
 def test_no_pass_phrase_is_asked_for(tmp_path: Path) -> None:
-    """OpenSSL asks the terminal of the server."""
+    """OpenSSL would prompt on the server's terminal."""
     client = issue(tmp_path, "c")
     locked = client.private.private_bytes(Encoding.PEM, PrivateFormat.PKCS8, BestAvailableEncryption(b"x")).decode()
     TlsMaterial(cert=client.pem + locked, key=client.key.read_text()).context()
@@ -120,14 +120,14 @@ def test_no_pass_phrase_is_asked_for(tmp_path: Path) -> None:
         TlsMaterial(cert=client.pem, key=locked).context()
 
 
-def test_without_room_for_a_temporary_file(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_failure_to_create_a_temporary_file_is_reported(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(tempfile, "tempdir", str(tmp_path / "absent"))
     with pytest.raises(TlsMaterialError, match="need a temporary file: No such file"):
         TlsMaterial(ca="full").context()
 
 
 @pytest.mark.parametrize("text", ["rubbish", "\ud800", "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----"])
-def test_what_is_no_certificate(tmp_path: Path, text: str) -> None:
+def test_invalid_certificates_are_refused(tmp_path: Path, text: str) -> None:
     client = issue(tmp_path, "c")
     with pytest.raises(TlsMaterialError, match="leader_ca_cert is not a PEM certificate"):
         TlsMaterial(ca=text).context()
@@ -135,8 +135,8 @@ def test_what_is_no_certificate(tmp_path: Path, text: str) -> None:
         TlsMaterial(cert=text, key=client.key.read_text()).context()
 
 
-def test_a_request_for_another_kind_of_key_is_refused_before_its_signature_is_looked_at() -> None:
-    """With DSA of 10,000 bits that held the leader for 50 ms, and anybody may ask."""
+def test_a_csr_with_the_wrong_key_type_is_refused_before_signature_verification() -> None:
+    """Verifying a signature with a huge key blocks the leader, and an unauthenticated client can send one."""
     name = x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, "n1")])
     signed = x509.CertificateSigningRequestBuilder().subject_name(name)
     request = signed.sign(rsa.generate_private_key(65537, 2048), hashes.SHA256()).public_bytes(Encoding.DER)
@@ -146,13 +146,13 @@ def test_a_request_for_another_kind_of_key_is_refused_before_its_signature_is_lo
 
 
 def test_keys_that_would_take_minutes_are_refused_at_once(tmp_path: Path) -> None:
-    """Anybody may send one with a join: 64 of them kept a server from joining, and from stopping."""
+    """An unauthenticated join can carry such keys, which would keep the server from joining or stopping."""
     cert = issue(tmp_path, "c")
     encrypted = cert.private.private_bytes(Encoding.PEM, PrivateFormat.PKCS8, BestAvailableEncryption(b"x"))
-    # The number of rounds, 2048 or more, as a number of four bytes: the lengths around it stay as they are when it has them already.
+    # Replace the iteration count with a four-byte number. The enclosing lengths change only if it was shorter.
     der = base64.b64decode("".join(encrypted.decode().splitlines()[1:-1]))
     rounds = b"\x02\x04\x7f\xff\xff\xff"
-    at = der.index(b"\x04\x10") + 18  # behind the salt
+    at = der.index(b"\x04\x10") + 18  # after the salt
     assert der[at] == 2
     head = bytearray(der[:at] + rounds + der[at + 2 + der[at + 1] :])
     more = len(head) - len(der)

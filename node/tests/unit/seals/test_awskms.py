@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""`seal "awskms"`, with a stand-in for the client of KMS, and once on moto's server, which speaks the API of KMS."""
+"""Tests of `seal "awskms"` with a fake KMS client, and one test against moto's KMS API."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ CREDENTIALS = {"access_key": "AKIAPLANTED", "secret_key": SECRET}
 
 
 class Kms:
-    """What `connect` returns. Its ciphertext is the plaintext, backwards."""
+    """A fake of the client that `connect` returns. It encrypts by reversing the plaintext."""
 
     def __init__(self) -> None:
         self.key = ARN + "1"
@@ -92,14 +92,14 @@ async def test_wrap_and_unwrap(kms: Kms, seal: Seal) -> None:
     assert kms.connected == 1
 
 
-def test_the_form_is_that_of_the_envelope_of_openbao() -> None:
+def test_the_blob_format_matches_openbaos_envelope() -> None:
     """BlobInfo{ciphertext: "c", iv: "i", key_info: {mechanism: 1, key_id: "k", wrapped_key: "w"}}, in protobuf."""
     written = bytes.fromhex("0a01631201692a0808011a016b2a0177")
     assert blob.encode(b"c", b"i", "k", b"w") == written
     assert blob.parse(written) == blob.Blob(b"c", b"i", "k", b"w")
 
 
-async def test_the_alias_may_get_another_key(kms: Kms, seal: Seal) -> None:
+async def test_the_alias_may_point_to_a_new_key(kms: Kms, seal: Seal) -> None:
     sealed = await seal.wrap(b"x")
     assert await seal.current(sealed)
     kms.key = ARN + "2"
@@ -119,7 +119,7 @@ async def test_the_alias_may_get_another_key(kms: Kms, seal: Seal) -> None:
         (RuntimeError(SECRET), f"{ENDPOINT} cannot be called (RuntimeError)"),
     ],
 )
-async def test_who_cannot_be_asked_is_asked_again(kms: Kms, seal: Seal, failure: Exception, text: str) -> None:
+async def test_kms_failures_raise_seal_unavailable(kms: Kms, seal: Seal, failure: Exception, text: str) -> None:
     kms.failure = failure
     with pytest.raises(SealUnavailable) as away:
         await seal.wrap(b"x")
@@ -130,13 +130,13 @@ async def test_who_cannot_be_asked_is_asked_again(kms: Kms, seal: Seal, failure:
     assert kms.connected == (1 if "cannot be called" in text else 2), "there may be other credentials now"
 
 
-async def test_no_answer(kms: Kms, seal: Seal, monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_a_timeout_raises_seal_unavailable(kms: Kms, seal: Seal, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(awskms, "_DEADLINE", 0.0)
     with pytest.raises(SealUnavailable, match=f"{ENDPOINT} gave no answer within 0 s"):
         await seal.wrap(b"x")
 
 
-async def test_what_another_seal_has_made(kms: Kms, seal: Seal) -> None:
+async def test_values_from_another_seal_are_refused(kms: Kms, seal: Seal) -> None:
     with pytest.raises(WrongSealKey, match="sealed by a Shamir seal or another type of seal"):
         await seal.unwrap(blob.encode(b"\xff" * 40, b"", "v1"))
     with pytest.raises(SealError, match="not a sealed value"):
@@ -181,14 +181,14 @@ def test_variables_and_files(tmp_path: Path) -> None:
         ({"shared_creds_profile": "x"}, "shared_creds_profile is not supported: set AWS_PROFILE"),
     ],
 )
-def test_what_is_refused(values: dict[str, str], text: str) -> None:
+def test_invalid_settings_are_refused(values: dict[str, str], text: str) -> None:
     with pytest.raises(ConfigError) as refused:
         settings(**values)
     assert text in str(refused.value)
     assert SECRET not in str(refused.value)
 
 
-def test_without_the_extra(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_missing_aws_extra_is_reported(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(importlib.util, "find_spec", lambda _: None)
     with pytest.raises(
         ConfigError, match='seal "awskms" needs the packages of the extra aws: add it to holdfast_extras'
@@ -241,7 +241,7 @@ async def test_with_the_api_of_kms(monkeypatch: pytest.MonkeyPatch, tmp_path: Pa
         (EndpointConnectionError(endpoint_url=ENDPOINT), "cannot be called"),
     ],
 )
-async def test_a_call_is_repeated_after_a_passing_failure(
+async def test_a_call_is_retried_after_a_transient_failure(
     kms: Kms, seal: Seal, monkeypatch: pytest.MonkeyPatch, failure: Exception, text: str
 ) -> None:
     monkeypatch.setattr("holdfast.seals.retry._PAUSES", (0.0, 0.0))
@@ -252,6 +252,6 @@ async def test_a_call_is_repeated_after_a_passing_failure(
         await seal.wrap(b"x")
 
 
-def test_the_wrapper_variable_replaces_nothing() -> None:
+def test_the_wrapper_variable_does_not_override_the_configuration() -> None:
     environ = {"AWSKMS_WRAPPER_KEY_ID": "k"}
     assert [settings(environ, kms_key_id=given).key_id for given in ("", "alias/a")] == ["k", "alias/a"]

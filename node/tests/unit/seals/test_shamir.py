@@ -50,7 +50,7 @@ def test_seal_round_trip_and_wrong_key() -> None:
         decrypt(kek, blob.encode(b"short"))
 
 
-async def test_additional_data_counts() -> None:
+async def test_additional_data_is_authenticated() -> None:
     used = Shamir(random.randbytes(32))
     sealed = await used.wrap(b"plain", b"for n2")
     assert await used.unwrap(sealed, b"for n2") == b"plain"
@@ -59,7 +59,7 @@ async def test_additional_data_counts() -> None:
             await used.unwrap(sealed, other)
 
 
-async def test_root_key_travels_sealed() -> None:
+async def test_the_sealed_root_key_round_trips() -> None:
     kek, root = random.randbytes(32), random.randbytes(32)
     used = Shamir(kek)
     assert await seal.open_root_key(used, await seal.seal_root_key(used, root)) == root

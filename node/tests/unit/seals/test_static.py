@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""`seal "static"`: where its keys may come from, what it refuses, and its stored form, which is OpenBao's."""
+"""Tests of `seal "static"`: key sources, invalid settings, and the storage format that it shares with OpenBao."""
 
 from __future__ import annotations
 
@@ -67,7 +67,7 @@ async def test_a_file_of_32_bytes_may_begin_and_end_with_blanks(tmp_path: Path) 
 
 
 async def test_a_credential_of_systemd(tmp_path: Path) -> None:
-    """A configuration that is only checked, outside of the service, cannot have it."""
+    """The credential is not available when the configuration is only being checked outside the service."""
     (tmp_path / "seal").write_bytes(KEY)
     for text in ("file://$CREDENTIALS_DIRECTORY/seal", "file://${CREDENTIALS_DIRECTORY}/seal"):
         found = settings({"CREDENTIALS_DIRECTORY": str(tmp_path)}, current_key_id="a", current_key=text)
@@ -106,7 +106,7 @@ async def test_a_credential_of_systemd(tmp_path: Path) -> None:
         ),
     ],
 )
-def test_what_is_refused(values: dict[str, str], text: str) -> None:
+def test_invalid_settings_are_refused(values: dict[str, str], text: str) -> None:
     with pytest.raises(ConfigError) as refused:
         settings(**values)
     assert text in str(refused.value)
@@ -114,13 +114,13 @@ def test_what_is_refused(values: dict[str, str], text: str) -> None:
     assert "x" * 64 not in str(refused.value)
 
 
-async def test_its_form_is_openbaos() -> None:
+async def test_the_blob_format_matches_openbao() -> None:
     sealed = await (await with_keys(KEY).open()).wrap(b"x")
     # BlobInfo: ciphertext (1 byte and the tag), iv, key_info with the key_id "old"
     assert (sealed[:2], sealed[19:21], sealed[33:]) == (b"\x0a\x11", b"\x12\x0c", b"\x2a\x05\x1a\x03old")
 
 
-async def test_the_previous_key_opens_and_no_longer_seals() -> None:
+async def test_the_previous_key_decrypts_but_no_longer_encrypts() -> None:
     old, both, new = with_keys(KEY), with_keys(OTHER, KEY), settings(current_key_id="new", current_key=OTHER.hex())
     sealed = await (await old.open()).wrap(b"x")
     seal = await both.open()
@@ -131,7 +131,7 @@ async def test_the_previous_key_opens_and_no_longer_seals() -> None:
         await (await new.open()).unwrap(sealed)
 
 
-async def test_what_another_seal_has_made() -> None:
+async def test_values_from_another_seal_are_refused() -> None:
     seal = await with_keys(KEY).open()
     for sealed, text in (
         (encrypt(KEY, b"x"), "sealed by a Shamir seal or another type of seal"),
@@ -147,7 +147,7 @@ async def test_what_another_seal_has_made() -> None:
         decrypt(KEY, await (await with_keys(OTHER).open()).wrap(b"x"))
 
 
-def test_servers_tell_each_other_which_keys_they_have_and_no_secret() -> None:
+def test_key_identifiers_differ_by_key_and_reveal_no_secret() -> None:
     one, other = with_keys(KEY), with_keys(OTHER)
     assert one.keys != other.keys, "one name for two keys is noticed"
     assert with_keys(OTHER, KEY).keys[1] == one.keys[0]
@@ -167,8 +167,8 @@ async def test_a_key_file_that_changes_while_the_server_runs(tmp_path: Path) -> 
         await found.open()
 
 
-async def test_what_an_openbao_has_sealed() -> None:
-    """The recovery key of a cluster of OpenBao 2.6.2, and two of its shares."""
+async def test_a_value_sealed_by_openbao_decrypts() -> None:
+    """The data is the recovery key of an OpenBao 2.6.2 cluster and two of its shares."""
     key = "03c165659213a02cdf941d35d03f9eafc177292c601d469ad45d14107debc736"
     sealed = (
         "0a30e99dbda8d9842fe07d8b98d5a3c20961e4fc93bddb363bb6124e074271dedddbd741926bc74e40d7b109772d886c3b2a"
@@ -195,7 +195,7 @@ async def test_what_an_openbao_has_sealed() -> None:
         ("0123456789abcdefghijklmnopqrstuv", False),
     ],
 )
-def test_a_path_that_would_be_the_key(text: str, weak: bool) -> None:
+def test_a_key_that_looks_like_a_path_is_flagged_as_weak(text: str, weak: bool) -> None:
     assert bool(settings(current_key_id="1", current_key=text).weakness) is weak
     assert bool(settings({"KEY": text}, current_key_id="1", current_key="env://KEY").weakness) is weak
     assert not settings(current_key_id="2", current_key=OTHER.hex(), previous_key_id="1", previous_key=text).weakness

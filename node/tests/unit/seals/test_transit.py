@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""`seal "transit"`, on a server that answers as the transit engine of OpenBao 2.6.2."""
+"""Tests of `seal "transit"` against a fake of the transit engine of OpenBao 2.6.2."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ from tests import certificates
 
 
 class Other(ThreadingHTTPServer):
-    """Another cluster. Its ciphertext is the plaintext, with the version of the key and the additional data."""
+    """A fake transit server. Its ciphertext is the plaintext plus the key version and the additional data."""
 
     daemon_threads = True
 
@@ -74,7 +74,7 @@ class Handler(BaseHTTPRequestHandler):
         return 200, {"data": {"plaintext": plaintext}}
 
     def log_message(self, format: str, *args: Any) -> None:
-        """The test reads `asked`."""
+        """Log nothing. Tests read `asked` instead."""
 
 
 def settings(environ: Any = None, **values: Any) -> TransitSettings:
@@ -120,7 +120,7 @@ async def test_the_other_cluster_may_rotate_the_key(other: Other, seal: Seal) ->
     assert await seal.unwrap(sealed) == b"x"
 
 
-async def test_who_cannot_be_asked_is_asked_again(other: Other, seal: Seal) -> None:
+async def test_server_errors_raise_seal_unavailable(other: Other, seal: Seal) -> None:
     sealed = await seal.wrap(b"x")
     for other.refusal in ((503, "Vault is sealed"), (403, "permission denied"), (500, "internal error")):
         for ask in (seal.wrap(b"x"), seal.unwrap(sealed)):
@@ -133,7 +133,7 @@ async def test_who_cannot_be_asked_is_asked_again(other: Other, seal: Seal) -> N
         await away.wrap(b"x")
 
 
-async def test_what_another_seal_has_made(seal: Seal) -> None:
+async def test_values_from_another_seal_are_refused(seal: Seal) -> None:
     with pytest.raises(WrongSealKey, match="sealed by a Shamir seal or another type of seal"):
         await seal.unwrap(blob.encode(b"\xff" * 40))
     with pytest.raises(SealError, match="not a sealed value"):
@@ -162,7 +162,7 @@ async def test_the_token_is_renewed_and_may_be_replaced(
     await seal.close()
 
 
-def test_variables(other: Other) -> None:
+def test_settings_from_environment_variables(other: Other) -> None:
     found = settings(
         {"BAO_TRANSIT_SEAL_KEY_NAME": "k", "VAULT_NAMESPACE": "ns/", "VAULT_ADDR": "https://a", "BAO_TOKEN": "s.2"},
         address="http://b",
@@ -187,7 +187,7 @@ def test_variables(other: Other) -> None:
         ({"address": "https://a", "token": "file:///nowhere"}, "token: /nowhere cannot be read: No such file"),
     ],
 )
-def test_what_is_refused(values: dict[str, str], text: str) -> None:
+def test_invalid_settings_are_refused(values: dict[str, str], text: str) -> None:
     with pytest.raises(ConfigError) as refused:
         settings(**values)
     assert text in str(refused.value)
@@ -195,7 +195,7 @@ def test_what_is_refused(values: dict[str, str], text: str) -> None:
 
 
 @pytest.mark.parametrize("failures", [[0], [429], [500, 502, 503]])
-async def test_a_call_is_repeated_after_a_passing_failure(other: Other, seal: Seal, failures: list[int]) -> None:
+async def test_a_call_is_retried_after_a_transient_failure(other: Other, seal: Seal, failures: list[int]) -> None:
     other.failures = list(failures)
     sealed = await seal.wrap(b"x")
     other.failures = list(failures)
@@ -203,14 +203,14 @@ async def test_a_call_is_repeated_after_a_passing_failure(other: Other, seal: Se
     assert len(other.asked) == 2 * (len(failures) + 1)
 
 
-async def test_a_refusal_is_not_repeated(other: Other, seal: Seal) -> None:
+async def test_permission_denied_is_not_retried(other: Other, seal: Seal) -> None:
     other.refusal = (403, "permission denied")
     with pytest.raises(SealUnavailable):
         await seal.wrap(b"x")
     assert len(other.asked) == 1
 
 
-async def test_repeats_end_at_the_deadline_with_the_last_error(
+async def test_retries_stop_at_the_deadline_with_the_last_error(
     other: Other, seal: Seal, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("holdfast.seals.retry._PAUSES", (3600.0,))
@@ -230,7 +230,7 @@ def test_a_renewal_is_tried_again_before_the_token_expires(failures: int, left: 
 async def test_a_token_with_a_short_period_is_renewed_after_a_failure(other: Other) -> None:
     other.ttl = 1
     seal = await settings(address=other.address).open()
-    async with asyncio.timeout(20):  # The pause after a failure used to be 30 seconds.
+    async with asyncio.timeout(20):  # The retry must come well before the default pause of 30 seconds.
         while not other.asked:
             await asyncio.sleep(0.01)
         await asyncio.sleep(0.1)
@@ -276,7 +276,7 @@ async def test_a_key_without_associated_data_still_binds_it(other: Other, seal: 
 async def test_a_directory_of_cas(other: Other, tmp_path: Path) -> None:
     directory = tmp_path / "cas" / "deeper"
     directory.mkdir(parents=True)
-    ca = certificates.issue(directory, "ca", ca=True)  # Its private key lies beside it.
+    ca = certificates.issue(directory, "ca", ca=True)  # Its private key is in the same directory.
     context = certificates.serving(certificates.issue(tmp_path, "localhost", ca))
     with ThreadingHTTPServer(("127.0.0.1", 0), lambda request, client, _: Handler(request, client, other)) as secure:
         secure.socket = context.wrap_socket(secure.socket, server_side=True)
@@ -300,19 +300,19 @@ async def test_a_directory_of_cas(other: Other, tmp_path: Path) -> None:
         ({"TRANSIT_WRAPPER_DISABLE_RENEWAL": "perhaps"}, {}, "true or false is expected"),
     ],
 )
-def test_what_starts_with_a_warning(environ: dict[str, str], values: dict[str, Any], text: str) -> None:
+def test_questionable_settings_cause_a_warning(environ: dict[str, str], values: dict[str, Any], text: str) -> None:
     warnings: list[str] = []
     given = {"address": "https://a", "mount_path": "transit", "key_name": "k", **values}
     parse(from_plain(given, "server.json"), environ, warnings)
     assert [text in warning and "secret" not in warning for warning in warnings] == [True]
 
 
-def test_wrapper_variables_replace_nothing() -> None:
+def test_wrapper_variables_do_not_override_the_configuration() -> None:
     found = settings({"TRANSIT_WRAPPER_ADDR": "https://a", "TRANSIT_WRAPPER_KEY_NAME": "other"})
     assert (found.address, found.key_name) == ("https://a", "unseal")
 
 
-async def test_a_ca_file_that_is_gone_fails_the_test_of_the_seal(tmp_path: Path) -> None:
+async def test_a_deleted_ca_file_fails_the_seal_check(tmp_path: Path) -> None:
     ca = certificates.issue(tmp_path, "ca", ca=True)
     found = settings(address="https://a", token="", tls_ca_cert=str(ca.cert))
     await found.open()

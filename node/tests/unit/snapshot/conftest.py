@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Archives to read."""
+"""Fixtures that provide snapshot archives."""
 
 from __future__ import annotations
 
@@ -23,11 +23,11 @@ def build_archive(entries: Iterable[tuple[str, bytes]], sealed: bytes = b"sealed
 
 @pytest.fixture(scope="session")
 def real_archive() -> bytes:
-    """A snapshot of a real OpenBao 2.6.2."""
+    """Return a snapshot taken by OpenBao 2.6.2."""
     return REAL.read_bytes()
 
 
 @pytest.fixture(scope="session")
 def make_archive() -> Callable[..., bytes]:
-    """`make_archive([(key, value), …])`."""
+    """Return a function that builds an archive from (key, value) pairs."""
     return build_archive

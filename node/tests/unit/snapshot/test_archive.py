@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The archive format, both ways, against a real OpenBao snapshot and against damage of every kind."""
+"""Tests of reading and writing the archive format, with a real OpenBao snapshot and with damaged archives."""
 
 from __future__ import annotations
 
@@ -122,7 +122,7 @@ def test_wrong_members(change: Any, text: str) -> None:
     assert str(caught.value) == text
 
 
-def test_meta_must_fit_and_make_sense() -> None:
+def test_invalid_metadata_is_refused() -> None:
     for meta in (b"{}", b"[]", b"null", b"{", b'{"Version":1,"Index":-1,"Term":1,"Size":0}', b"\xff"):
         members = good_members()
         members["meta.json"] = meta
@@ -148,7 +148,7 @@ def test_duplicates_links_and_trailing_data() -> None:
         read(b"garbage" * 100)
 
 
-def test_a_bomb_is_stopped_early() -> None:
+def test_a_decompression_bomb_is_stopped_early() -> None:
     members = dict(good_members())
     members["SHA256SUMS.sealed"] = bytes(64 * 1024 * 1024)
     with pytest.raises(SnapshotError, match="too large"):
@@ -183,7 +183,7 @@ def test_inspect(real_archive: bytes) -> None:
     assert report.size == sum(usage.size for usage in report.prefixes.values())
 
 
-def test_state_that_is_no_records_is_refused() -> None:
+def test_a_state_with_invalid_records_is_refused() -> None:
     with pytest.raises(SnapshotError, match="middle of a record"):
         verify(iter([tar_of(list(good_members(b"\x20abc").items()))]))
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Snapshots as backup jobs, downloads and archives leave them."""
+"""Tests of snapshots that a backup job, a download or an archiver has repacked."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ def tar_with(name: str, data: bytes) -> bytes:
 
 
 def other_names(data: bytes) -> bytes:
-    """What `tar -czf` makes of a directory."""
+    """Return the archive with the member names that `tar -czf` produces from a directory."""
     out = io.BytesIO()
     with tarfile.open(fileobj=io.BytesIO(data)) as old, tarfile.open(fileobj=out, mode="w:gz") as new:
         for member in old:
@@ -55,7 +55,7 @@ def other_names(data: bytes) -> bytes:
     ],
     ids=["again", "twice", "unpacked"],
 )
-def test_read_all_the_same(tmp_path: Path, real_archive: bytes, change: Change) -> None:
+def test_repacked_snapshots_are_read(tmp_path: Path, real_archive: bytes, change: Change) -> None:
     path = tmp_path / "a.snap"
     path.write_bytes(change(real_archive))
     shown = CliRunner().invoke(snapshot, ["inspect", str(path)])
@@ -69,7 +69,7 @@ def test_read_all_the_same(tmp_path: Path, real_archive: bytes, change: Change) 
     assert verify(iter([sent])) == verify(iter([real_archive])), "what a server gets is one gzip stream of one tar"
 
 
-def test_as_it_is(tmp_path: Path, real_archive: bytes) -> None:
+def test_other_files_are_passed_through_unchanged(tmp_path: Path, real_archive: bytes) -> None:
     path = tmp_path / "a.snap"
     for content in (real_archive, real_archive[:100], b"", b"rubbish", gzip.compress(b"rubbish")):
         path.write_bytes(content)
@@ -92,7 +92,7 @@ def needs(program: str) -> pytest.MarkDecorator:
     ],
     ids=["bzip2", "xz", "xz, gzip", "tar"],
 )
-def test_the_cure_is_a_command(tmp_path: Path, real_archive: bytes, change: Change) -> None:
+def test_the_error_suggests_a_working_unpack_command(tmp_path: Path, real_archive: bytes, change: Change) -> None:
     path = tmp_path / "my backup"
     path.write_bytes(change(real_archive))
     said = CliRunner().invoke(snapshot, ["verify", str(path)]).output
@@ -103,7 +103,7 @@ def test_the_cure_is_a_command(tmp_path: Path, real_archive: bytes, change: Chan
     assert cured.read_bytes() == real_archive
 
 
-def test_packed_with_other_names(tmp_path: Path, real_archive: bytes) -> None:
+def test_other_member_names_are_refused_with_a_repack_command(tmp_path: Path, real_archive: bytes) -> None:
     path = tmp_path / "a.snap"
     path.write_bytes(other_names(real_archive))
     with (
@@ -121,7 +121,7 @@ def test_damage_is_found_below_another_layer(tmp_path: Path, real_archive: bytes
             verify(pieces_of(as_saved(str(path), file)))
 
 
-def test_what_unpacks_to_very_much_stays_on_disk(tmp_path: Path) -> None:
+def test_a_decompression_bomb_is_not_loaded_into_memory(tmp_path: Path) -> None:
     path = tmp_path / "bomb"
     path.write_bytes(gzip.compress(gzip.compress(bytes(64 * 1024 * 1024))))
     tracemalloc.start()

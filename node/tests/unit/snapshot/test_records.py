@@ -28,7 +28,7 @@ def test_round_trip_in_any_pieces(entries: list[tuple[str, bytes]], piece: int) 
 
 
 @given(st.binary(max_size=300))
-def test_garbage(data: bytes) -> None:
+def test_garbage_is_decoded_or_raises_a_record_error(data: bytes) -> None:
     try:
         for key, value in decode_entries(io.BytesIO(data)):
             assert isinstance(key, str)
@@ -54,7 +54,7 @@ def test_known_bytes() -> None:
         b"\x03\x0a\x01\xff",  # a key that is no UTF-8
     ],
 )
-def test_refused(data: bytes) -> None:
+def test_malformed_records_are_refused(data: bytes) -> None:
     with pytest.raises(RecordError):
         list(decode_entries(io.BytesIO(data)))
 

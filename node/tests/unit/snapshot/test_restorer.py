@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A restore whose asker goes away: its client, or the standby that the request came through."""
+"""Tests of restores that exceed a resource limit or whose client or forwarding standby disconnects."""
 
 from __future__ import annotations
 
@@ -19,13 +19,13 @@ from holdfast.storage.types import NoSpace
 
 
 class Gated:
-    """`Snapshots` whose restore waits at the gate."""
+    """A fake `Snapshots` whose restore blocks until `gate` is set."""
 
     def __init__(self) -> None:
         self.gate = asyncio.Event()
         self.restored = 0
-        self.free = [1] * 1000  # what `spare` says, one after the other
-        self.most = 1 << 30  # bytes of a state
+        self.free = [1] * 1000  # successive return values of `spare`
+        self.most = 1 << 30  # the largest state that fits, in bytes
 
     def fits(self, size: int, entries: int) -> bool:
         return size + 400 * entries < self.most
@@ -72,7 +72,7 @@ def data(make_archive: Callable[..., bytes]) -> bytes:
     return make_archive([("logical/a", b"1")])
 
 
-async def test_once_it_has_begun_it_goes_on_alone(
+async def test_a_restore_continues_after_a_disconnect_during_replication(
     restorer: Restorer, snapshots: Gated, data: bytes, tmp_path: Path
 ) -> None:
     asking = asyncio.create_task(restorer.restore(whole(data), True))
@@ -89,7 +89,7 @@ async def test_once_it_has_begun_it_goes_on_alone(
     assert await restorer.restore(whole(data), True) == 99
 
 
-async def test_before_that_it_ends_and_says_why(
+async def test_a_restore_fails_with_a_reason_after_a_disconnect_during_upload(
     restorer: Restorer, snapshots: Gated, data: bytes, tmp_path: Path
 ) -> None:
     asking = asyncio.create_task(restorer.restore(endless(data[:50]), True))
@@ -104,7 +104,7 @@ async def test_before_that_it_ends_and_says_why(
 
 
 def packed(archive: bytes) -> bytes:
-    """Ours are not compressed."""
+    """Return the archive compressed. Our own archives use no compression."""
     return gzip.compress(gzip.decompress(archive), 1)
 
 
@@ -128,7 +128,7 @@ async def test_an_archive_that_holds_more_than_the_disk_is_refused_while_it_is_u
     assert list((tmp_path / "spool").iterdir()) == []
 
 
-async def test_unpacking_ends_with_the_client(
+async def test_unpacking_stops_when_the_client_disconnects(
     restorer: Restorer, snapshots: Gated, make_archive: Callable[..., bytes], tmp_path: Path
 ) -> None:
     bomb = packed(make_archive((f"logical/{number}", bytes(1_000_000)) for number in range(200)))
@@ -137,13 +137,13 @@ async def test_unpacking_ends_with_the_client(
         await asyncio.sleep(0.001)
     asking.cancel()
     await asyncio.wait({asking})
-    assert len(snapshots.free) > 960  # of 50 looks at the disk
+    assert len(snapshots.free) > 960  # out of 50 free space checks
     assert restorer.status.stage == "failed"
     assert list((tmp_path / "spool").iterdir()) == []
 
 
 async def test_a_state_that_outgrows_the_memory_is_refused(restorer: Restorer, snapshots: Gated, data: bytes) -> None:
-    """The server would be killed, and again each time it loads what has replaced its state."""
+    """Otherwise the server would run out of memory, and again on every start."""
     snapshots.most = 400
     with pytest.raises(NoSpace, match="needs more memory than this server may have; nothing was changed"):
         await restorer.restore(whole(data), True)

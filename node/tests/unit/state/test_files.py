@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""State files: whole or refused."""
+"""Tests that a state file is either read completely or refused."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ def test_round_trip(tmp_path: Path, items: dict[str, tuple[bytes, int]]) -> None
     assert sha == hashlib.sha256(path.read_bytes()).hexdigest()
 
 
-def test_private_and_in_several_blocks(tmp_path: Path) -> None:
+def test_a_state_file_is_private_and_written_in_blocks(tmp_path: Path) -> None:
     path = tmp_path / "s.state"
     pauses = 0
 
@@ -51,7 +51,7 @@ def saved(tmp_path: Path) -> Path:
     return path
 
 
-def test_every_cut_is_refused(saved: Path) -> None:
+def test_every_truncation_is_refused(saved: Path) -> None:
     data = saved.read_bytes()
     for length in range(len(data)):
         saved.write_bytes(data[:length])
@@ -84,9 +84,7 @@ def test_bytes_after_the_end_and_repeated_blocks_are_refused(saved: Path) -> Non
         dict(files.read(saved))
 
 
-def test_a_length_of_gigabytes_is_refused_before_memory_is_asked_for(
-    saved: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_a_length_of_gigabytes_is_refused_before_allocation(saved: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     data = bytearray(saved.read_bytes())
     data[len(files.MAGIC) : len(files.MAGIC) + 4] = b"\xff\xff\xff\xff"
     saved.write_bytes(data)

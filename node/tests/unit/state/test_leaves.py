@@ -56,7 +56,7 @@ def test_against_a_dictionary(start: list[tuple[str, int]], steps: list[tuple[st
     for key in (probe, *model):
         assert items.get(key) == model.get(key)
     assert list(items.keys_from(probe)) == sorted(k for k in model if k >= probe)
-    for view, then in views:  # what was frozen has not moved
+    for view, then in views:  # frozen views are unchanged
         assert list(view) == sorted(then.items())
 
 
@@ -76,8 +76,8 @@ def test_a_view_that_is_discarded_stops_its_readers_and_nothing_else() -> None:
     assert len(list(items.freeze())) == 500
 
 
-def test_a_view_that_is_discarded_between_two_looks_never_ends_early() -> None:
-    """The thread that lets go of it may run at any moment of the one that reads: a snapshot would silently lack the rest."""
+def test_a_view_discarded_during_iteration_never_ends_silently() -> None:
+    """Another thread may discard the view at any moment. The reader must fail, or a snapshot would be incomplete."""
 
     class Emptied(list[Leaf]):
         def __len__(self) -> int:
@@ -99,10 +99,10 @@ def test_a_view_that_is_discarded_between_two_looks_never_ends_early() -> None:
         list(view)
 
 
-def test_the_collector_forgets_the_leaves() -> None:
+def test_the_garbage_collector_untracks_the_leaves() -> None:
     """A full collection must not walk over millions of values: it would stop the event loop."""
     items = Leaves.build((f"{n:04}", (b"v", n)) for n in range(1000))
-    for _ in range(4):  # a tuple is forgotten once what it holds is
+    for _ in range(4):  # a tuple is untracked only after its contents are
         gc.collect()
     assert not any(gc.is_tracked(leaf) for leaf in items._leaves)
     assert not any(gc.is_tracked(part) for leaf in items._leaves for part in leaf)

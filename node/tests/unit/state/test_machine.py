@@ -10,7 +10,7 @@ from hypothesis import strategies as st
 
 from holdfast.state.machine import DELETE, PUT, State, encode
 
-# Characters around "/" ("." before, "0" after), so that skipping a folder has something to trip over.
+# "." and "0" sort directly before and after "/", which exposes mistakes in skipping a folder.
 PARTS = st.text(alphabet="a/.0-\x00é\U0001f600", max_size=6)
 VALUES = st.binary(max_size=8)
 OPS = st.one_of(st.tuples(st.just(PUT), PARTS, VALUES), st.tuples(st.just(DELETE), PARTS))
@@ -30,7 +30,7 @@ def test_revisions_and_preconditions() -> None:
     batch = encode(
         [
             ([("a", 5)], [(PUT, "a", b"2")]),
-            ([("a", 5)], [(PUT, "a", b"3"), (PUT, "b", b"3")]),  # the one before has changed it
+            ([("a", 5)], [(PUT, "a", b"3"), (PUT, "b", b"3")]),  # the previous proposal has changed it
             ([("b", 0)], [(PUT, "b", b"4")]),
             ([("c", 0), ("a", 6)], [(DELETE, "a"), (DELETE, "missing")]),
         ]
@@ -98,7 +98,7 @@ def test_children_skip_folders_but_nothing_else(keys: set[str], prefix: str) -> 
         assert found == sorted(naive - {""})
 
 
-def test_children_look_at_each_folder_once() -> None:
+def test_children_visits_each_folder_once() -> None:
     state = State.load((f"a/{i % 5}/{i}", (b"", 1)) for i in range(20_000))
     looks = 0
     items = state._items
@@ -130,7 +130,7 @@ def test_replay_is_deterministic_from_any_snapshot(commands: list[list[Any]]) ->
 
 
 @given(st.sets(st.text("a/-b", max_size=6), max_size=30), st.sampled_from(["", "a/", "b/a/"]), st.data())
-def test_parts_of_a_listing_make_the_whole(keys: set[str], prefix: str, data: st.DataObject) -> None:
+def test_pages_of_a_listing_add_up_to_the_whole(keys: set[str], prefix: str, data: st.DataObject) -> None:
     state = State()
     for key in keys:
         state.put(key, b"", 1)
@@ -140,7 +140,7 @@ def test_parts_of_a_listing_make_the_whole(keys: set[str], prefix: str, data: st
         while some := part(prefix, found[-1] if found else "", limit):
             assert len(some) <= limit
             found += some
-            if found[-1] == "":  # the empty key: nothing is after "", so there is no going on from it
+            if found[-1] == "":  # the empty key cannot serve as a cursor
                 found += part(prefix)[len(found) :]
                 break
         assert found == whole

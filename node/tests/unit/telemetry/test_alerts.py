@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The files in monitoring/, judged by promtool: each alert fires when it should, and only then."""
+"""Tests of the files in monitoring/ with promtool: each alert fires when it should, and only then."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ import pytest
 from tests.promtool import ALERTS, MONITORING, promtool, queries, rules, selectors
 
 _DAY = 86_400
-# Two hours of a cluster that is well, in steps of a minute; the clock begins at 0.
+# Two hours of metrics from a healthy cluster, in one-minute steps, starting at time 0.
 WELL = {
     "up{}": "1x120",
     'up{instance="b"}': "1x120",
@@ -39,7 +39,7 @@ WELL = {
     "holdfast_storage_free_bytes{}": f"{2**30}x120",
     "holdfast_storage_size_bytes{}": "1000000x120",
 }
-# What is otherwise, and the alerts that fire after 90 minutes.
+# The series that differ from the healthy cluster, and the alerts that fire after 90 minutes.
 CASES: dict[str, tuple[dict[str, str], set[str]]] = {
     "well": ({}, set()),
     "idle": (
@@ -110,7 +110,7 @@ def test_rules_and_queries_are_valid(tmp_path: Path) -> None:
 
 
 def test_every_series_is_named_with_its_job() -> None:
-    """Else a query would mix clusters, and the test with real servers would not see the series."""
+    """Otherwise a query would mix clusters, and the test with real servers would not see the series."""
     for query in (*queries(), *(rule["expr"] for rule in rules())):
         assert all("job=" in selector for selector in selectors(query))
         assert not re.search(r"(vault|holdfast|process)_|\bup\b", re.sub(r'\w*\{[^}]*\}|"[^"]*"', "", query)), query

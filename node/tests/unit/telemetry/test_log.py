@@ -23,7 +23,7 @@ def restore_logging() -> Iterator[None]:
     logging.getLogger("uvicorn.error").setLevel(logging.NOTSET)
 
 
-def test_json() -> None:
+def test_json_format() -> None:
     out = io.StringIO()
     setup_logging("info", "json", out)
     logging.getLogger("holdfast.storage.raft").warning("lost %s", "it", extra={"fields": {"term": 3, "ok": True}})
@@ -32,7 +32,7 @@ def test_json() -> None:
     assert line == {"@level": "warn", "@message": "lost it", "@module": "storage.raft", "term": 3, "ok": True}
 
 
-def test_standard() -> None:
+def test_standard_format() -> None:
     out = io.StringIO()
     setup_logging("debug", "standard", out)
     fields = {"a": "x y", "b": 1, "c": "z\n", "d": None}
@@ -42,7 +42,7 @@ def test_standard() -> None:
     assert text.split(" ", 1)[1] == '[DEBUG] http: two\\nlines: a="x y" b=1 c="z\\n" d=null\n'
 
 
-def test_what_a_stranger_sends_cannot_steer_a_terminal() -> None:
+def test_control_characters_are_escaped() -> None:
     out = io.StringIO()
     setup_logging("info", "standard", out)
     logging.getLogger("holdfast").warning(
@@ -91,6 +91,6 @@ def test_redaction(secret: str) -> None:
     assert secret.splitlines()[-1] not in out.getvalue()
 
 
-def test_ordinary_text_stays() -> None:
+def test_ordinary_text_is_not_redacted() -> None:
     text = "GET /v1/secret/data/app 10.0.0.1:8201 23ef4cdb-1955-4e29-90c4-14da5e3d94a5 /usr/lib/python3.11/asyncio"
     assert redact(text) == text

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Tallies, and the two forms of a scrape."""
+"""Tests of tallies and of the Prometheus and JSON output formats."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ def test_quantiles_are_right_to_two_percent(scale: float) -> None:
     assert len(tally.last.buckets) < 400
 
 
-def test_quantiles_forget_and_totals_do_not() -> None:
+def test_quantiles_expire_and_totals_do_not() -> None:
     tally = Tally()
     assert all(map(math.isnan, tally.quantiles(ORIGIN)))
     add([tally], ORIGIN + 1, 900)
