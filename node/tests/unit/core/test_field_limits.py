@@ -36,7 +36,7 @@ async def test_every_declared_field_has_a_length_limit(route: Route) -> None:
         await check(route, {item.name: "a" * MAX_STRING_CHARS}, VALUE)
 
 
-async def test_fields_within_their_limits_are_accepted() -> None:
+async def test_length_limits_depend_on_the_field() -> None:
     route = Route("a", {}, "", parameters=(Parameter("text"), Parameter("list", "[]string"), Parameter("p", longest=9)))
     await check(
         route, {"text": "a" * MAX_STRING_CHARS, "list": ["a" * 255] * 1024, "p": "a" * 9, "unknown": "a" * 200_000}, 0

@@ -129,7 +129,7 @@ async def test_a_standby_loads_nothing_for_a_scrape(monkeypatch: pytest.MonkeyPa
     assert not node.core.sealed()
 
 
-async def test_a_scrape_during_which_the_server_is_unsealed() -> None:
+async def test_a_scrape_admitted_while_sealed_is_refused_after_an_unseal() -> None:
     node = await running()
     await node.core.seal()
 

@@ -108,7 +108,7 @@ async def test_a_denied_caller_does_not_consume_the_wrapping_token(leader: Any) 
     assert (await leader.done("POST", UNWRAP, {"token": token + "\n"}))["data"] == SECRET
 
 
-async def test_wrap_info_has_accessors_for_revocation(leader: Any) -> None:
+async def test_wrap_info_has_the_accessor_of_the_wrapped_credential(leader: Any) -> None:
     info = (await leader.done("POST", "auth/token/create", {"ttl": 60}, wrap=60))["wrap_info"]
     assert (await leader.done("POST", UNWRAP, None, info["token"]))["auth"]["accessor"] == info["wrapped_accessor"]
     await leader.done("POST", "sys/auth/approle", {"type": "approle"})

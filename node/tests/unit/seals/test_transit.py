@@ -230,7 +230,7 @@ def test_a_renewal_is_tried_again_before_the_token_expires(failures: int, left: 
 async def test_a_token_with_a_short_period_is_renewed_after_a_failure(other: Other) -> None:
     other.ttl = 1
     seal = await settings(address=other.address).open()
-    async with asyncio.timeout(20):  # The retry must come well before the default pause of 30 seconds.
+    async with asyncio.timeout(20):  # The retry must come well before the maximum pause of 30 seconds.
         while not other.asked:
             await asyncio.sleep(0.01)
         await asyncio.sleep(0.1)

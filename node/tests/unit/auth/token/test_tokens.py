@@ -279,7 +279,7 @@ async def test_an_interrupted_revocation_is_finished_by_the_next_leader(
     assert await alive(leader, child) is await alive(leader, grandchild) is orphaning
 
 
-async def test_a_revocation_continues_after_its_request_times_out(dev: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_a_revocation_continues_after_its_request_is_cancelled(dev: Any, monkeypatch: pytest.MonkeyPatch) -> None:
     await dev.call("PUT", "sys/policies/acl/maker", MAKER)
     token = (await create(dev, {"policies": ["maker"]}))["client_token"]
     child = (await create(dev, {}, token))["client_token"]

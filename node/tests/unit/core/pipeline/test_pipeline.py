@@ -257,7 +257,7 @@ async def test_help_comes_from_the_route(dev: Any) -> None:
 
 
 async def test_one_route_makes_an_endpoint(dev: Any) -> None:
-    """What a newcomer adds: a handler and a row; limits, token, policies, sudo and help come with it."""
+    """A new endpoint needs only a handler and a route. Limits, token and ACL checks, sudo and help follow."""
 
     async def greet(core: Any, request: Request) -> Response:
         return Response({"hello": request.params["who"], "age": request.data.get("age")})
