@@ -55,7 +55,7 @@ OWN = [  # errors in the request itself are returned in full
     ({"leader_api_addr": "https://user:hunter2@h"}, "https://h: the address must be a URL"),
     ({"leader_api_addr": "https://h/?key=hunter2"}, "https://h/: the address must be a URL"),
     ({"leader_api_addr": "https://h/#hunter2"}, "https://h/: the address must be a URL"),
-    ({"auto_join": "provider=nothing"}, "auto_join: there is not the provider nothing here"),
+    ({"auto_join": "provider=nothing"}, "auto_join: the provider nothing does not exist here"),
     ({"auto_join": "nonsense"}, "auto_join: the expression must have the form key=value"),
     ({"auto_join": "region=x"}, "auto_join: the expression names no provider"),
     ({"auto_join": "provider=vault zone=x"}, "auto_join: the provider vault does not know the key zone"),
@@ -83,7 +83,7 @@ NETWORK = [  # details about the network are only logged, because the caller is 
     (
         {"leader_api_addr": NOWHERE, "auto_join": "provider=nothing"},
         f"{NOWHERE}: {UNUSABLE}",
-        "auto_join: there is not the provider nothing here",
+        "auto_join: the provider nothing does not exist here",
     ),
 ]
 

@@ -70,8 +70,8 @@ async def test_an_expression_becomes_addresses_and_is_shown_without_secrets() ->
         ("nonsense", "the expression must have the form key=value"),
         ("hosts=a", "the expression names no provider"),
         ('provider=""', "the expression names no provider"),
-        ("provider=nothing", "there is not the provider nothing here: use one of aws, dns, k8s, leaky, mdns, srv"),
-        ('provider="a b"', "there is not a provider of this name here"),
+        ("provider=nothing", "the provider nothing does not exist here: use one of aws, dns, k8s, leaky, mdns, srv"),
+        ('provider="a b"', "a provider of this name does not exist here"),
         (
             "provider=leaky zone=x",
             "the provider leaky does not know the key zone: it knows hosts, note, password, token",
@@ -166,7 +166,7 @@ async def test_another_package_can_register_a_provider(tmp_path: Path, monkeypat
     assert found.shown == "provider=os tag=cluster password=<hidden>"
     assert await refusal("provider=os") == "the provider os needs tag"
     assert await refusal("provider=gce x=y") == "the provider gce cannot be loaded: ModuleNotFoundError"
-    assert "there is not the provider azure here" in await refusal("provider=azure")
+    assert "the provider azure does not exist here" in await refusal("provider=azure")
     assert registry.provider("os") is not PROVIDERS["leaky"]()
     monkeypatch.delitem(sys.modules, "holdfast_os")
 

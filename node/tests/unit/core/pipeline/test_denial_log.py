@@ -32,7 +32,7 @@ async def test_a_flood_of_wrong_tokens_is_counted_and_hides_nothing_else(cluster
     told = lines(caplog, "a token was refused")
     assert 100 <= len(told) < 1000
     assert told[0] == {"path": "sys/mounts", "operation": "read", "reason": "permission denied"}
-    left_out = cluster.pipeline._refusals._lines["a token was refused"]._left_out
+    left_out = cluster.pipeline._denials._lines["a token was refused"]._left_out
     assert len(told) + sum(fields.get("left_out", 0) for fields in told) + left_out == 12_000
     assert [fields["server_id"] for fields in lines(caplog, "a join was refused")] == ["evil"]
     assert "wrong-token" not in str([vars(record) for record in caplog.records])
