@@ -6,3 +6,4 @@ minor_changes:
     ``holdfast_node_way_back``, which still work.
 bugfixes:
   - holdfast_node - variables of other collections, such as ``node_user`` or ``pki_dir``, no longer cause a failure.
+  - holdfast_node - removal no longer follows another user's symbolic link in a world-writable directory.

@@ -92,7 +92,9 @@ def _empty(place: int, path: str, faults: list[str]) -> None:
 
 def _trusted(directory: str) -> bool:
     """Return whether a symbolic link at `directory` can only have been created by the administrator."""
-    return any(os.lstat(path).st_uid in (0, os.getuid()) for path in (directory, os.path.dirname(directory)))
+    link, parent, administrators = os.lstat(directory), os.lstat(os.path.dirname(directory)), (0, os.getuid())
+    anybody_writes = stat.S_ISDIR(parent.st_mode) and parent.st_mode & stat.S_IWOTH
+    return link.st_uid in administrators or (parent.st_uid in administrators and not anybody_writes)
 
 
 def _goes(path: str) -> bool:

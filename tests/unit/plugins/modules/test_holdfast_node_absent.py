@@ -14,7 +14,7 @@ import typing as t
 
 import pytest
 
-from ansible_collections.holdfast.raft.plugins.module_utils._host import instance
+from ansible_collections.holdfast.raft.plugins.module_utils._host import instance, removal
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed
 from ansible_collections.holdfast.raft.tests.unit.plugins.modules.test_holdfast_node import Host
 
@@ -139,3 +139,16 @@ def test_directories_that_stayed_after_their_account(host: Host, monkeypatch: py
     host.run(create_user=True, user="nobody", group=group)
     found = [(path.owner(), path.group()) for path in (host.root / "data", host.root / "config")]
     assert found == [("nobody", group), ("root", group)]
+
+
+@pytest.mark.root(reason="only root can give a link to another user")
+def test_another_users_link_in_a_world_writable_directory_is_not_followed(tmp_path: pathlib.Path) -> None:
+    (tmp_path / "other").mkdir()
+    (tmp_path / "other" / "file").touch()
+    link = tmp_path / "shared" / "data"
+    link.parent.mkdir()
+    link.parent.chmod(0o1777)
+    link.symlink_to(tmp_path / "other")
+    os.chown(link, 65534, 65534, follow_symlinks=False)
+    assert removal.remove(str(link)) == [f"{link} (a link that is not of root)"]
+    assert (tmp_path / "other" / "file").exists()
