@@ -73,7 +73,7 @@
       loop_control:
         label: "{{ item.name }}"
 
-    # AWX never shows a token again, so one that is given is sent whenever it is. Without one the jobs find theirs beside the unseal shares.
+    # AWX never shows a token again, so one that is given is sent whenever it is. Without one the jobs find theirs beside the unseal keys.
     - name: Keep the credential for the cluster
       awx.awx.credential:
         name: "{{ called }} cluster"

@@ -3,7 +3,7 @@
 # In the form of infra.aap_configuration (controller_credential_types) and of awx.awx.credential_type.
 controller_credential_types:
   - name: holdfast cluster
-    description: A token for a cluster and the CA of its API. Unseal shares are kept elsewhere (holdfast_shares_command).
+    description: A token for a cluster and the CA of its API. Unseal keys are kept elsewhere (holdfast_shares_command).
     kind: cloud
     inputs:
       fields:

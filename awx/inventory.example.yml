@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 # Source this from the AWX project. Jobs run in containers that are thrown away, so holdfast_home is a path that is mounted into the
-# execution environment. The unseal shares may be there too, or behind a program.
+# execution environment. The unseal keys may be there too, or behind a program.
 ---
 all:
   children:

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""People who keep unseal shares, each with a GnuPG of their own, for the tests."""
+"""People who keep unseal keys, each with a GnuPG of their own, for the tests."""
 
 from __future__ import annotations
 

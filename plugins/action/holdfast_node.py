@@ -125,7 +125,7 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         if missing:
             way = "Name it in holdfast_extras" if options["archive"] == "auto" else 'Make the archive with it: make dist EXTRAS="..."'
             raise RaftError(
-                f"the configuration needs more than the archive of the node has: {'; '.join(missing)}. Nothing was changed. {way}"
+                f"the configuration needs extras that the holdfast archive lacks: {'; '.join(missing)}. Nothing was changed. {way}"
             )
 
     def _upload(self, archive: str) -> str:

@@ -191,7 +191,7 @@ def shares_of(module: AnsibleModule) -> list[str]:
             content = from_file(source)
         except KeyStoreError as exc:
             raise KeyStoreError(
-                f"there are no unseal shares: {exc}. Name another file with shares_file, or a program with shares_command "
+                f"there are no unseal keys: {exc}. Name another file with shares_file, or a program with shares_command "
                 "(in the playbooks: holdfast_shares_file, holdfast_shares_command)"
             ) from exc
     elif params["shares_command"]:
@@ -204,11 +204,11 @@ def shares_of(module: AnsibleModule) -> list[str]:
         if has_recovery_keys(content) and not all(map(share_bytes, found)):
             found = []  # encrypted recovery keys, which no server needs in order to unseal
     if source and not found and not has_recovery_keys(content):
-        raise KeyStoreError(f"{source} {fault_of(content, 'unseal shares')}")
+        raise KeyStoreError(f"{source} {fault_of(content, 'unseal keys')}")
     if source and not all(map(share_bytes, found)):  # masking ordinary words would make messages unreadable
         place = f", in line {line}" if (line := damaged_line(content)) else ""
         raise KeyStoreError(
-            f"{source} gives unseal shares that are encrypted or damaged{place}: each is a word in hexadecimal or base64, one a line or "
+            f"{source} gives unseal keys that are encrypted or damaged{place}: each is a word in hexadecimal or base64, one a line or "
             "as operator init prints them"
         )
     module.no_log_values.update(found)

@@ -136,7 +136,7 @@ def run(module: AnsibleModule) -> dict[str, object]:
         after = dict(leader.get(f"{RAFT}/autopilot/configuration").data)
         missed = differing(todo, after)
         if missed:
-            raise RaftError(f"{leader.url} accepted the configuration but kept its own {', '.join(sorted(missed))}")
+            raise RaftError(f"{leader.url} accepted the configuration but did not change {', '.join(sorted(missed))}")
     return {**_module.changes(before, after), "configuration": after}
 
 

@@ -228,7 +228,7 @@ def bootstrap(module: AnsibleModule, custody: Custody) -> dict[str, object]:
     before = job.observe()
     kept = params["shares_file"] or ""
     if kept and job.initialized_url and job.kept is None:
-        module.warn(f"the cluster is initialised already and {kept} is not there; its unseal shares are kept in another place")
+        module.warn(f"the cluster is initialised already and {kept} is not there; its unseal keys are kept in another place")
         kept = ""
     result: dict[str, object] = {"initialized_url": job.initialized_url, "shares_file": kept, "share_files": []}
     if not job.initialized_url and params["share_dir"]:

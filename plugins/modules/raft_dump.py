@@ -23,7 +23,7 @@ author:
   - The holdfast developers (@holdfast)
 requirements:
   - pg_dump, pg_restore and psql, in the version of the database or a later one
-  - cryptography (to try unseal shares)
+  - cryptography (to try unseal keys)
 extends_documentation_fragment:
   - holdfast.raft._attributes
   - holdfast.raft._attributes.actiongroup_raft
@@ -239,7 +239,7 @@ def prove_ownership(module: AnsibleModule, database: Database) -> None:
         present.prove(_module.shares_of(module))
     except (KeyStoreError, Refused):
         raise Refused(
-            f"the unseal shares given do not open the data in the table {database.table}, which may belong to another cluster; nothing "
+            f"the unseal keys given do not open the data in the table {database.table}, which may belong to another cluster; nothing "
             "was removed. Check connection_url and table, and give the shares of the cluster that you want to remove (shares_file). If "
             f"they are lost, remove {database.table} and {database.table}_fence with DROP TABLE"
         ) from None

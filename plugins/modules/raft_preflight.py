@@ -499,7 +499,7 @@ def _check_init(params: dict[str, t.Any], hosts: list[preflight_checks.Host]) ->
         raise Refused(f"no server is initialised, and a new cluster cannot be initialised: {exc}; {preflight_checks.UNCHANGED}") from None
     if held and not params["ha_storage"]:
         raise Refused(
-            f"no server is initialised, and {params['shares_command'][0]} holds unseal shares already, which are never overwritten. They "
+            f"no server is initialised, and {params['shares_command'][0]} holds unseal keys already, which are never overwritten. They "
             f"may be another cluster's; {preflight_checks.UNCHANGED}"
         )
     if params["shares_file"] and all(host.present for host in hosts):

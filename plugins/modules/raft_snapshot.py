@@ -32,7 +32,7 @@ description:
 author:
   - The holdfast developers (@holdfast)
 requirements:
-  - cryptography (to try unseal shares)
+  - cryptography (to try unseal keys)
 extends_documentation_fragment:
   - holdfast.raft._attributes
   - holdfast.raft._attributes.actiongroup_raft
@@ -349,7 +349,7 @@ def perform(module: AnsibleModule, job: transfer.Restore, leader: Client) -> Non
         module.warn("every server is sealed now: unseal each with the shares of the snapshot's cluster (raft_unseal)")
     elif job.foreign and job.contents.seal_type == "shamir":
         module.warn(
-            "the unseal shares of the snapshot are the valid ones from now on. Keep them: no others can unseal a server that is sealed "
+            "the unseal keys of the snapshot are the valid ones from now on. Keep them: no others can unseal a server that is sealed "
             "or restarted"
         )
 

@@ -88,7 +88,7 @@ class Lab:
 
     @property
     def keys(self) -> pathlib.Path:
-        """Unseal shares and root token, if this controller has them."""
+        """Unseal keys and root token, if this controller has them."""
         return self.home / "init.json" if self.service != OURS else self.home / ".holdfast" / CLUSTER / "secrets" / "init.json"
 
     @property

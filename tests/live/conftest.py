@@ -96,7 +96,7 @@ class Bao:
 
     @property
     def shares(self) -> list[str]:
-        """The unseal shares of the first build."""
+        """The unseal keys of the first build."""
         return list(json.loads((self.place / "init.json").read_text())["keys_base64"])
 
     @property
@@ -105,7 +105,7 @@ class Bao:
 
     @property
     def keys(self) -> dict[str, str]:
-        """Where the unseal shares of the first build are, as an option."""
+        """Where the unseal keys of the first build are, as an option."""
         return {"shares_file": str(self.place / "init.json")}
 
     def urls(self, *node_ids: str) -> list[str]:

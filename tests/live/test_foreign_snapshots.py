@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Snapshots of one cluster and the servers of another one, with unseal shares and with a key of C(transit); what such a key opens."""
+"""Snapshots of one cluster and the servers of another one, with unseal keys and with a key of C(transit); what such a key opens."""
 
 from __future__ import annotations
 
@@ -61,9 +61,9 @@ def test_what_harms_is_refused(bao: Bao) -> None:
     of_shares, of_transit = saved(bao, "keeper"), saved(bao, "first")
 
     for check in (True, False):
-        with pytest.raises(ModuleFailed, match=r"with unseal shares, and .* has the seal transit"):
+        with pytest.raises(ModuleFailed, match=r"with unseal keys, and .* has the seal transit"):
             restore(bao, "first", of_shares, check, **theirs)
-        with pytest.raises(ModuleFailed, match=r"with the seal transit, and .* has unseal shares"):
+        with pytest.raises(ModuleFailed, match=r"with the seal transit, and .* has unseal keys"):
             restore(bao, "shares", of_transit, check, force=True)
         with pytest.raises(ModuleFailed, match="set take_over"):
             restore(bao, "shares", of_shares, check, **theirs)

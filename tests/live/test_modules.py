@@ -191,7 +191,7 @@ def test_a_snapshot_from_before_the_shares_were_replaced(bao: Bao) -> None:
         answer = leader.put(f"{rekey}/update", {"key": share, "nonce": nonce}).data
     assert answer["complete"]
     restored = bao.options(*ALL, path=path, state="restored", wait_timeout=60)
-    with pytest.raises(ModuleFailed, match="other unseal shares"):
+    with pytest.raises(ModuleFailed, match="other unseal keys"):
         run_module(raft_snapshot.main, restored)
     assert run_module(raft_snapshot.main, {**restored, **bao.keys, "force": True})["foreign"]
     bao["n2"].stop()

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Other unseal shares for real servers, also when a run is cut off in between. The tests build on one another."""
+"""Other unseal keys for real servers, also when a run is cut off in between. The tests build on one another."""
 
 from __future__ import annotations
 

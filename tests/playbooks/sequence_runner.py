@@ -128,7 +128,7 @@ class Sequence:
             assert re.search("(?i)nothing was (sent|changed)", said), said
             assert (self.state(), before.written - self.stored()) == (before, set()), "a refusal changes nothing"
             if saved.seal != self.seal:
-                assert "is of a cluster with" in said, said
+                assert "is from a cluster with" in said, said
                 self.history[-1] += " (other seal)"
                 return
             self.history[-1] += " (with keys)"

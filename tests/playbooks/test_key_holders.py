@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A cluster whose unseal shares are with three people: nobody else can read them. The tests build on one another."""
+"""A cluster whose unseal keys are with three people: nobody else can read them. The tests build on one another."""
 
 from __future__ import annotations
 

@@ -38,7 +38,7 @@ def given(cluster: LocalCluster, *jobs: str) -> tuple[str, str]:
 
 
 def test_another_root_token(cluster: LocalCluster) -> None:
-    """As docs/tokens-and-policies.md has it: the first one is revoked, and the unseal shares make another one."""
+    """As docs/tokens-and-policies.md has it: the first one is revoked, and the unseal keys make another one."""
     option = given(cluster, "root-token")[1]
     keeper = {"X-Vault-Token": pathlib.Path(option.partition("=")[2]).read_text()}
     kept = json.loads(cluster.shares_file.read_text())

@@ -57,7 +57,7 @@ def test_restore_with_shares_that_do_not_open_the_snapshot(cluster: LocalCluster
     snapshot.write_bytes(packed(Seal.make(5, 3).state("holdfast"), "another"))
     option = ("-e", f"holdfast_snapshot_file={snapshot}", *check)
     text = said(cluster, "restore", *option, "-e", f"holdfast_restore_shares_file={cluster.shares_file}")
-    assert "the unseal shares given do not open" in text
+    assert "the unseal keys given do not open" in text
     assert "holdfast_restore_shares_file). Use the file that the build of that cluster wrote" in text
     if not check:
         assert "holdfast_restore_shares_file" in said(cluster, "restore", *option)

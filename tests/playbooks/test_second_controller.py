@@ -74,7 +74,7 @@ def test_build(cluster: LocalCluster) -> None:
 
 def test_a_pending_change_without_the_keys(cluster: LocalCluster, without: t.Callable[[str], None]) -> None:
     without("secrets")
-    assert "n1, n2, n3 to be restarted: this needs the unseal shares" in said(cluster, *CHANGE)
+    assert "n1, n2, n3 to be restarted: this needs the unseal keys" in said(cluster, *CHANGE)
     assert cluster.play("build").changed == 0, "with nothing pending no key is needed"
 
 

@@ -72,7 +72,7 @@ def test_the_keys_of_another_cluster_stay(both: TwoClusters) -> None:
     """A build of gamma is refused, for the place of its shares is taken; to clean it is what comes to mind then."""
     home = both.state / "cluster" / "alpha"
     before = sorted(home.rglob("*"))
-    assert "holds unseal shares already (those of https://" in " ".join(both.play("build", *group("gamma"), fails=True).output.split())
+    assert "holds unseal keys already (those of https://" in " ".join(both.play("build", *group("gamma"), fails=True).output.split())
     told = " ".join(both.play("clean", *group("gamma", "-e", "holdfast_clean=gamma")).output.split())
     assert "not known to be those of the cluster gamma" in told
     assert sorted(home.rglob("*")) == before

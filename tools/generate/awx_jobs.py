@@ -64,7 +64,7 @@ class Job(t.NamedTuple):
 WAIT = Question("holdfast_wait_timeout", "Wait timeout", "Seconds.", bounds=(10, 1200, 120))
 FILE = "On a path that is mounted into the execution environment"
 NEW = (
-    Question("holdfast_secret_shares", "Unseal shares", "Number to generate for a new cluster.", bounds=(1, 255, 5)),
+    Question("holdfast_secret_shares", "Unseal keys", "Number to generate for a new cluster.", bounds=(1, 255, 5)),
     Question("holdfast_secret_threshold", "Threshold", "Number of shares required to unseal.", bounds=(1, 255, 3)),
     WAIT,
 )

@@ -213,7 +213,7 @@ def test_the_keys_are_shown_although_the_disk_is_full(cli: Any, form: str) -> No
     assert "nothing was initialised" in closed.stderr
     made = redirected(cli, "> /dev/full", "operator", "init", "-n=1", "-t=1", f"-format={form}")
     assert made.returncode == 1
-    assert "Error: standard output did not take the keys (No space left on device)" in made.stderr
+    assert "Error: cannot write the keys to standard output (No space left on device)" in made.stderr
     assert "Traceback" not in made.stderr
     assert "Exception" not in made.stderr
     shown = made.stderr
@@ -225,7 +225,7 @@ def test_other_answers_that_nobody_takes(cli: Any) -> None:
     lost = redirected(cli, "> /dev/full", "read", "sys/seal-status")
     assert (lost.returncode, lost.stderr) == (
         1,
-        "Error: standard output did not take the answer: No space left on device\n",
+        "Error: cannot write to standard output: No space left on device\n",
     )
 
 

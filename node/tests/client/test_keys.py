@@ -70,7 +70,7 @@ def test_for_pgp_keys(root: Any, tmp_path: Path) -> None:
     ann = pysequoia.Tsk.generate("ann <ann@example.com>")
     (tmp_path / "ann.pgp").write_bytes(bytes(ann.extract_certificate()))
     command, wanted = ("operator", "rotate-keys"), ("-key-shares=1", "-key-threshold=1")
-    assert "name -pgp-keys too" in root(*command, "-init", *wanted, "-backup").stderr
+    assert "also give -pgp-keys" in root(*command, "-init", *wanted, "-backup").stderr
     begun = root(*command, "-init", *wanted, "-backup", f"-pgp-keys={tmp_path}/ann.pgp", "-format=json").stdout
     for key in root.keys:
         made = root(*command, f"-nonce={json.loads(begun)['nonce']}", key).stdout

@@ -311,7 +311,7 @@ def test_first_frames_that_are_no_hello(host: Host, kind: int, payload: bytes, w
         (RAFT, b"\x91" * 100_000, "not"),
         (RAFT, msgpack.packb([2, -1, 1]), "wrong type"),
         (RAFT, msgpack.packb([2, 2**64 - 1, 1]), "wrong type"),
-        (RAFT, msgpack.packb([1, 5, 1, 3, 1, 1, [[b"\x00", 2**60, 1]]]), "cannot follow"),
+        (RAFT, msgpack.packb([1, 5, 1, 3, 1, 1, [[b"\x00", 2**60, 1]]]), "not consecutive"),
         (HELLO, b"x", "frame of kind 0 out of turn"),
         (REQUEST, b"\xc1", "malformed request frame"),
         (REQUEST, bytes(65_537), "request of 65537 bytes"),

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 # To change the membership and restart servers: the playbooks build, grow, shrink and rolling_restart.
-# The snapshot is read to try the unseal shares on it before a server restarts.
+# The snapshot is read to try the unseal keys on it before a server restarts.
 
 path "sys/storage/raft/configuration" {
   capabilities = ["read"]

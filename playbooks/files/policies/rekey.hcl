@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-# To replace the unseal shares and the keys of the cluster: the playbook rekey. The snapshot is read to try the shares on it.
+# To replace the unseal keys and the keys of the cluster: the playbook rekey. The snapshot is read to try the shares on it.
 
 path "sys/rotate" {
   capabilities = ["update", "sudo"]

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-# To make another root token, together with the unseal shares: bao operator generate-root.
+# To make another root token, together with the unseal keys: bao operator generate-root.
 
 path "sys/generate-root-token/attempt" {
   capabilities = ["read", "update", "delete"]

@@ -198,9 +198,9 @@ def shares_problem(work: Work, shares: t.Sequence[str], place: str) -> str:
     """Return the reason why `shares` cannot unseal the cluster, or "" if they look usable. No server is contacted."""
     distinct = {share_bytes(share) for share in shares}
     if None in distinct:
-        return f"{place} gives unseal shares that are encrypted or damaged"
+        return f"{place} gives unseal keys that are encrypted or damaged"
     if len(distinct) < work.threshold:
-        return f"{place} gives {len(distinct)} different unseal shares, and {work.threshold} are needed"
+        return f"{place} gives {len(distinct)} different unseal keys, and {work.threshold} are needed"
     return ""
 
 
@@ -208,12 +208,12 @@ def check_shares(work: Work, leave_sealed: bool, problem: str) -> None:
     """Raise Refused if unseal keys are needed and unavailable. `problem` is the reason, or "" if they are available."""
     if problem and work.threshold and work.needing_shares(leave_sealed):
         raise Refused(
-            f"{work.described(leave_sealed)}: this needs the unseal shares, and {problem}; {UNCHANGED}. {advice(work, leave_sealed)}"
+            f"{work.described(leave_sealed)}: this needs the unseal keys, and {problem}; {UNCHANGED}. {advice(work, leave_sealed)}"
         )
 
 
 def check_token(work: Work, leave_sealed: bool, problem: str) -> None:
-    """Raise Refused if there is a `problem`, which is the reason why no token can read the membership."""
+    """Raise Refused unless `problem` is empty. It says why no available token can read the membership."""
     if problem:
         later = ". With holdfast_restart=false the servers go on as they are" if work.restarting and not work.joining else ""
         raise Refused(

@@ -71,12 +71,12 @@ def _parsed(text: str) -> list[Setting]:
         key, rest = _word(rest, f"{before} has no key=value where one is expected; {_QUOTES}")
         equals = _TOKEN.match(rest)
         if equals is None or not equals[1]:
-            raise RaftError(f"{before} has a word that no equals sign follows; {_QUOTES}")
+            raise RaftError(f"{before} has a word without an equals sign after it; {_QUOTES}")
         name = _plain(key)
         value, rest = _word(rest[equals.end() :], f"the key {name} of auto_join has no value that can be read; {_QUOTES}")
         found.append(Setting(name, _plain(value), value))
         if rest[:1] not in ("", " "):
-            raise RaftError(f"the value of {name} in auto_join does not end where it should; {_QUOTES}")
+            raise RaftError(f"the value of {name} in auto_join is followed by unexpected text; {_QUOTES}")
     return found
 
 

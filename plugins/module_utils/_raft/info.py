@@ -100,7 +100,7 @@ def serving(cluster: Cluster, nodes: list[Node]) -> tuple[Client, str, str]:
 
 
 def read(cluster: Cluster, nodes: list[Node], hint: str = "") -> dict[str, t.Any]:
-    """Return the report on `nodes` and, if the token may read it, the membership. Otherwise `hint` is appended to the error."""
+    """Return the status of `nodes` and the membership. If that cannot be read, `membership_error` has the reason and `hint`."""
     result: dict[str, t.Any] = {
         "nodes": [node.as_dict() for node in nodes],
         "initialized": any(node.initialized for node in nodes),

@@ -180,7 +180,7 @@ class Join:
             return
         if not self.shares and self.node.seal_type == "shamir":
             raise Refused(
-                f"{self.joiner.url} has ha_storage, so it must be unsealed before it joins: give the unseal shares, or unseal it first"
+                f"{self.joiner.url} has ha_storage, so it must be unsealed before it joins: give the unseal keys, or unseal it first"
             )
         self.node = unseal(self.joiner, self.shares, self.waiter)
         self._judge()

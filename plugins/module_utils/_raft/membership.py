@@ -123,7 +123,7 @@ def hand_over(cluster: Cluster, node_ids: t.Collection[str], waiter: Waiter, che
     view = informed_view(cluster, waiter)
     strangers = sorted(node_id for node_id in node_ids if view.get(node_id) is None)
     if strangers:
-        raise Refused(f"leadership stays where it is: {stranger(view, strangers)}")
+        raise Refused(f"leadership was not transferred: {stranger(view, strangers)}")
     first = leader = view.leader.node_id if view.leader else ""
     try:
         while leader in node_ids:  # leadership may first move to another of them

@@ -116,7 +116,7 @@ class FileKeyStore:
                 os.replace(self.pending, self.path)
                 _sync_directory(self.path)
             except OSError as exc:
-                raise KeyStoreError(f"{self.pending} holds the unseal shares and could not be renamed: {exc.strerror}") from exc
+                raise KeyStoreError(f"{self.pending} holds the unseal keys and could not be renamed: {exc.strerror}") from exc
         return waiting
 
     def interrupted(self) -> bool:
@@ -133,7 +133,7 @@ class FileKeyStore:
                 self.lock()
             if not self._exclusive:
                 raise KeyStoreError(
-                    f"unseal shares could not be kept in {self.path}: {self.path}.lock cannot be locked; nothing was initialised"
+                    f"unseal keys could not be kept in {self.path}: {self.path}.lock cannot be locked; nothing was initialised"
                 )
             if os.path.lexists(self.path):
                 raise KeyStoreError(f"{self._useless()}; nothing was initialised")
@@ -151,7 +151,7 @@ class FileKeyStore:
                 raise KeyStoreError(f"{self.pending} did not read back as it was written")
         except OSError as exc:
             self.abandon()
-            raise KeyStoreError(f"unseal shares could not be kept in {self.path}: {exc.strerror}; nothing was initialised") from exc
+            raise KeyStoreError(f"unseal keys could not be kept in {self.path}: {exc.strerror}; nothing was initialised") from exc
 
     def keep(self, answer: bytes) -> None:
         """Write the response to the prepared file, sync it and rename it.
@@ -177,7 +177,7 @@ class FileKeyStore:
         except OSError as exc:
             where = self.pending if self._holds_pending() else self.path
             raise KeyStoreError(
-                f"the server is initialised, and its unseal shares and root token are in {where}, which could not be renamed to "
+                f"the server is initialised, and its unseal keys and root token are in {where}, which could not be renamed to "
                 f"{self.path}: {exc.strerror}; keep that file, remove the cause, and run again"
             ) from exc
         finally:
@@ -190,7 +190,7 @@ class FileKeyStore:
         if shares_in(self.read()):
             owners = f"those of {', '.join(self.servers())}" if self.servers() else "maybe those of another cluster"
             return (
-                f"{self.path} holds unseal shares already ({owners}), which are never overwritten. Give this cluster a place of its own, "
+                f"{self.path} holds unseal keys already ({owners}), which are never overwritten. Give this cluster a place of its own, "
                 "with holdfast_home or another holdfast_cluster_name; move the file away only if the cluster that it belongs to is gone"
             )
         if os.path.lexists(self.path):
@@ -199,7 +199,7 @@ class FileKeyStore:
         while not os.path.lexists(place):
             place = os.path.dirname(place)
         if not os.path.isdir(place) or not os.access(place, os.W_OK | os.X_OK):
-            return f"unseal shares could not be kept in {self.path}: {place} is not a directory that can be written"
+            return f"unseal keys could not be kept in {self.path}: {place} is not a directory that can be written"
         return ""
 
     def abandon(self) -> None:
@@ -215,7 +215,7 @@ class FileKeyStore:
 
     def _useless(self) -> str:
         """Return the error message for an existing file without keys. It may be a damaged key file, so it is never overwritten."""
-        return f"{self.path} {fault_of(_bytes(self.path), 'unseal shares')}: restore it, or move it away if it is no longer needed"
+        return f"{self.path} {fault_of(_bytes(self.path), 'unseal keys')}: restore it, or move it away if it is no longer needed"
 
     def _ephemeral(self) -> str:
         return _ephemeral.fault(self.path, "use shares_command (in the playbooks: holdfast_shares_command)")
@@ -349,11 +349,11 @@ def _rescued(answer: bytes, directory: str, reason: str, place: str) -> KeyStore
         except OSError:
             continue
         return KeyStoreError(
-            f"the server is initialised, but {reason}; its unseal shares and root token are in {path} instead (mode 0600): "
+            f"the server is initialised, but {reason}; its unseal keys and root token are in {path} instead (mode 0600): "
             f"give them to {place}, remove that file, and run again"
         )
     return KeyStoreError(
-        f"the server is initialised, but {reason}, and no other file could be written: its unseal shares are lost, and it "
+        f"the server is initialised, but {reason}, and no other file could be written: its unseal keys are lost, and it "
         "holds no data yet; stop it, move its data directory away, start it, and run again"
     )
 

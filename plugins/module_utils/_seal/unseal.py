@@ -43,7 +43,7 @@ def needed(node: Node, shares: t.Sequence[str]) -> list[str]:
     """Return as many distinct keys as the threshold of `node`. Raises KeyStoreError if there are too few."""
     distinct = list(dict.fromkeys(shares))
     if len(distinct) < node.threshold:
-        raise KeyStoreError(f"{node.url} needs {node.threshold} different unseal shares, {len(distinct)} were given")
+        raise KeyStoreError(f"{node.url} needs {node.threshold} different unseal keys, {len(distinct)} were given")
     return distinct[: node.threshold]
 
 
@@ -78,7 +78,7 @@ def add(client: Client, node: Node, shares: t.Sequence[str], afresh: bool = Fals
     """Submit keys to `node`, on top of its progress or, with `afresh`, after a reset. Raises the same errors as `unseal`."""
     if not all(map(share_bytes, shares)):
         raise KeyStoreError(
-            f"{node.url} got no unseal shares: those given are encrypted or damaged. Each must be a single word in hexadecimal or base64"
+            f"{node.url} got no unseal keys: those given are encrypted or damaged. Each must be a single word in hexadecimal or base64"
         )
     if afresh:
         client.put("sys/unseal", {"reset": True})
@@ -92,13 +92,13 @@ def add(client: Client, node: Node, shares: t.Sequence[str], afresh: bool = Fals
                 raise
             if any(exc.says(text) for text in WRONG):
                 raise SharesRefused(
-                    f"{node.url} refused the unseal shares: {'; '.join(exc.errors) or exc.status}; check that they are "
+                    f"{node.url} refused the unseal keys: {'; '.join(exc.errors) or exc.status}; check that they are "
                     "the shares of this cluster",
                     status=exc.status,
                     url=exc.url,
                 ) from exc
             raise ApiError(
-                f"{node.url} took the unseal shares and could not be unsealed: {'; '.join(exc.errors) or exc.status}; look at the log "
+                f"{node.url} took the unseal keys and could not be unsealed: {'; '.join(exc.errors) or exc.status}; look at the log "
                 "of that server, remove the cause, and run again",
                 exc.status,
                 exc.url,

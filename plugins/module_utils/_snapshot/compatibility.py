@@ -51,7 +51,7 @@ def check_seal(contents: SnapshotContents, url: str, seal_type: str) -> None:
     if seal_type and seal_type != contents.seal_type:
         needed = "no stanza seal" if contents.seal_type == SHAMIR else "the stanza seal of that cluster"
         raise Refused(
-            f"{contents.path} is of a cluster with {_named(contents.seal_type)}, and {url} has {_named(seal_type)}: every server would "
+            f"{contents.path} is from a cluster with {_named(contents.seal_type)}, and {url} has {_named(seal_type)}: every server would "
             f"seal itself, and none could be unsealed. Nothing was sent; restore it into new servers whose configuration has {needed}"
         )
 
@@ -71,4 +71,4 @@ def check_place(contents: SnapshotContents, url: str, same_cluster: bool) -> Non
 
 
 def _named(seal_type: str) -> str:
-    return "unseal shares" if seal_type == SHAMIR else f"the seal {seal_type}"
+    return "unseal keys" if seal_type == SHAMIR else f"the seal {seal_type}"

@@ -124,12 +124,12 @@ class SnapshotContents:
         parts = list(dict.fromkeys(self._decoded(number, share) for number, share in enumerate(shares, 1)))
         if len(parts) < self.threshold:
             raise Refused(
-                f"{self.path} needs {self.threshold} different unseal shares and {len(parts)} were given; nothing was sent. {WAY_OUT}"
+                f"{self.path} needs {self.threshold} different unseal keys and {len(parts)} were given; nothing was sent. {WAY_OUT}"
             )
         parts = parts[: self.threshold]
         if _decrypted(parts[0] if self.threshold == 1 else combine(parts), self._values[ROOT_KEY]) is None:
             raise Refused(
-                f"the unseal shares given do not open {self.path}: it was taken of another cluster, or before a rekey; "
+                f"the unseal keys given do not open {self.path}: it was saved from another cluster, or before a rekey; "
                 f"nothing was sent. {WAY_OUT}"
             )
         return [base64.b64encode(part).decode() for part in parts]
@@ -173,7 +173,7 @@ class SnapshotContents:
         if part and len(part) == size and (self.threshold == 1 or part[-1]):
             return part
         raise Refused(
-            f"number {number} of the unseal shares given is not a share for {self.path}: {size} bytes in hexadecimal or base64 are "
+            f"number {number} of the unseal keys given is not a share for {self.path}: {size} bytes in hexadecimal or base64 are "
             f"expected (decrypt PGP-encrypted shares first); nothing was sent. {WAY_OUT}"
         )
 
@@ -233,7 +233,7 @@ class SnapshotContents:
 
 
 WAY_OUT = (
-    "Give the unseal shares of the cluster that the snapshot came from, with shares_file (in the playbook restore: "
+    "Give the unseal keys of the cluster that the snapshot came from, with shares_file (in the playbook restore: "
     "holdfast_restore_shares_file). Use the file that the build of that cluster wrote, or the one that a later rekey saved."
 )
 

@@ -49,7 +49,7 @@ class Restore:
             raise Refused(f"{self.path} is a dump of OpenBao or Vault, whose layout holdfast does not read; nothing was changed")
         if contents.seal_type != "shamir":
             raise Refused(
-                f"{self.path} is of a cluster with the seal {contents.seal_type}, whose servers cannot be sealed and unsealed from here; "
+                f"{self.path} is from a cluster with the seal {contents.seal_type}, whose servers cannot be sealed and unsealed from here; "
                 "nothing was changed. Stop every server, restore the tables by hand (docs/storage.md), and start them"
             )
         self.shares = contents.prove(self.shares)

@@ -68,7 +68,7 @@ class Database:
             given, own = {name: value for name, value in os.environ.items() if name.startswith("PG")}, dict(os.environ)
             if not any(given.get(name) for name in ("PGHOST", "PGHOSTADDR", "PGSERVICE")):
                 raise RaftError(
-                    "it is not known where the database is: give connection_url (in the playbooks: "
+                    "the database's address is not known: give connection_url (in the playbooks: "
                     "holdfast_postgresql_url or holdfast_postgresql_controller_url), or PGHOST and its like in the environment"
                 )
         self._environment = {"PGCONNECT_TIMEOUT": CONNECT, **own, **with_tls(given), "LC_ALL": "C"}

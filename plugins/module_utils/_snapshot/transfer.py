@@ -243,10 +243,10 @@ class Restore:
             if seal_keys and not self.same_cluster and self._opening_key not in (self.seal_key_file, self._previous_seal_key):
                 raise Refused(compatibility.OTHER_KEY.format(self.path, self.contents.seal_type, url))
             raise Refused(
-                f"{self.path} has other recovery keys than {url}: it is from before a rekey, or from another cluster. After the restore, "
-                f"the current recovery keys could not generate a root token; nothing was sent. {self._where_keys_are()} If only the "
-                "seal key has changed since, give the current keys. If key holders have them, set force and leave_sealed "
-                "(holdfast_force, holdfast_leave_sealed)"
+                f"{self.path} is a snapshot with other recovery keys than {url}: it is from before a rekey, or from another cluster. "
+                f"After the restore, the current recovery keys could not generate a root token; nothing was sent. "
+                f"{self._where_keys_are()} If only the seal key has changed since, give the current keys. If key holders have the "
+                "snapshot's keys, set force and leave_sealed (holdfast_force, holdfast_leave_sealed)"
             )
 
     def _where_keys_are(self) -> str:
@@ -299,13 +299,13 @@ class Restore:
         details = {"status": cause.status, "url": cause.url} if cause else {}
         if not self.force:
             raise Refused(
-                f"{self.path} was taken of a cluster with other unseal shares than that of {url}, or before a rekey; nothing was changed. "
+                f"{self.path} was saved from a cluster with other unseal keys than that of {url}, or before a rekey; nothing was changed. "
                 f"{self._where_keys_are()} With the module, also set force",
                 **details,
             ) from cause
         if not self.leave_sealed:
             raise Refused(
-                f"{self.path} was taken of a cluster with other unseal shares than that of {url}: every server would be sealed by it; "
+                f"{self.path} was saved from a cluster with other unseal keys than that of {url}: every server would be sealed by it; "
                 f"nothing was changed. {WAY_OUT} To unseal the servers by hand afterwards, set leave_sealed (in the playbook restore: "
                 "holdfast_leave_sealed)",
                 **details,

@@ -53,7 +53,8 @@ class Run:
 def is_built(info: Info, run: Run) -> bool:
     """Return whether the cluster appears to exist.
 
-    It does not exist if no server is initialized and all of them answer. If some do not answer, it does not exist only if they refuse the
+    A cluster of unmanaged servers always counts as existing. Otherwise it does not exist if all servers answer and none is initialized.
+     If some do not answer, it does not exist only if they refuse the
     connection and this controller has neither keys nor a CA, or if check mode predicts its first build.
     """
     if info["initialized"] or run.service:

@@ -61,7 +61,7 @@ def _seal_key_due(plan: Plan, found: ModuleResult) -> bool:
     if found["automatic"] and found["seal_type"] in ("", "static"):
         raise RaftError(
             f"{plan.seal_key} is not on this controller, and the servers unseal themselves with the key in it. Nothing was changed. Copy "
-            "it from the controller that built the cluster, or write into it what current_key is in the configuration of a server. If they "
+            "it from the controller that built the cluster, or copy current_key from a server's configuration into it. If they "
             "still use unseal keys, start them first"
         )
     return True

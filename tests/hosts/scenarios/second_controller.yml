@@ -19,7 +19,7 @@ steps:
     changed: 0
   - shell: mkdir -p .holdfast/production && cp -r ../first/.holdfast/production/pki .holdfast/production/
   - play: build
-    fails: this needs the unseal shares.*(?i:nothing was changed)
+    fails: this needs the unseal keys.*(?i:nothing was changed)
     changed: 0
   - shell: cp -r ../first/.holdfast/production/secrets .holdfast/production/
   - play: build

@@ -92,7 +92,7 @@ class FakeCluster:
         self.dr_tokens: list[str] = []  # those that came with removals
 
     def replace_shares(self) -> list[str]:
-        """Other unseal shares for the same data; returns the old ones."""
+        """Other unseal keys for the same data; returns the old ones."""
         old = FakeCluster.__new__(FakeCluster)
         old.__dict__.update(self.__dict__)
         self.registry[old.key_id] = old

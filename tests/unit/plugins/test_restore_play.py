@@ -146,7 +146,7 @@ def test_a_restore_that_leaves_nobody_a_token(here: Controller) -> None:
 
 
 def test_no_cluster_ends_while_nobody_here_can_open_its_last_snapshot(here: Controller) -> None:
-    """The controller had a token, and no unseal shares. A program was believed to keep them."""
+    """The controller had a token, and no unseal keys. A program was believed to keep them."""
     (here.home / "token").write_text(here.cluster.token)
     here.variables["holdfast_token_file"] = str(here.home / "token")
     here.keys.unlink()

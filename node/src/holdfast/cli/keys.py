@@ -236,7 +236,7 @@ def _run(
         if pgp_keys:
             body |= {"pgp_keys": [public_key(file) for file in pgp_keys.split(",")], "backup": backup}
         elif backup:
-            raise click.ClickException("-backup keeps encrypted keys only: name -pgp-keys too")
+            raise click.ClickException("-backup stores only encrypted keys: also give -pgp-keys")
         shares.show(shares.ask("PUT", "init", {**body, "require_verification": verify}))
     elif only_status:
         shares.show(shares.ask("GET", part))

@@ -185,7 +185,7 @@ def _on_versions(name: str, help_text: str) -> None:
         place.versioned(name)
         if not versions:
             raise click.ClickException(
-                f"say which versions: -versions=1,2 (holdfast kv metadata get {place.mount}{place.key})"
+                f"the versions are missing: give -versions=1,2 (holdfast kv metadata get {place.mount}{place.key})"
             )
         path = place.path(name)
         printer.answer(client.put(path, {"versions": _numbers(versions)}) or {}, f"Success! Data written to: {path}")

@@ -76,12 +76,12 @@ def version() -> None:
 
 
 def run(arguments: Sequence[str]) -> int:
-    """Run one command and return its exit status. Every error is one sentence on standard error.
+    """Run one command and return its exit status. Errors go to standard error.
 
     - 0: success
     - 1: wrong usage, invalid configuration or a local failure
     - 2: refused, not found or unreachable; for `status`, sealed
-    - 127: unknown command
+    - 127: a usage error at the top level, such as an unknown command
     """
     try:
         result = cli.main(args=normalise(arguments), prog_name="holdfast", standalone_mode=False)

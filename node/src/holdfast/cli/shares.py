@@ -39,5 +39,5 @@ def show_keys(text: str) -> None:
         stdio.give_up()
         click.echo(text, err=True)
         raise click.ClickException(
-            f"standard output did not take the keys ({error.strerror}): they are above, and nowhere else. Keep them"
+            f"cannot write the keys to standard output ({error.strerror}): save them from above, as there is no other copy"
         ) from None

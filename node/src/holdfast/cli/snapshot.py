@@ -85,7 +85,9 @@ def save(client: Client, file: Path) -> None:
     except OSError as error:
         raise click.ClickException(f"cannot write {file}: {error.strerror}") from None
     except SnapshotError as error:
-        raise click.ClickException(f"the server's snapshot is not usable, {file} has none: {error}") from None
+        raise click.ClickException(
+            f"the server's snapshot is not usable, and was not saved in {file}: {error}"
+        ) from None
     # The file may be standard output.
     click.echo(f"Success! Snapshot of index {verified.meta.index} saved to {file}.", err=special)
 

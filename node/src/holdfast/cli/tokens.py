@@ -243,7 +243,7 @@ def _keep(text: str) -> None:
     except (OSError, RuntimeError) as error:
         reason = getattr(error, "strerror", None) or "there is no home directory"
         raise click.ClickException(
-            f"the token is good, but it cannot be kept: {reason} (BAO_TOKEN_PATH names the file)"
+            f"the token is valid, but it cannot be stored: {reason} (BAO_TOKEN_PATH names the file)"
         ) from None
 
 

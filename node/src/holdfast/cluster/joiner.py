@@ -207,7 +207,7 @@ class Joiner:
         if self.challenge is not None and self._entered():
             raise ApiError(
                 400,
-                f"unseal shares were entered here to join by way of {self.challenge.client.address}, and they are for no other "
+                f"unseal keys were entered here to join by way of {self.challenge.client.address}, and cannot be used for another "
                 'join: drop them with {"reset": true} to sys/unseal first',
             )
 

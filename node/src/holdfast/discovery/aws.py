@@ -113,10 +113,10 @@ class Instances:
                 f"{where} does not answer ({type(error).__name__}): check region, endpoint and the network"
             ) from None
         except ResponseParserError:
-            raise DiscoveryError(f"what {self.endpoint or 'EC2'} answers is not the EC2 API: check endpoint") from None
+            raise DiscoveryError(f"{self.endpoint or 'EC2'} does not answer like the EC2 API: check endpoint") from None
         except (BotoCoreError, ValueError) as error:
             raise DiscoveryError(
-                f"AWS cannot be asked ({type(error).__name__}): check the settings of the AWS provider"
+                f"the request to AWS failed ({type(error).__name__}): check the settings of the AWS provider"
             ) from None
 
     def _of_page(self, page: Mapping[str, Any]) -> Iterator[str]:

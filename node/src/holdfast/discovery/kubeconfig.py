@@ -98,7 +98,7 @@ class _File:
         for entry in listed if isinstance(listed, list) else []:
             if isinstance(entry, dict) and entry.get("name") == name and isinstance(entry.get(kind), dict):
                 return dict(entry[kind])
-        raise DiscoveryError(f"{self.path} has no {kind} {name}, which it names")
+        raise DiscoveryError(f"{self.path} refers to the {kind} {name}, but does not define it")
 
     def access(self, cluster: Mapping[str, Any], user: Mapping[str, Any]) -> Access:
         if "exec" in user or "auth-provider" in user:
@@ -119,7 +119,7 @@ class _File:
             else ""
         )
         if not token.isascii() or not token.isprintable():
-            raise DiscoveryError(f"the token of {self.path} has characters that no token has")
+            raise DiscoveryError(f"the token of {self.path} contains invalid characters")
         certificate, key = self._pem(user, "client-certificate"), self._pem(user, "client-key")
         if bool(certificate) != bool(key):
             raise DiscoveryError(f"{self.path} must have both of client-certificate and client-key, or none of them")

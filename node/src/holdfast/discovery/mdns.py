@@ -53,7 +53,7 @@ class Announced:
             zeroconf = _open()
         except OSError as error:
             raise DiscoveryError(
-                f"mdns cannot be asked ({error.strerror or type(error).__name__}): it needs a network with multicast"
+                f"mdns cannot be queried ({error.strerror or type(error).__name__}): it needs a network with multicast"
             ) from None
         loop = asyncio.get_running_loop()
         end, wait, first = loop.time() + self.seconds, _FIRST_WAIT, True
@@ -66,7 +66,7 @@ class Announced:
                 wait, first = wait * 2, False
             return list(dict.fromkeys(self._found(cache)))
         except Error as error:
-            raise DiscoveryError(f"mdns cannot be asked for {self.service} ({type(error).__name__})") from None
+            raise DiscoveryError(f"mdns cannot be queried for {self.service} ({type(error).__name__})") from None
         finally:
             await zeroconf.async_close()
 

@@ -68,7 +68,7 @@ async def in_thread(call: Callable[[Check], T], subject: str) -> T:
         threading.Thread(target=run, name="discovery", daemon=True).start()
     except RuntimeError:
         free.release()
-        raise DiscoveryError(f"{subject} is not asked, because this system cannot start another thread") from None
+        raise DiscoveryError(f"{subject} was not queried, because this system cannot start another thread") from None
     try:
         # With asyncio.timeout, a TimeoutError from the call itself would look the same.
         done, _ = await asyncio.wait([future], timeout=SECONDS)

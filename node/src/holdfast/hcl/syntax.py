@@ -162,7 +162,7 @@ class _Parser:
         match = _TOKEN.match(text, start)
         if match is None:
             if text[start] != '"':
-                raise self.error("there is a character that has no meaning here")
+                raise self.error("there is an unexpected character")
             end = self._long_string()
             self.kind, self.value = "string", self._unquoted(text[start + 1 : end - 1])
             self.position = end

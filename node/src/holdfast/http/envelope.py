@@ -66,7 +66,7 @@ def encode(response: Response | None, operation: Operation | None, request_id: s
 
 
 def api_error(error: ApiError, request_id: str) -> Reply:
-    """Encode an ApiError. An error that has data or warnings but no message keeps the envelope."""
+    """Encode an ApiError. One with data or warnings but no message is encoded like a normal response."""
     if error.errors or (error.data is None and not error.warnings):
         return errors(error.status, *error.errors)
     response = Response(data=error.data, warnings=error.warnings, status=error.status)

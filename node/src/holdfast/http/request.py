@@ -70,7 +70,7 @@ def _check_path(path: str, encoded: str, request: Request) -> None:
     secret.
     """
     if "%" in encoded and _NO_ESCAPE.search(encoded):
-        raise ApiError(400, "the path has a % that is followed by no two hexadecimal digits")
+        raise ApiError(400, "the path has a % that is not followed by two hexadecimal digits")
     if not path.startswith(PREFIX):
         raise ApiError(404)
     if not path.isprintable() or "\ufffd" in path:

@@ -56,7 +56,7 @@ class _Parser:
         end = self.position + MAX_SPACE
         self.position = _SPACE.match(self.body, self.position, end).end()  # type: ignore[union-attr]
         if self.position == end:
-            raise ValueError("there is too much white space in one place")
+            raise ValueError("the document has 1 MiB or more of consecutive whitespace")
         return self.body[self.position : self.position + 1]
 
     def _expect(self, character: bytes) -> None:

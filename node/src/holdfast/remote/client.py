@@ -305,7 +305,7 @@ class RemoteClient:
         """Send a request like `call`, and return the `data` field of the response."""
         data = (await self.call(path, body)).get("data")
         if not isinstance(data, dict):
-            raise RemoteError("the answer is not that of a server of this API")
+            raise RemoteError("the response does not come from a Vault-compatible server")
         return data
 
     async def call(self, path: str, body: dict[str, Any], headers: Mapping[str, str] | None = None) -> dict[str, Any]:

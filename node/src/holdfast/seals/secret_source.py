@@ -36,7 +36,7 @@ class SecretSource:
             if path.startswith(form):
                 if not (folder := self.environ.get(CREDENTIALS)):
                     raise NoCredentials(
-                        f"{path} is a credential, which only the service has: its unit needs LoadCredential= for it"
+                        f"{path} is a systemd credential: run the server as a service whose unit has LoadCredential= for it"
                     )
                 path = folder + path.removeprefix(form)
         return Path(path)

@@ -80,7 +80,7 @@ def _decoded(text: Key, what: str) -> Key:
             return text
     except ValueError:
         pass
-    raise ValueError(f"{what} has no key for AES-256: it has to be {_FORMS}")
+    raise ValueError(f"{what} is not an AES-256 key: it must be {_FORMS}")
 
 
 class Static:

@@ -158,7 +158,7 @@ class Transit:
             return await self._decrypt(text, aad)
         plaintext, expected = await self._decrypt(text, b""), hashlib.sha256(aad).digest()
         if not hmac.compare_digest(plaintext[: len(expected)], expected):
-            raise SealError("it was sealed for another purpose: message authentication failed")
+            raise SealError("the value was sealed for another purpose: message authentication failed")
         return Key(memoryview(plaintext)[len(expected) :])
 
     async def _decrypt(self, text: str, aad: bytes) -> Key:

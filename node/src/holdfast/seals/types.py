@@ -127,9 +127,9 @@ class SealConfig:
             raise SealError("the seal configuration is not a JSON object")
         kind, shares, threshold = (fields.get(name) for name in ("type", "secret_shares", "secret_threshold"))
         if not isinstance(kind, str) or not (_is_count(shares) and _is_count(threshold)):
-            raise SealError("the seal configuration is not valid")
+            raise SealError("the cluster's seal record has an invalid type, number of shares or threshold")
         if not least <= shares or not min(1, shares) <= threshold <= shares:
-            raise SealError("the seal configuration is not valid")
+            raise SealError("the cluster's seal record has an invalid type, number of shares or threshold")
         return cls(shares, threshold, kind)
 
     @classmethod

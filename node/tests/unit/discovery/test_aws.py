@@ -258,8 +258,8 @@ def refusal(code: str) -> str:
         ),
         (400, refusal(f"{SECRET}"), "AWS answered an error to DescribeInstances"),
         (503, refusal("RequestLimitExceeded"), "AWS answered RequestLimitExceeded to DescribeInstances"),
-        (200, f"<broken {SECRET}", r"what http://127\.0\.0\.1:\d+ answers is not the EC2 API: check endpoint"),
-        (500, f"<broken {SECRET}", r"what http://127\.0\.0\.1:\d+ answers is not the EC2 API: check endpoint"),
+        (200, f"<broken {SECRET}", r"http://127\.0\.0\.1:\d+ does not answer like the EC2 API: check endpoint"),
+        (500, f"<broken {SECRET}", r"http://127\.0\.0\.1:\d+ does not answer like the EC2 API: check endpoint"),
     ],
 )
 async def test_aws_errors_show_no_secret(

@@ -182,7 +182,7 @@ async def test_a_host_without_multicast(service: str, monkeypatch: pytest.Monkey
 
     monkeypatch.setattr(mdns, "AsyncZeroconf", none)
     with pytest.raises(
-        DiscoveryError, match=r"mdns cannot be asked \(No such device\): it needs a network with multicast"
+        DiscoveryError, match=r"mdns cannot be queried \(No such device\): it needs a network with multicast"
     ):
         await provider("mdns").parse({"service": service}).addresses()
 

@@ -150,7 +150,7 @@ async def test_servers_that_fail_or_are_silent(zone: Zone, monkeypatch: pytest.M
         await provider("srv").parse(SETTINGS).addresses()
     zone.silent.clear()
     zone.failing.add(NAME)
-    with pytest.raises(DiscoveryError, match=r"cannot be asked for \(NoNameservers\): check the DNS servers"):
+    with pytest.raises(DiscoveryError, match=r"cannot be resolved \(NoNameservers\): check the DNS servers"):
         await provider("srv").parse(SETTINGS).addresses()
 
 

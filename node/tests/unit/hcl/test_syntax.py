@@ -65,7 +65,7 @@ def test_valid_syntax_is_parsed(text: str, items: Any) -> None:
         ('a = "\\U00110000"', "unknown escape", (1, 5)),
         ('a = "\\xff"', "not UTF-8", (1, 5)),
         ("a = <<EOF\nx", "a heredoc does not end", (1, 5)),
-        ("a = 1 /* b", "no meaning", (1, 7)),
+        ("a = 1 /* b", "unexpected character", (1, 7)),
         ("a = " + "[" * 100_000, "nested too deeply", (1, 105)),
         ("a {" * 100_000, "nested too deeply", (1, 303)),
     ],

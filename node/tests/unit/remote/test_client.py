@@ -61,7 +61,7 @@ async def test_targets_differ_by_address_and_tls_settings() -> None:
         ([(503, {}, {"errors": ["Vault is sealed"]})], "the server answered 503: Vault is sealed", 503, True),
         ([(400, {}, {"errors": []})], "the server answered 400", 400, True),
         ([(404, {}, "no page")], "the server answered 404, not in the form of this API", 0, False),
-        ([(200, {}, {"joined": True})], "the answer is not that of a server of this API", 0, False),
+        ([(200, {}, {"joined": True})], "the response does not come from a Vault-compatible server", 0, False),
         (
             [(307, {"Location": "http://n2.test/v1/x"}, {})],
             "the server redirects from https to http, which is refused",

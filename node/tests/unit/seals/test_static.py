@@ -75,7 +75,7 @@ async def test_a_credential_of_systemd(tmp_path: Path) -> None:
         assert await (await found.open()).wrap(b"")
         warnings: list[str] = []
         found = parse(from_plain({"current_key_id": "a", "current_key": text}, "server.json"), {}, warnings)
-        assert "needs LoadCredential= for it" in warnings[0]
+        assert "has LoadCredential= for it" in warnings[0]
         assert not found.keys
         assert not found.secret_files
         with pytest.raises(SealUnavailable, match="LoadCredential="):
@@ -87,8 +87,8 @@ async def test_a_credential_of_systemd(tmp_path: Path) -> None:
     [
         ({}, 'seal "static" needs current_key, the key or file://PATH'),
         ({"current_key": KEY.hex()}, 'seal "static" needs current_key_id, a permanent name for current_key'),
-        ({"current_key_id": "a", "current_key": "abc"}, "current_key: this text has no key for AES-256"),
-        ({"current_key_id": "a", "current_key": "x" * 64}, "current_key: this text has no key for AES-256"),
+        ({"current_key_id": "a", "current_key": "abc"}, "current_key: this text is not an AES-256 key"),
+        ({"current_key_id": "a", "current_key": "x" * 64}, "current_key: this text is not an AES-256 key"),
         (
             {"current_key_id": "a", "current_key": "file:///nowhere"},
             "/nowhere cannot be read: No such file or directory",

@@ -295,4 +295,4 @@ async def test_a_restore_that_does_not_go_on_is_given_up(
         other._life.need().raft._handlers[Chunk] = lambda *_: None
     monkeypatch.setattr(restore, "STALLED", 0.3)
     _, refusal = await restored(group, tmp_path, encode_entry("a", b"1"))
-    assert "have taken nothing of the snapshot" in str(refusal)
+    assert "have received no snapshot data" in str(refusal)

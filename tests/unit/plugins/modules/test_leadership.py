@@ -49,7 +49,7 @@ def test_names_with_blanks(lab: Lab, cluster: FakeCluster) -> None:
 
 def test_a_name_that_no_server_has(lab: Lab, cluster: FakeCluster) -> None:
     """It was "nothing to do" while that server led, under another name."""
-    with pytest.raises(ModuleFailed, match="leadership stays where it is: vault1 is no member of this cluster, which has n1"):
+    with pytest.raises(ModuleFailed, match="leadership was not transferred: vault1 is no member of this cluster, which has n1"):
         run_module(raft_step_down.main, lab.params(cluster, node_ids=["vault1"]))
     assert cluster.leader == "n1"
 

@@ -71,7 +71,7 @@ def test_check_mode_misses_the_right_to_change_it(lab: Lab) -> None:
 def test_a_server_that_keeps_its_own(lab: Lab, monkeypatch: pytest.MonkeyPatch) -> None:
     cluster = lab.cluster("n1")
     monkeypatch.setattr(cluster, "autopilot", type("Stubborn", (dict,), {"update": lambda self, other: None})(cluster.autopilot))
-    with pytest.raises(ModuleFailed, match="kept its own max_trailing_logs"):
+    with pytest.raises(ModuleFailed, match="did not change max_trailing_logs"):
         run(lab.params(cluster, max_trailing_logs=5))
 
 

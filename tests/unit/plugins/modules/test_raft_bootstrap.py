@@ -60,7 +60,7 @@ def test_a_damaged_file_in_the_place_of_the_shares(node: FakeNode, params: dict[
     path = pathlib.Path(params["shares_file"])
     path.parent.mkdir()
     path.write_text(content)
-    with pytest.raises(ModuleFailed, match=r"contains no unseal shares.*restore it, or move it away.*nothing was initialised"):
+    with pytest.raises(ModuleFailed, match=r"contains no unseal keys.*restore it, or move it away.*nothing was initialised"):
         run(params)
     assert not node.initialized
     assert path.read_text() == content

@@ -261,7 +261,7 @@ def test_no_secret_is_told(place: Place, monkeypatch: pytest.MonkeyPatch) -> Non
 
 
 def test_without_an_url_the_environment_counts(place: Place, postgres: Postgres, monkeypatch: pytest.MonkeyPatch) -> None:
-    with pytest.raises(ModuleFailed, match="it is not known where the database is"):
+    with pytest.raises(ModuleFailed, match="the database's address is not known"):
         place.run("saved", connection_url="")
     for name, value in {
         "HOST": "127.0.0.1",

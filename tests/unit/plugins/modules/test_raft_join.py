@@ -158,7 +158,7 @@ def test_a_non_voter_becomes_a_voter(cluster: FakeCluster, params: dict[str, t.A
 
 
 def test_wrong_shares_leave_it_joinable(cluster: FakeCluster, params: dict[str, t.Any]) -> None:
-    with pytest.raises(ModuleFailed, match="refused the unseal shares"):
+    with pytest.raises(ModuleFailed, match="refused the unseal keys"):
         run({**params, "shares": FakeCluster(5, 3).shares})
     assert run(params)["state"]["role"] == "voter"
 
@@ -311,7 +311,7 @@ def test_all_parameters_are_sent(lab: Lab, joiner: FakeNode, params: dict[str, t
         ({"node_id": "a b"}, "node_id must be one word"),
         (
             {"auto_join": "provider=aws secret_access_key=planted-secret tag"},
-            "after secret_access_key, auto_join has a word that no equals",
+            "after secret_access_key, auto_join has a word without an equals",
         ),
         ({"auto_join": "region=eu secret_access_key=planted-secret"}, "auto_join names no provider"),
         ({"auto_join": "provider=aws session_token=planted-secret session_token=x"}, "auto_join has the key session_token twice"),

@@ -54,11 +54,14 @@ def test_a_seal_waits_until_the_upgrade_is_finished(build: Build) -> None:
 def test_a_controller_without_the_libraries(build: Build, monkeypatch: pytest.MonkeyPatch) -> None:
     """A first build, which asks no server yet, installed all of them before it said so."""
     monkeypatch.setattr(raft_preflight.preflight_checks, "LIBRARIES", ("requests", "no_such_library"))
-    assert build.refused() == f"run: pip install no_such_library, for {sys.executable}, which runs ansible-playbook; nothing was changed"
+    assert build.refused() == (
+        f"Python libraries are missing; run: pip install no_such_library, for {sys.executable}, which runs ansible-playbook; "
+        "nothing was changed"
+    )
 
 
 def test_restarts_that_the_run_does_not_make(build: Build) -> None:
-    """Nothing is asked for them: neither the unseal shares nor servers that can do without."""
+    """Nothing is asked for them: neither the unseal keys nor servers that can do without."""
     build.pending()
     build.keep({"root_token": build.cluster.token})
     build.options["restart"] = False
@@ -172,17 +175,17 @@ def silent_command(build: Build) -> None:
 FAULTS: list[tuple[t.Callable[[Build], None], str]] = [
     (no_file, "init.json is not there"),
     (a_directory, "cannot be read: Is a directory"),
-    (empty, "contains no unseal shares"),
-    (broken, "contains no unseal shares"),
-    (too_few, "gives 2 different unseal shares, and 3 are needed"),
-    (twice_the_same, "gives 1 different unseal shares"),
+    (empty, "contains no unseal keys"),
+    (broken, "contains no unseal keys"),
+    (too_few, "gives 2 different unseal keys, and 3 are needed"),
+    (twice_the_same, "gives 1 different unseal keys"),
     (encrypted, "encrypted or damaged"),
     (damaged, "encrypted or damaged"),
     (no_token, "there is no token in"),
     (revoked, "403: permission denied"),
     (of_another_cluster, "403: permission denied"),
     (failing_command, "false read failed with status 1"),
-    (silent_command, "true contains no unseal shares"),
+    (silent_command, "true contains no unseal keys"),
 ]
 
 
@@ -257,7 +260,7 @@ def test_a_server_joins_without_shares_where_others_unseal(build: Build) -> None
     build.lab.node("n4")
     build.hosts["n4"] = build.host("n4")
     build.keep({"root_token": build.cluster.token})
-    assert "n4 to join: this needs the unseal shares" in build.refused()
+    assert "n4 to join: this needs the unseal keys" in build.refused()
     build.options = {"leave_sealed": True}
     assert build.run()["joining"] == ["n4"]
 
@@ -353,7 +356,7 @@ def test_a_new_cluster_whose_shares_could_not_be_kept(lab: Lab, tmp_path: pathli
     for node_id in IDS:
         lab.node(node_id)
     build = Build(lab, FakeCluster(5, 3), tmp_path)
-    assert "holds unseal shares already" in build.refused()
+    assert "holds unseal keys already" in build.refused()
     build.keys.unlink()
     build.options = {"secret_threshold": 6}
     with pytest.raises(ModuleFailed, match="secret_threshold 6 of secret_shares 5 is not possible"):

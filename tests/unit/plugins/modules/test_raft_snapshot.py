@@ -198,7 +198,7 @@ def test_another_clusters_snapshot_needs_force_and_shares(lab: Lab, cluster: Fak
     before = cluster.state
     with pytest.raises(ModuleFailed, match=r"Give the snapshot's keys with shares_file .* With the module, also set force"):
         run(lab.params(cluster, path=str(path), state="restored"))
-    with pytest.raises(ModuleFailed, match="Give the unseal shares of the cluster that the snapshot came from"):
+    with pytest.raises(ModuleFailed, match="Give the unseal keys of the cluster that the snapshot came from"):
         run(lab.params(cluster, path=str(path), state="restored", force=True))
     assert cluster.state == before
     assert not lab.nodes["n1"].sealed
@@ -224,12 +224,12 @@ def test_another_clusters_snapshot(lab: Lab, cluster: FakeCluster, foreign: Fake
 @pytest.mark.parametrize(
     ("given", "text"),
     [
-        (lambda own, other: own, "the unseal shares given do not open"),
-        (lambda own, other: other[:2], "needs 3 different unseal shares and 2 were given"),
-        (lambda own, other: other[:2] + other[:1], "needs 3 different unseal shares and 2 were given"),
-        (lambda own, other: [*other[:2], own[0]], "the unseal shares given do not open"),
-        (lambda own, other: [*other[:2], other[2][:-8]], "number 3 of the unseal shares given is not a share"),
-        (lambda own, other: ["wcBMA3hF==", *other], "number 1 of the unseal shares given is not a share"),
+        (lambda own, other: own, "the unseal keys given do not open"),
+        (lambda own, other: other[:2], "needs 3 different unseal keys and 2 were given"),
+        (lambda own, other: other[:2] + other[:1], "needs 3 different unseal keys and 2 were given"),
+        (lambda own, other: [*other[:2], own[0]], "the unseal keys given do not open"),
+        (lambda own, other: [*other[:2], other[2][:-8]], "number 3 of the unseal keys given is not a share"),
+        (lambda own, other: ["wcBMA3hF==", *other], "number 1 of the unseal keys given is not a share"),
     ],
     ids=["the own ones", "too few", "one twice", "one of another", "a cut one", "PGP"],
 )
@@ -261,7 +261,7 @@ def test_one_share_of_one(lab: Lab, cluster: FakeCluster, path: pathlib.Path) ->
 
 def test_other_numbers_of_shares_are_told_before_anything_is_sent(lab: Lab, cluster: FakeCluster, path: pathlib.Path) -> None:
     path.write_bytes(archive(Seal.make(3, 2).state(), "another"))
-    with pytest.raises(ModuleFailed, match="was taken of a cluster with other unseal shares"):
+    with pytest.raises(ModuleFailed, match="was saved from a cluster with other unseal keys"):
         run(lab.params(cluster, path=str(path), state="restored"), check=True)
     assert sent(cluster) == []
 
@@ -326,7 +326,7 @@ def test_openbao_asks_for_the_old_number_of_shares_until_it_is_restarted(
 
 def test_a_follower_that_goes_on_refusing_is_named(lab: Lab, cluster: FakeCluster, foreign: FakeCluster, path: pathlib.Path) -> None:
     lab.nodes["n2"].after_force_unsealable = 10**6
-    with pytest.raises(ModuleFailed, match=rf"{lab.nodes['n2'].url} refused the unseal shares") as caught:
+    with pytest.raises(ModuleFailed, match=rf"{lab.nodes['n2'].url} refused the unseal keys") as caught:
         run(lab.params(cluster, path=str(path), state="restored", force=True, shares=foreign.shares, wait_timeout=2))
     assert caught.value.result["backup_file"]
 
@@ -448,7 +448,7 @@ def test_a_snapshot_from_before_the_shares_were_replaced(
     assert result["foreign"]
     assert cluster.state == before
     assert not any(node.sealed for node in lab.nodes.values())
-    assert [text for text in warnings if "the unseal shares of the snapshot are the valid ones from now on" in text] == warnings
+    assert [text for text in warnings if "the unseal keys of the snapshot are the valid ones from now on" in text] == warnings
 
 
 def test_a_server_that_stays_sealed_is_told(lab: Lab, cluster: FakeCluster, path: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -550,10 +550,10 @@ def test_shares_are_tried_without_a_server(lab: Lab, cluster: FakeCluster, path:
     lab.stop()
     wish = lab.params(cluster, path=str(path), state="checked")
     assert not run({**wish, "shares": cluster.shares})["changed"]
-    for shares, text in ((Seal.make(5, 3).shares, "do not open"), ([], "3 different unseal shares and 0 were given")):
+    for shares, text in ((Seal.make(5, 3).shares, "do not open"), ([], "3 different unseal keys and 0 were given")):
         with pytest.raises(ModuleFailed, match=text):
             run({**wish, "shares": shares})
     path.unlink()
     run({**wish, "shares": cluster.shares}, check=True)
-    with pytest.raises(ModuleFailed, match="there are no unseal shares"):
+    with pytest.raises(ModuleFailed, match="there are no unseal keys"):
         run({**wish, "shares_file": str(path)}, check=True)

@@ -58,16 +58,16 @@ def test_from_a_file_and_from_a_command(lab: Lab, cluster: FakeCluster, tmp_path
     with pytest.raises(ModuleFailed, match="cannot be read: No such file"):
         run(params(lab, shares_file=str(tmp_path / "absent")))
     (tmp_path / "empty").write_text("{}")
-    with pytest.raises(ModuleFailed, match="contains no unseal shares"):
+    with pytest.raises(ModuleFailed, match="contains no unseal keys"):
         run(params(lab, shares_file=str(tmp_path / "empty")))
 
 
 @pytest.mark.parametrize(
     ("content", "text"),
     [
-        ("", r"no unseal shares \(it is empty\)"),
+        ("", r"no unseal keys \(it is empty\)"),
         ('{\n"keys": [\n}', r"\(it is not valid JSON: line 3, column 1\)"),
-        ("{}", "contains no unseal shares"),
+        ("{}", "contains no unseal keys"),
     ],
 )
 def test_a_damaged_file_of_shares(lab: Lab, cluster: FakeCluster, tmp_path: pathlib.Path, content: str, text: str) -> None:
@@ -102,11 +102,11 @@ def test_files_as_operators_have_them(lab: Lab, cluster: FakeCluster, tmp_path: 
 def test_what_is_no_share_is_neither_masked_nor_sent(lab: Lab, cluster: FakeCluster, tmp_path: pathlib.Path, content: str) -> None:
     path = tmp_path / "notes 1 in the safe"
     path.write_text(content)
-    with pytest.raises(ModuleFailed, match="notes 1 in the safe gives unseal shares that are encrypted or damaged"):
+    with pytest.raises(ModuleFailed, match="notes 1 in the safe gives unseal keys that are encrypted or damaged"):
         run(params(lab, shares_file=str(path)))
     lab.nodes["n2"].given = ["another keeper's"]
     for partial in (False, True):
-        with pytest.raises(ModuleFailed, match="got no unseal shares: those given are encrypted or damaged"):
+        with pytest.raises(ModuleFailed, match="got no unseal keys: those given are encrypted or damaged"):
             run(params(lab, shares=["ab" * 300, "cd" * 300, "ef" * 300], partial=partial))
     assert lab.nodes["n2"].given == ["another keeper's"]
 
@@ -144,7 +144,7 @@ def test_a_server_that_takes_its_time(lab: Lab, cluster: FakeCluster) -> None:
 
 def test_wrong_shares(lab: Lab, cluster: FakeCluster) -> None:
     other = FakeCluster(5, 3)
-    with pytest.raises(ModuleFailed, match="refused the unseal shares") as caught:
+    with pytest.raises(ModuleFailed, match="refused the unseal keys") as caught:
         run(params(lab, shares=other.shares))
     assert other.shares[0] not in json.dumps(caught.value.result)
     assert lab.nodes["n2"].sealed
@@ -159,7 +159,7 @@ def test_shares_are_not_blamed_for_other_faults(lab: Lab, cluster: FakeCluster, 
 
 
 def test_too_few_shares_are_told_before_anything_is_sent(lab: Lab, cluster: FakeCluster) -> None:
-    with pytest.raises(ModuleFailed, match="needs 3 different unseal shares, 2 were given"):
+    with pytest.raises(ModuleFailed, match="needs 3 different unseal keys, 2 were given"):
         run(params(lab, shares=[cluster.shares[0], cluster.shares[1], cluster.shares[0]]))
     assert lab.nodes["n2"].requests.count(("PUT", "sys/unseal")) == 0
 
@@ -225,7 +225,7 @@ def test_check_mode_after_a_bootstrap_that_it_has_only_predicted(lab: Lab, tmp_p
     with pytest.raises(ModuleFailed, match="cannot be read"):
         run(wish)
     node.cluster = FakeCluster(5, 3)
-    with pytest.raises(ModuleFailed, match="needs 3 different unseal shares, 0 were given"):
+    with pytest.raises(ModuleFailed, match="needs 3 different unseal keys, 0 were given"):
         run(wish, check=True)
 
 
@@ -241,7 +241,7 @@ def test_recovery_keys_in_place_of_shares(lab: Lab, cluster: FakeCluster, tmp_pa
     """Servers with an automatic seal are only waited for; one with a Shamir seal says what it lacks."""
     path = tmp_path / "init.json"
     path.write_text(json.dumps({"keys": [], "keys_base64": [], "recovery_keys_base64": ["YQ=="], "root_token": "s.x"}))
-    with pytest.raises(ModuleFailed, match="needs 3 different unseal shares, 0 were given"):
+    with pytest.raises(ModuleFailed, match="needs 3 different unseal keys, 0 were given"):
         run(params(lab, shares_file=str(path)))
     for node in lab.nodes.values():
         node.seal_type, node.sealed, node.sealed_reads = "transit", False, 2

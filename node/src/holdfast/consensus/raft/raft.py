@@ -113,7 +113,7 @@ class Raft(StateFiles):
                 self.network.send(peer, removal)
             return
         if getattr(message, "term", 0) > self.current_term + MAX_TERM_JUMP:
-            raise ValueError(f"term {message.term} is far beyond {self.current_term}")  # type: ignore[union-attr]
+            raise ValueError(f"term {message.term} is implausibly far ahead of the current term {self.current_term}")  # type: ignore[union-attr]
         self._handlers[type(message)](peer, message, self.clock())
 
     def propose(self, command: bytes, callback: Callback) -> None:

@@ -68,7 +68,7 @@ async def _copied(raft: Raft, driver: Driver, leading: Leadership, size: int, pr
             held, since = now, clock.now()
         elif clock.now() - since > STALLED:
             raise t.RefusedError(
-                f"the servers have taken nothing of the snapshot for {STALLED:.0f} s: see that a majority of them can be "
+                f"the servers have received no snapshot data for {STALLED:.0f} s: see that a majority of them can be "
                 "reached and has working disks, and restore it again; nothing was changed"
             )
         progress("copying", held, size)

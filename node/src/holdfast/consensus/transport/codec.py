@@ -85,6 +85,6 @@ def _entries(raw: list[Any], leader_term: int, prev_index: int) -> list[t.Entry]
         if type(command) is not bytes or not command or type(index) is not int or type(term) is not int:
             raise WireError("Append with a malformed entry")
         if index != number or not 0 <= term <= leader_term:
-            raise WireError("Append with entries that cannot follow each other")
+            raise WireError("an Append message has entries that are not consecutive")
         entries.append(t.Entry(command, index, term))
     return entries

@@ -67,7 +67,7 @@ class Hello:
         if not isinstance(fields, list) or len(fields) < 6 or type(fields[0]) is not int:
             raise codec.WireError("hello of an unknown form")
         if not BASE <= fields[0] <= codec.MAX_NUMBER:
-            raise codec.WireError("hello of a version before the first release: install a newer one there")
+            raise codec.WireError("the peer runs a version from before the first release: upgrade it")
         if not all(isinstance(f, str) for f in fields[1:6]):
             raise codec.WireError("hello with a field of the wrong type")
         node_id, cluster_id, address, api_addr, version = fields[1:6]
@@ -80,7 +80,7 @@ class Hello:
     def check(self, peer: str, cluster_id: str) -> None:
         """Raise WireError unless this hello matches `peer`, the name in the certificate, and the cluster ID."""
         if self.node_id != peer:
-            raise codec.WireError(f"hello of {self.node_id} with the certificate of {peer}")
+            raise codec.WireError(f"a peer calls itself {self.node_id}, but has the certificate of {peer}")
         if self.cluster_id != cluster_id:
             raise codec.WireError("hello of another cluster")
 

@@ -48,7 +48,7 @@ class StreamServer:
     def connection(self, peer: str) -> StreamConnection:
         """Return the protocol for a new connection from `peer`. Raises WireError if the peer has too many."""
         if sum(connection.peer == peer for connection in self._connections) >= 2 * PER_PEER:
-            raise WireError(f"{peer} has {2 * PER_PEER} connections for requests already")
+            raise WireError(f"{peer} has {2 * PER_PEER} connections for forwarded requests, which is the limit")
         connection = _ServerConnection(peer, self)
         self._connections.add(connection)
         return connection
@@ -176,7 +176,7 @@ class _ServerConnection(StreamConnection):
 
     async def _answer(self, head: bytes, body: AsyncIterator[bytes]) -> None:
         if len(head) > MAX_HEAD:
-            raise StreamError(f"the head of the answer has {len(head)} bytes", sent=True)
+            raise StreamError(f"the response headers are too large to forward ({len(head)} bytes)", sent=True)
         if isinstance(body, BufferedBody) and len(body.piece) <= PIECE:
             self.put_whole(head, body.piece)
             return

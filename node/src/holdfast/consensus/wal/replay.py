@@ -148,7 +148,7 @@ def _check_end(disk: Disk, segments: list[Segment], newest: TailMarker) -> None:
         )
     if size < newest.size:
         raise CorruptionError(
-            f"{name}: offset {size} is its end, but it had {newest.size} bytes: restore the whole file"
+            f"{name}: offset {size} is the end of the file, which had {newest.size} bytes before: restore the whole file"
         )
     if newest.sequence > last or end < newest.end:
         raise CorruptionError(

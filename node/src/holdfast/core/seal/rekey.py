@@ -223,7 +223,7 @@ class Rekey:
             self.forget()
 
     def forget(self) -> None:
-        """Discard the attempt immediately, for example when this server loses leadership."""
+        """Discard the rekey in progress without waiting for the lock, for example when this server loses leadership."""
         attempt, self.attempt = self.attempt, None
         if attempt is not None:
             attempt.given.reset()

@@ -127,7 +127,7 @@ class Election:
 
     async def forward(self, head: bytes, body: Body, time_left: float | None) -> tuple[bytes, Body]:
         """Raise ForwardingUnsupported, because these servers have no connection to each other."""
-        raise ForwardingUnsupported("servers with ha_enabled do not talk to each other")
+        raise ForwardingUnsupported("servers with ha_enabled cannot forward requests to each other")
 
     def on_forward(self, handler: ForwardHandler) -> None:
         """Do nothing, because requests are never forwarded."""

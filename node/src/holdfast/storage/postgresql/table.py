@@ -308,7 +308,7 @@ class PostgresTable:
         return f"{self._process}.{self._names:0{DIGITS}}"
 
     def _next_name(self) -> str:
-        """Return a new holder name that no statement in flight uses."""
+        """Return a new name under which this process claims the fence. No running SQL statement uses it."""
         self._names += 1
         return self._name()
 
@@ -425,7 +425,7 @@ class PostgresTable:
         while True:
             if epoch != self._epoch:
                 if sent:
-                    raise OutcomeUnknown("this server lost the database while it wrote")
+                    raise OutcomeUnknown("this server lost its database connection during the write")
                 raise self._ended()
             try:
                 if sent or self._unsettled:

@@ -237,7 +237,7 @@ class Forwarding:
             log.error("a request from another server failed", extra={"fields": fields})
             raise OutcomeUnknown("the server failed to handle the request") from None
         if len(answer) > _LONG:
-            raise OutcomeUnknown(f"the request was carried out, but its answer has {len(answer)} bytes")
+            raise OutcomeUnknown(f"the request was carried out, but its response is too large ({len(answer)} bytes)")
         return [answer_head, bytes(answer)]
 
     async def _handle(self, head: bytes, body: Body) -> tuple[bytes, Body]:

@@ -107,8 +107,8 @@ def parse(block: Block, environ: Mapping[str, str], warnings: list[str]) -> Post
             raise ConfigError(f"{block.where(key)}: {key}: {error}") from None
     if settings.ha_table and same_place(settings.table, settings.ha_table):
         raise ConfigError(
-            f"{block.where('ha_table')}: ha_table: {settings.ha_table} belongs to the table {settings.table} "
-            "of the values; name another one for the locks"
+            f"{block.where('ha_table')}: ha_table: {settings.ha_table} is reserved for the table {settings.table} "
+            "that holds the data; name another one for the locks"
         )
     if settings.max_parallel < 1:
         raise ConfigError(f"{block.where('max_parallel')}: max_parallel: at least one connection is needed")

@@ -36,7 +36,7 @@ WRONG: list[tuple[t.Any, str]] = [
     ([{**ADDRESS, "leader_ca_cert": 5}], "leader_ca_cert must be text"),
     ([{"auto_join": ["provider=dns"]}], "auto_join must be text"),
     ([{"auto_join": "host=a"}], "auto_join names no provider"),
-    ([{"auto_join": "provider=dns host"}], "auto_join has a word that no equals sign follows"),
+    ([{"auto_join": "provider=dns host"}], "auto_join has a word without an equals sign after it"),
     (
         [{"auto_join": "provider=aws secret_access_key=planted"}],
         "the value of secret_access_key in auto_join is a secret and would stand in the configuration: put it into "
