@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A real core on the inmem storage behind a real listener, in this process."""
+"""Fixtures that run a real core on in-memory storage behind a real listener, in this process."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ from tests.stores import Slow
 
 @dataclass
 class Received:
-    """Status, lower-case headers, and the body: decoded JSON, or "" when empty, and its bytes."""
+    """An HTTP response. Header names are lower case; `body` is the decoded JSON ("" if empty) and `raw` its bytes."""
 
     status: int
     headers: dict[str, str]
@@ -41,7 +41,7 @@ class Api:
     port: int
 
     async def call(self, method: str, path: str, body: Any = None, token: str = "", **headers: str) -> Received:
-        """One request on a connection of its own; `body` is bytes or JSON."""
+        """Send one request on a new connection. `body` is bytes or a value to encode as JSON."""
         data = b"" if body is None else body if isinstance(body, bytes) else json.dumps(body).encode()
         lines = [f"{method} /v1/{path} HTTP/1.1", "Host: test", "Connection: close"]
         if token:
@@ -61,7 +61,7 @@ class Api:
 
 @pytest.fixture(params=[InmemStorage, Slow])
 async def api(request: pytest.FixtureRequest) -> AsyncIterator[Api]:
-    """An uninitialised server, also on storage that suspends at every call."""
+    """Yield an uninitialised server, once on plain storage and once on storage that suspends at every call."""
     core = HoldfastCore(
         request.param(),
         version="0.0.0-test",

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What OpenBao 2.6.2 does with requests that are not quite as its documentation has them."""
+"""Tests that requests which deviate from OpenBao's documentation are handled as OpenBao 2.6.2 handles them."""
 
 from __future__ import annotations
 
@@ -15,13 +15,13 @@ PATCH = {"Content-Type": "application/merge-patch+json"}
 
 @pytest.fixture
 async def token(api: Any) -> str:
-    """The root token of the server, which is unsealed."""
+    """Initialise and unseal the server, and return its root token."""
     return str((await start_dev(api.core))["root_token"])
 
 
 @pytest.mark.parametrize("name", ["PGP_Keys", "pgp_keys", "pgp_\u212aey\u017f"])
-async def test_fields_of_bare_bodies_have_no_case(api: Any, name: str) -> None:
-    """Shares that were asked for encrypted came in clear, for nobody had looked at the field."""
+async def test_top_level_field_names_are_case_insensitive(api: Any, name: str) -> None:
+    """If `PGP_Keys` were ignored, unseal keys requested in encrypted form would be returned in plaintext."""
     answer = await api.call("PUT", "sys/init", {"Secret_Shares": 1, "SECRET_THRESHOLD": 1, name: ["no key"]})
     assert answer.status == 400
     assert not api.core.initialized()
@@ -47,15 +47,15 @@ REPLACED = "Endpoint replaced the value of these parameters with the values capt
         ("POST", "sys/capabilities-self", {"path": ["a"], "b": 1}, [IGNORED.format("b")]),
     ],
 )
-async def test_fields_without_an_effect_are_told_of(
+async def test_ignored_fields_produce_a_warning(
     api: Any, token: str, method: str, path: str, body: Any, warnings: Any
 ) -> None:
     answer = await api.call(method, path, body, token)
     assert (answer.status, answer.body["warnings"]) == (200, warnings)
 
 
-async def test_a_question_for_a_mount_is_no_use_of_a_token(api: Any, token: str) -> None:
-    """`bao kv get` asks it first, and so failed with a token for one use."""
+async def test_a_mount_lookup_does_not_consume_a_token_use(api: Any, token: str) -> None:
+    """`bao kv get` looks up the mount first, and must work with a single-use token."""
     made = await api.call("POST", "auth/token/create", {"num_uses": 1}, token)
     once = made.body["auth"]["client_token"]
     for path in ("sys/internal/ui/mounts/secret/a", "sys/internal/ui/mounts", "sys/internal/ui/mounts"):
@@ -64,7 +64,7 @@ async def test_a_question_for_a_mount_is_no_use_of_a_token(api: Any, token: str)
     assert (await api.call("GET", "sys/mounts", token=once)).status == 403
 
 
-async def test_what_anybody_learns_of_a_mount(api: Any, token: str) -> None:
+async def test_mount_details_that_any_client_can_look_up(api: Any, token: str) -> None:
     body = {"type": "kv", "config": {"listing_visibility": "unauth", "max_lease_ttl": "1h"}}
     assert (await api.call("POST", "sys/mounts/open", body, token)).status == 204
     found = (await api.call("GET", "sys/internal/ui/mounts")).body["data"]
@@ -75,7 +75,7 @@ async def test_what_anybody_learns_of_a_mount(api: Any, token: str) -> None:
     assert limited["secret"]["open/"]["config"]["max_lease_ttl"] == 3600
 
 
-async def test_settings_of_a_mount_that_no_engine_looks_at_are_kept(api: Any, token: str) -> None:
+async def test_unused_mount_settings_are_stored(api: Any, token: str) -> None:
     wanted = {"allowed_response_headers": ["a"], "audit_non_hmac_request_keys": "b,c", "force_no_cache": True}
     assert (await api.call("POST", "sys/mounts/m", {"type": "kv", "config": wanted}, token)).status == 204
     assert (await api.call("POST", "sys/mounts/m/tune", {"allowed_response_headers": []}, token)).status == 204
@@ -92,7 +92,7 @@ async def test_policies_in_other_forms(api: Any, token: str, text: str) -> None:
     assert (await api.call("GET", "sys/policies/acl/p", token=token)).body["data"]["policy"] == text
 
 
-async def test_null_takes_settings_of_a_secret_back(api: Any, token: str) -> None:
+async def test_null_resets_the_settings_of_a_secret(api: Any, token: str) -> None:
     path = "secret/metadata/a"
     full = {"max_versions": 5, "cas_required": True, "delete_version_after": "5m", "custom_metadata": {"a": "b"}}
     for method, headers in (("POST", {}), ("PATCH", PATCH)):
@@ -109,8 +109,8 @@ async def test_null_takes_settings_of_a_secret_back(api: Any, token: str) -> Non
         assert (await api.call("POST", path, {"custom_metadata": custom}, token)).status == 400
 
 
-async def test_a_client_that_sends_every_field_is_told_nothing(api: Any, token: str) -> None:
-    """The body of `bao token create`."""
+async def test_a_client_that_sends_every_field_gets_no_warning(api: Any, token: str) -> None:
+    """Send the same body as `bao token create`."""
     empty = {
         "meta": None,
         "ttl": "",

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Numbers in secrets: they come back as they were written, and never as something that is no JSON."""
+"""Tests that numbers in secrets are returned as written, and always as valid JSON."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ TEXTS = '["a",1e2,1E+2,1.10,-0,0.1000000000000000055511151231257827,123456789012
 
 @pytest.fixture
 async def token(api: Any) -> str:
-    """The root token of the server, which is unsealed."""
+    """Initialise and unseal the server, and return its root token."""
     return str((await start_dev(api.core))["root_token"])
 
 
@@ -42,7 +42,7 @@ async def test_numbers_out_of_range_are_not_stored(api: Any, token: str, number:
         assert (await api.call("GET", path, token=token)).status == 404
 
 
-async def test_infinity_that_was_stored_by_an_earlier_version_spoils_nothing(api: Any, token: str) -> None:
+async def test_infinity_stored_by_an_earlier_version_does_not_break_reads(api: Any, token: str) -> None:
     assert (await api.call("PUT", "cubbyhole/n", b'{"v":1,"other":"x"}', token)).status == 204
     barrier = api.core._unsealed_state.barrier
     values = await values_of(barrier, "logical/")

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Answers recorded from a real OpenBao 2.6.2, replayed. What only exists with Raft storage is in unit/api/test_transcripts.py."""
+"""Replays of responses recorded from OpenBao 2.6.2. Those that need Raft storage are in unit/api/test_transcripts.py."""
 
 from __future__ import annotations
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Wall clocks that jump and clocks that run at different rates: consensus does not notice, and a token's time is wall time."""
+"""Tests with clock jumps and clock drift. Consensus must be unaffected, and tokens expire by wall-clock time."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ HOUR, DAY = 3600.0, 86400.0
 
 
 def test_wall_clocks_jump(make_cluster: Make, tmp_path: Path, shim_library: Path, seed: int, rounds: Rounds) -> None:
-    """Of the leader, of a follower, of all; there and back, by an hour and by a day. No election follows from it."""
+    """Moving the leader's, a follower's or all clocks by an hour or a day, in either direction, causes no election."""
     cluster = make_cluster(3, shim_library)
     random = Random(seed)
     with Load(cluster, seed) as load:
@@ -46,7 +46,7 @@ def test_wall_clocks_jump(make_cluster: Make, tmp_path: Path, shim_library: Path
 
 @pytest.mark.long
 def test_wall_clocks_jump_while_leaders_die(make_cluster: Make, tmp_path: Path, shim_library: Path, seed: int) -> None:
-    """Every restart finds another time: whatever is on disk with a date in the future or the past is read the same."""
+    """Data on disk is read the same way after a restart, whether its timestamps lie in the future or in the past."""
     cluster = make_cluster(3, shim_library)
     with Load(cluster, seed) as load:
         for jump in (HOUR, DAY, 7 * DAY, -0.5 * HOUR, 0.0):
@@ -63,10 +63,10 @@ def test_wall_clocks_jump_while_leaders_die(make_cluster: Make, tmp_path: Path, 
 
 
 @pytest.mark.long
-def test_a_server_that_lives_yesterday_comes_back_when_its_clock_is_set(
+def test_a_server_with_its_clock_a_day_behind_rejoins_once_it_is_corrected(
     make_cluster: Make, tmp_path: Path, shim_library: Path, seed: int
 ) -> None:
-    """A day back, the certificates of a new cluster are not valid yet: the server is alone, and harmless."""
+    """With its clock a day behind, a server sees the certificates as not yet valid. It is isolated and does no harm."""
     cluster = make_cluster(3, shim_library)
     with Load(cluster, seed) as load:
         load.progress()
@@ -88,7 +88,7 @@ def test_a_server_that_lives_yesterday_comes_back_when_its_clock_is_set(
 def test_clocks_run_at_different_rates(
     make_cluster: Make, tmp_path: Path, shim_library: Path, seed: int, lease: bool
 ) -> None:
-    """One runs 5 % fast, one 5 % slow; leaders sleep and die. Nobody takes an old quorum, lease or heartbeat for a fresh one."""
+    """With clocks 5 % fast and 5 % slow and leaders paused or killed, no stale quorum, lease or heartbeat is trusted."""
     rates = {"n1": 5.0, "n2": -5.0}
     cluster = make_cluster(3, shim_library, rates=rates, raft={"lease_reads": lease})
     with Load(cluster, seed, clients=8) as load:
@@ -108,8 +108,8 @@ def test_clocks_run_at_different_rates(
     settle(load, tmp_path)
 
 
-def test_a_token_lives_by_the_wall_clock(make_cluster: Make, shim_library: Path) -> None:
-    """Its end is a moment of wall time: it comes early when the leader's clock is ahead."""
+def test_token_expiry_follows_the_wall_clock(make_cluster: Make, shim_library: Path) -> None:
+    """A token expires early if the leader's clock is ahead."""
     cluster = make_cluster(1, shim_library)
     server = cluster.leader()
     tokens = {}
@@ -135,8 +135,8 @@ def test_a_token_lives_by_the_wall_clock(make_cluster: Make, shim_library: Path)
     assert valid() == ["2d"]
 
 
-def test_what_has_ended_is_over_at_a_server_whose_clock_is_slow(make_cluster: Make, shim_library: Path) -> None:
-    """The leader tells what time it is there; a standby that is behind leaves reads to it."""
+def test_expiry_is_enforced_on_a_server_whose_clock_is_slow(make_cluster: Make, shim_library: Path) -> None:
+    """The leader reports its time, and a standby whose clock is behind forwards reads to it."""
     cluster = make_cluster(3, shim_library)
     leader, slow = cluster.leader(), cluster.followers()[0]
     cluster.shims[slow.node_id].jump(-HOUR)

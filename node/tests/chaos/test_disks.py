@@ -1,6 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Slow, full and failing disks under load. A sync that fails ends the server, at once and for good: what the page cache still
-holds after it is nobody's data (fsyncgate). The others go on; after a restart on a sound disk nothing acknowledged is missing."""
+"""Tests with slow, full and failing disks under load.
+
+A failed sync must stop the server at once, because the page cache cannot be trusted afterwards (fsyncgate). The other
+servers continue, and no acknowledged write is missing after a restart on a healthy disk.
+"""
 
 from __future__ import annotations
 
@@ -30,7 +33,7 @@ EXIT = 70  # EX_SOFTWARE, see exit_now
 
 
 def ended_by_its_disk(cluster: FaultCluster, server: Server, error: int, since: int) -> None:
-    """The server ends by itself, says why in one line, and has not touched the disk again."""
+    """Assert that the server exits by itself, logs the reason in one line, and does not touch the disk again."""
     wait_for(server.ended, "the server stops", 30)
     assert server.process is not None
     assert server.process.returncode == EXIT
@@ -70,7 +73,7 @@ def test_a_failed_sync_or_write_stops_the_server(
             load.progress()
             victim = cluster.leader() if who == "leader" else cluster.followers()[0]
             since = victim.log.stat().st_size
-            # Once: a server that tried again would succeed, and acknowledge what may be lost.
+            # Fail only once: a server that retried would succeed and acknowledge data that may be lost.
             cluster.shims[victim.node_id].fail(calls, error, 1)
             TOTALS.faults += 1
             ended_by_its_disk(cluster, victim, error, since)
@@ -109,10 +112,8 @@ def test_a_disk_that_stays_bad_keeps_the_server_down(
 
 
 @pytest.mark.long
-def test_writes_that_find_no_room_stop_nobody(
-    make_cluster: Make, tmp_path: Path, shim_library: Path, seed: int
-) -> None:
-    """Where the file system copies on write, or a quota is used up: at the leader, at a follower, at all of them at once."""
+def test_enospc_on_write_stops_no_server(make_cluster: Make, tmp_path: Path, shim_library: Path, seed: int) -> None:
+    """Simulate a full copy-on-write file system or an exhausted quota on the leader, a follower, and all servers."""
     cluster = make_cluster(3, shim_library)
     everybody = list(cluster.servers.values())
     with Load(cluster, seed) as load:
@@ -133,10 +134,8 @@ def test_writes_that_find_no_room_stop_nobody(
 
 
 @pytest.mark.long
-def test_slow_disks_cost_time_and_nothing_else(
-    make_cluster: Make, tmp_path: Path, shim_library: Path, seed: int
-) -> None:
-    """Each server's disk in turn, then the majority's, needs longer for a sync than an election takes at most."""
+def test_slow_disks_only_add_latency(make_cluster: Make, tmp_path: Path, shim_library: Path, seed: int) -> None:
+    """Make syncs slower than the longest election, first on each server in turn and then on a majority."""
     cluster = make_cluster(3, shim_library)
     servers = list(cluster.servers.values())
     with Load(cluster, seed) as load:
@@ -154,7 +153,7 @@ def test_slow_disks_cost_time_and_nothing_else(
 
 @pytest.mark.long
 def test_kills_while_disks_are_slow(make_cluster: Make, tmp_path: Path, shim_library: Path, seed: int) -> None:
-    """A server is killed while much of what it has said waits for its disk."""
+    """Kill a server while many of its writes are still waiting for the disk."""
     cluster = make_cluster(3, shim_library)
     random = Random(seed)
     for shim in cluster.shims.values():
@@ -173,10 +172,10 @@ def test_kills_while_disks_are_slow(make_cluster: Make, tmp_path: Path, shim_lib
 
 
 @pytest.mark.long
-def test_a_full_disk_refuses_and_forgets_nothing(
+def test_a_full_disk_refuses_writes_and_loses_no_data(
     make_cluster: Make, tmp_path: Path, small_disk: Path, seed: int
 ) -> None:
-    """The disk of one server has no room left, while it follows and while it leads; then there is room again."""
+    """Fill one server's disk while it is a follower and while it is the leader, then free the space."""
     cluster = make_cluster(3, data={"n1": small_disk / "data"})
     small = cluster.servers["n1"]
     with Load(cluster, seed) as load:

@@ -76,7 +76,7 @@ def test_any_two_of_five_servers_are_killed(make_cluster: Make, tmp_path: Path, 
 
 
 @pytest.mark.parametrize("lease", [False, pytest.param(True, marks=pytest.mark.long)], ids=["read-index", "lease"])
-def test_a_leader_that_slept_answers_nothing_old(
+def test_a_resumed_leader_serves_no_stale_reads(
     make_cluster: Make, tmp_path: Path, seed: int, rounds: Rounds, lease: bool
 ) -> None:
     cluster = make_cluster(3, raft={"lease_reads": lease})
@@ -88,8 +88,8 @@ def test_a_leader_that_slept_answers_nothing_old(
 
 
 @pytest.mark.long
-def test_sleepers_of_all_kinds(make_cluster: Make, tmp_path: Path, seed: int) -> None:
-    """Leaders, followers, majorities and everybody sleep for a while that is about as long as an election takes."""
+def test_any_set_of_servers_can_be_paused(make_cluster: Make, tmp_path: Path, seed: int) -> None:
+    """Pause leaders, followers, majorities and all servers for about the length of an election."""
     cluster = make_cluster(3)
     random = Random(seed)
     with Load(cluster, seed, clients=8) as load:

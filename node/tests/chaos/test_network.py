@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Partitions under load, in network namespaces (root and iproute2 needed): symmetric, one-way, a leader alone, a bridge, churn."""
+"""Tests with network partitions under load. They use network namespaces, so they need root and iproute2."""
 
 from __future__ import annotations
 
@@ -42,7 +42,7 @@ class Far(FarCluster):
 
 @pytest.fixture
 def make_far(tmp_path: Path) -> Iterator[Make]:
-    """One cluster in namespaces of its own; the test runs where the clients are."""
+    """Yield a factory for a cluster in its own namespaces. The test runs in the clients' namespace."""
     with contextlib.ExitStack() as stack:
 
         def build(count: int, **raft: Any) -> FarCluster:
@@ -70,7 +70,7 @@ def load_on(cluster: FarCluster, seed: int, clients: int = 6) -> Load:
 def split(
     cluster: FarCluster, one: list[str], other: list[str], *, outgoing: bool = True, incoming: bool = True
 ) -> None:
-    """Nothing passes from `one` to `other` (outgoing), and back (incoming)."""
+    """Block traffic from `one` to `other` (outgoing) and in the reverse direction (incoming)."""
     for left, right in itertools.product(one, other):
         if outgoing:
             cluster.network.cut(left, right)
@@ -87,8 +87,8 @@ def steps_down(server: Server) -> None:
     wait_for(lambda: server.get("sys/health", timeout=2.0).status != 200, "the old leader steps down", 30)
 
 
-def test_a_leader_alone(make_far: Make, tmp_path: Path, seed: int) -> None:
-    """Cut off in both directions, then in one: clients still reach it, and must not be told anything old by it."""
+def test_an_isolated_leader_serves_no_stale_reads(make_far: Make, tmp_path: Path, seed: int) -> None:
+    """Isolate the leader in both directions, then in one. Clients can still reach it and must get no stale data."""
     cluster = make_far(3)
     ways = [{}, {"incoming": False}, {"outgoing": False}]
     with load_on(cluster, seed, 8) as load:
@@ -103,8 +103,10 @@ def test_a_leader_alone(make_far: Make, tmp_path: Path, seed: int) -> None:
 
 
 @pytest.mark.parametrize("lease", [False, pytest.param(True, marks=pytest.mark.long)], ids=["read-index", "lease"])
-def test_a_leader_wakes_up_alone(make_far: Make, tmp_path: Path, seed: int, rounds: Rounds, lease: bool) -> None:
-    """It is cut off while it sleeps: when it wakes, nobody tells it that it was replaced, and clients wait for its answers."""
+def test_a_leader_isolated_while_paused_serves_no_stale_reads(
+    make_far: Make, tmp_path: Path, seed: int, rounds: Rounds, lease: bool
+) -> None:
+    """The leader is isolated while paused, so it resumes with clients waiting and no news of its successor."""
     cluster = make_far(3, lease_reads=lease)
     with load_on(cluster, seed) as load:
         for _ in range(rounds(1, 3)):
@@ -117,8 +119,8 @@ def test_a_leader_wakes_up_alone(make_far: Make, tmp_path: Path, seed: int, roun
 
 
 @pytest.mark.long
-def test_two_against_three(make_far: Make, tmp_path: Path, seed: int) -> None:
-    """A minority of two, with the leader or without it; then three pieces, of which none is a majority."""
+def test_minority_partition_of_two_in_five(make_far: Make, tmp_path: Path, seed: int) -> None:
+    """Split off a minority of two, with and without the leader. Then split into three parts, none with a quorum."""
     cluster = make_far(5)
     names = list(cluster.servers)
     random = Random(seed)
@@ -160,8 +162,8 @@ def test_a_server_that_cannot_reach_the_leader_starts_no_election(make_far: Make
     settle(load, tmp_path)
 
 
-def test_a_bridge(make_far: Make, tmp_path: Path, seed: int) -> None:
-    """Five servers, two on each side of one that sees all: a majority is only there with the bridge."""
+def test_partition_bridged_by_one_server(make_far: Make, tmp_path: Path, seed: int) -> None:
+    """Two pairs of servers reach each other only through a fifth, so every quorum includes that server."""
     cluster = make_far(5)
     names = list(cluster.servers)
     random = Random(seed)
@@ -179,8 +181,8 @@ def test_a_bridge(make_far: Make, tmp_path: Path, seed: int) -> None:
 
 
 @pytest.mark.long
-def test_a_ring(make_far: Make, tmp_path: Path, seed: int) -> None:
-    """Each of three servers can send to the next one only: nobody has a majority that answers it; then all is well again."""
+def test_one_way_ring_partition(make_far: Make, tmp_path: Path, seed: int) -> None:
+    """Each of three servers can send only to the next, so there is no quorum until the network heals."""
     cluster = make_far(3)
     names = list(cluster.servers)
     with load_on(cluster, seed) as load:
@@ -197,7 +199,7 @@ def test_a_ring(make_far: Make, tmp_path: Path, seed: int) -> None:
 
 @pytest.mark.long
 def test_cuts_and_kills_at_random(make_far: Make, tmp_path: Path, seed: int) -> None:
-    """Any cuts, in either direction, for a moment each, while now and then a server is killed."""
+    """Cut random links briefly, in either direction, and occasionally kill a server."""
     cluster = make_far(3)
     random = Random(seed)
     pairs = list(itertools.permutations(cluster.servers, 2))

@@ -65,14 +65,14 @@ def test_with_auto_unseal_the_keys_are_recovery_keys(start_server: Any) -> None:
     assert cli("operator", "unseal", "-migrate", keys[0]).returncode == 0
 
 
-def test_one_key_and_a_word_that_is_not_there(cli: Any) -> None:
+def test_single_unseal_key_and_unknown_subcommand(cli: Any) -> None:
     assert "initialised with one key." in cli("operator", "init", "-n=1", "-t=1").stdout
     assert "Did you mean 'operator'?" in cli("opertor").stderr
     assert cli("-version").stdout == cli("version", "-format=json").stdout
 
 
-def test_what_runbooks_have(cli: Any, tmp_path: Path) -> None:
-    """Words and flags of bao; where there is nothing of the kind, the refusal says what to do."""
+def test_bao_commands_and_flags_from_runbooks(cli: Any, tmp_path: Path) -> None:
+    """Commands and flags of `bao` are accepted. For unsupported ones, the error says what to do instead."""
     keeper = pysequoia.Tsk.generate("ann <ann@example.com>")
     binary, armoured, base = (tmp_path / name for name in ("a.gpg", "a.asc", "a.txt"))
     binary.write_bytes(bytes(keeper.extract_certificate()))
@@ -121,7 +121,7 @@ def test_policies_in_their_usual_form(cli: Any, tmp_path: Path) -> None:
         assert (done.returncode, (done.stdout + done.stderr).count("\n"), file.read_text()) == (code, 1, after)
 
 
-def test_wrong_share_is_one_sentence(cli: Any) -> None:
+def test_a_wrong_unseal_key_gives_a_one_sentence_error(cli: Any) -> None:
     cli("operator", "init", "-key-shares=1", "-key-threshold=1")
     wrong = cli("operator", "unseal", "00" * 32)
     assert wrong.returncode == 2
@@ -152,7 +152,7 @@ def test_errors_are_one_sentence(cli: Any) -> None:
 
 
 def test_variables_that_change_what_is_shown_or_sent(cli: Any) -> None:
-    """Each was passed over: a token was printed that should have been wrapped, or a password was in the text of an error."""
+    """Ignoring these variables could print a token that should be wrapped, or show a password in an error."""
     keys = json.loads(cli("operator", "init", "-n=1", "-t=1", "-format=json").stdout)
     cli("operator", "unseal", "-", stdin=keys["unseal_keys_b64"][0])
     token = keys["root_token"]
@@ -195,7 +195,7 @@ def test_failed_save_leaves_the_old_file(cli: Any, tmp_path: Path) -> None:
 
 
 def redirected(cli: Any, redirection: str, *arguments: str) -> subprocess.CompletedProcess[str]:
-    """The command in a shell, with its standard input or output elsewhere."""
+    """Run the command in a shell with its standard input or output redirected."""
     return subprocess.run(
         ["sh", "-c", f'"$@" {redirection}', "sh", sys.executable, "-m", "holdfast", *arguments],
         env=cli.environ,
@@ -221,7 +221,7 @@ def test_the_keys_are_shown_although_the_disk_is_full(cli: Any, form: str) -> No
     assert cli("operator", "unseal", "-", stdin=key).returncode == 0
 
 
-def test_other_answers_that_nobody_takes(cli: Any) -> None:
+def test_responses_that_cannot_be_written_to_stdout(cli: Any) -> None:
     lost = redirected(cli, "> /dev/full", "read", "sys/seal-status")
     assert (lost.returncode, lost.stderr) == (
         1,
@@ -229,8 +229,8 @@ def test_other_answers_that_nobody_takes(cli: Any) -> None:
     )
 
 
-def test_standard_input_is_there_once(cli: Any) -> None:
-    """The second `-` stored an empty password."""
+def test_standard_input_can_be_used_only_once(cli: Any) -> None:
+    """A second `-` would otherwise store an empty password."""
     twice = cli("write", "secret/a", "user=-", "password=-", stdin="one")
     assert (twice.returncode, twice.stderr.count("\n")) == (1, 1)
     assert "only one `-` can have it" in twice.stderr
@@ -240,7 +240,7 @@ def test_standard_input_is_there_once(cli: Any) -> None:
         assert "standard input is closed" in closed.stderr
 
 
-def test_words_that_are_no_text(cli: Any) -> None:
+def test_arguments_that_are_not_valid_text(cli: Any) -> None:
     path = cli("write", b"secret/\xff", "a=1")
     assert (path.returncode, path.stderr.count("\n")) == (1, 1)
     assert "not UTF-8" in path.stderr
@@ -249,8 +249,8 @@ def test_words_that_are_no_text(cli: Any) -> None:
     assert "GET sys/€ was answered" in cli("read", "sys/€", PYTHONIOENCODING="latin-1").stderr
 
 
-def test_answers_without_an_envelope(cli: Any) -> None:
-    """`read` printed nothing for them."""
+def test_responses_without_an_envelope_are_printed(cli: Any) -> None:
+    """`read` must also print responses that have no `data` envelope."""
     assert ["initialized", "false"] in [line.split() for line in cli("read", "sys/seal-status").stdout.splitlines()]
     assert cli("read", "-field=initialized", "sys/seal-status").stdout == "false"
     assert json.loads(cli("read", "-format=json", "sys/init").stdout) == {"data": {"initialized": False}}

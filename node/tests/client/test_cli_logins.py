@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Auth methods, logins and wrapped answers by the command line, at a standby of three real servers."""
+"""Tests of auth methods, logins and response wrapping through the CLI, against a standby in a three-server cluster."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ WRAPPING = [
 
 @pytest.fixture
 def nobody(cluster: Cluster, tmp_path: Path) -> Cli:
-    """The command line without a token."""
+    """Return a CLI that has no token."""
     return Cli(environment(BAO_ADDR=cluster.standbys()[0].address, HOME=str(tmp_path)))
 
 
@@ -40,14 +40,14 @@ def admin(cluster: Cluster, nobody: Cli) -> Cli:
 
 
 def said(cli: Cli, *words: str, stdin: str = "", **environ: str) -> str:
-    """The output of a command that succeeds."""
+    """Run a command that must succeed and return its output."""
     done = cli(*words, stdin=stdin, **environ)
     assert done.returncode == 0, done.stderr
     return done.stdout
 
 
 def rows(text: str) -> dict[str, str]:
-    """Of a table of keys and values."""
+    """Parse a key-value table into a dictionary."""
     return dict(line.split(None, 1) for line in text.partition("-----\n")[2].splitlines())
 
 
@@ -144,7 +144,7 @@ def test_a_machine_logs_in_with_a_wrapped_secret_id(admin: Cli, nobody: Cli, clu
     ("read sys/policies/acl/app", "secret/data/app"),
     ("token create -policy=app", '["app" "default"]'),
 ])  # fmt: skip
-def test_what_has_an_answer_can_wrap_it(admin: Cli, cluster: Cluster, command: str, inside: str) -> None:
+def test_commands_with_a_response_can_wrap_it(admin: Cli, cluster: Cluster, command: str, inside: str) -> None:
     cluster.root().secrets.kv.v2.create_or_update_secret("other", {"a": "a"})
     shown = said(admin, *command.split(), BAO_WRAP_TTL="5m")
     assert (list(rows(shown))[:5], inside in shown) == (WRAPPING[:5], False)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""hvac, as it is, against a real server process."""
+"""Tests of unmodified hvac against a real server process."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ POLICY = 'path "secret/data/app/*" { capabilities = ["read"] }'
 
 @pytest.fixture
 def client(server: Any) -> Any:
-    """A client of an initialised, unsealed server with its root token and kv version 2 at secret/."""
+    """Return a root client for an unsealed server with kv version 2 mounted at secret/."""
     found = hvac.Client(url=server.address)
     assert found.sys.is_initialized() is False
     keys = found.sys.initialize(secret_shares=3, secret_threshold=2)
@@ -110,7 +110,7 @@ def test_large_secret_and_too_large_body(client: Any) -> None:
 
 
 def test_a_root_token_when_every_token_is_lost(client: Any, start_server: Callable[..., Any]) -> None:
-    """With `sys/generate-root`, which anybody may use to cancel an attempt: it is off unless the listener has it."""
+    """`sys/generate-root` is disabled unless the listener enables it, because anyone can cancel an attempt through it."""
     with pytest.raises(UnexpectedError, match="unsupported operation"):
         client.sys.start_root_token_generation()
     plain = 'listener "tcp" {\n  address = "127.0.0.1:0"\n  tls_disable = true\n'

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Other keys, as clients ask for them: the command line, and hvac."""
+"""Tests of key rotation and rekeying through the CLI and hvac."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ listener "tcp" {
 
 @pytest.fixture
 def root(cli: Any) -> Any:
-    """The command line of an unsealed server, with its root token and its two keys in `keys`."""
+    """Return a CLI with the root token of an unsealed server. Its two unseal keys are in `keys`."""
     made = json.loads(cli("operator", "init", "-key-shares=2", "-key-threshold=2", "-format=json").stdout)
     cli.keys = made["unseal_keys_b64"]
     for key in cli.keys:
@@ -37,7 +37,7 @@ def root(cli: Any) -> Any:
     return cli
 
 
-def test_a_new_data_key(root: Any) -> None:
+def test_data_key_rotation(root: Any) -> None:
     before = json.loads(root("operator", "key-status", "-format=json").stdout)
     text = root("operator", "rotate").stdout
     assert text.startswith("Success! Rotated key\n\nKey Term            2\nInstall Time ")
@@ -46,7 +46,7 @@ def test_a_new_data_key(root: Any) -> None:
     assert root("read", "-field=interval", "sys/rotate/config").stdout == "48h0m0s"
 
 
-def test_other_shares(root: Any) -> None:
+def test_rekey(root: Any) -> None:
     command = ("operator", "rotate-keys")
     assert "begin with -init" in root(*command, "-nonce=x", root.keys[0]).stderr
     begun = json.loads(root(*command, "-init", "-n", "3", "-t=2", "-verify", "-format=json").stdout)
@@ -66,7 +66,7 @@ def test_other_shares(root: Any) -> None:
     assert "Sealed          false" in last.stdout
 
 
-def test_for_pgp_keys(root: Any, tmp_path: Path) -> None:
+def test_rekey_with_pgp_keys(root: Any, tmp_path: Path) -> None:
     ann = pysequoia.Tsk.generate("ann <ann@example.com>")
     (tmp_path / "ann.pgp").write_bytes(bytes(ann.extract_certificate()))
     command, wanted = ("operator", "rotate-keys"), ("-key-shares=1", "-key-threshold=1")
@@ -83,7 +83,7 @@ def test_for_pgp_keys(root: Any, tmp_path: Path) -> None:
     assert "no backed-up keys found" in root(*command, "-backup-retrieve").stderr
 
 
-def test_without_a_token_it_is_off(root: Any) -> None:
+def test_unauthenticated_rekey_is_disabled(root: Any) -> None:
     refused = root("operator", "rekey", "-init", BAO_TOKEN="")
     assert "unsupported operation" in refused.stderr
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A server process from start to end: signals, certificates, bad configuration."""
+"""Tests of a server process's lifecycle: signals, certificates and invalid configuration."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ PLAIN = 'storage "inmem" {}\nlistener "tcp" {\n  address = "127.0.0.1:0"\n  tls_
 
 
 def certificate(directory: Path, name: str, *, kind: str = "ec") -> tuple[Path, Path]:
-    """A self-signed certificate for 127.0.0.1 and its key, as PEM files."""
+    """Write a self-signed certificate for 127.0.0.1 and its key as PEM files."""
     key = ec.generate_private_key(ec.SECP256R1()) if kind == "ec" else rsa.generate_private_key(65537, 2048)
     subject = x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, name)])
     now = datetime.datetime.now(datetime.UTC)
@@ -60,7 +60,7 @@ def with_tls(cert: Path, key: Path) -> str:
 
 
 def peer(address: str, **limits: Any) -> tuple[str, str]:
-    """(TLS version, common name) that the server presents."""
+    """Return the TLS version and the common name that the server presents."""
     context = ssl.create_default_context()
     context.check_hostname = False
     context.verify_mode = ssl.CERT_NONE
@@ -116,7 +116,8 @@ def test_tls_and_sighup(start_server: Callable[..., Any], tmp_path: Path) -> Non
     assert peer(server.address) == ("TLSv1.3", "first")
     with pytest.raises(ssl.SSLError):
         peer(server.address, maximum_version=ssl.TLSVersion.TLSv1_2)
-    certificate(tmp_path, "second", kind="rsa")  # OpenSSL went on with the first: it keeps one of each kind
+    # OpenSSL keeps one certificate per key type, so it could go on serving the first
+    certificate(tmp_path, "second", kind="rsa")
     assert "reloaded" not in server.text()
     server.config.write_text(text + 'log_level = "info"\n', encoding="utf-8")
     server.process.send_signal(signal.SIGHUP)
@@ -129,7 +130,7 @@ def test_tls_and_sighup(start_server: Callable[..., Any], tmp_path: Path) -> Non
     assert server.stop() == 0
 
 
-def test_where_clients_have_their_authorities(cli: Any, start_server: Callable[..., Any], tmp_path: Path) -> None:
+def test_where_clients_find_their_ca_certificates(cli: Any, start_server: Callable[..., Any], tmp_path: Path) -> None:
     (tmp_path / "ca" / "more").mkdir(parents=True)
     cert, key = certificate(tmp_path, "one")
     server = start_server(with_tls(cert, key))
@@ -148,7 +149,7 @@ def test_where_clients_have_their_authorities(cli: Any, start_server: Callable[.
     assert plain.stderr == f"Error: this server speaks HTTPS: set BAO_ADDR={secure}\n"
 
 
-def test_sighup_takes_up_what_needs_no_restart(start_server: Callable[..., Any]) -> None:
+def test_sighup_reloads_settings_that_need_no_restart(start_server: Callable[..., Any]) -> None:
     def text(more: str, headers: str) -> str:
         return f'storage "inmem" {{}}\nlistener "tcp" {{\n address = "127.0.0.1:0"\n tls_disable = true\n{headers}\n}}\n{more}\n'
 
@@ -180,7 +181,7 @@ def test_sighup_takes_up_what_needs_no_restart(start_server: Callable[..., Any])
 
 
 def test_a_new_root_token_needs_no_restart(start_server: Callable[..., Any]) -> None:
-    """Whoever has lost every token could order none: a rolling restart asks the API for the state of the others."""
+    """A rolling restart needs a token to query the cluster, so an operator who lost every token cannot do one."""
 
     def text(more: str) -> str:
         return f'storage "inmem" {{}}\nlistener "tcp" {{\n address = "127.0.0.1:0"\n tls_disable = true\n{more}\n}}\n'
@@ -265,7 +266,7 @@ def test_bad_configuration_touches_nothing(tmp_path: Path, text: str, message: s
 
 
 def test_port_in_use(start_server: Callable[..., Any], tmp_path: Path) -> None:
-    """The server that runs keeps its pid_file."""
+    """The running server keeps its pid_file."""
     pid_file = tmp_path / "pid"
     first = start_server(PLAIN + f'pid_file = "{pid_file}"\n')
     config = tmp_path / "second.hcl"

@@ -14,8 +14,8 @@ from tests.integration.harness import Server
 
 pytestmark = pytest.mark.slow
 
-HERE, THERE = "127.0.0.1", "127.0.0.2"  # the servers are here
-TRIES = 5  # so many failed logins lock a user, unless the mount says otherwise
+HERE, THERE = "127.0.0.1", "127.0.0.2"  # the servers listen on HERE
+TRIES = 5  # failed logins that lock a user out by default
 
 
 def test_approle(way: Way) -> None:
@@ -76,7 +76,7 @@ def test_userpass_and_its_lockout(way: Way) -> None:
 def test_failed_logins_at_all_servers_are_counted_together(cluster: Cluster) -> None:
     login, servers = user(cluster.root()), cluster.running()
     fail(servers[0], login, TRIES - 1)
-    client(servers[1]).auth.userpass.login(**login)  # which begins the count anew
+    client(servers[1]).auth.userpass.login(**login)  # resets the count
     for number in range(TRIES):
         fail(servers[number % 3], login, 1)
     for server in servers:
@@ -98,7 +98,7 @@ def test_a_secret_id_gives_as_many_tokens_as_it_has_uses(cluster: Cluster, uses:
 
 
 def test_bound_addresses_are_those_of_the_client(cluster: Cluster) -> None:
-    """A standby that passes a request on has the address that must not count."""
+    """The address of a standby that forwards the request must not be used for the check."""
     root = cluster.root()
     for server in cluster.running():
         for bound, other in ((THERE, HERE), (HERE, THERE)):
@@ -121,7 +121,7 @@ def test_a_user_is_bound_to_an_address_whatever_a_header_says(cluster: Cluster) 
     assert client(standby, source=THERE).auth.userpass.login(**login)["auth"]["policies"] == ["app", "default"]
 
 
-def test_tokens_have_the_times_of_their_mount_and_end_with_it(cluster: Cluster) -> None:
+def test_tokens_use_the_ttls_of_their_mount_and_are_revoked_with_it(cluster: Cluster) -> None:
     path, (one, other) = fresh(), cluster.standbys()
     root: Any = cluster.root(one)
     root.sys.enable_auth_method("userpass", path=path)

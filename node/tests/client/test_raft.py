@@ -57,7 +57,7 @@ class Cluster:
 
 @pytest.fixture
 def cluster(start_server: Callable[..., Server], tmp_path: Path) -> Cluster:
-    """Three servers: the second joins by the command line, the third by retry_join."""
+    """Start three servers. The second joins through the CLI and the third through retry_join."""
     ports = free_ports(6)
     retry = f'  retry_join {{\n    leader_api_addr = "http://127.0.0.1:{ports[0]}"\n  }}\n'
     servers, clis = [], []
@@ -210,7 +210,7 @@ def test_snapshot_of_another_cluster(start_server: Callable[..., Server], tmp_pa
 
 
 def test_every_listener_has_its_cluster_address(start_server: Callable[..., Server], tmp_path: Path) -> None:
-    """Only the first one's was open: with the cluster_addr of another no server could join, or be joined."""
+    """Servers must be able to join when cluster_addr belongs to a listener other than the first."""
     first, second, *clusters = free_ports(4)
     text = configuration(tmp_path / "data", "n1", first, clusters[0]).partition("api_addr")[0]
     text += configuration(tmp_path / "data", "n1", second, clusters[1]).partition("}\n")[2]

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""From an empty server to the first secret, and the daily work after it, by the command line."""
+"""Tests of everyday CLI use, starting from an empty server."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ Call = Callable[..., tuple[int, str, str]]
 
 @pytest.fixture
 def call(start_server: Any, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: Any) -> Call:
-    """(exit status, stdout, stderr) of a command, called as the root token of a development server."""
+    """Return a function that runs a command as root on a dev server and returns (exit status, stdout, stderr)."""
     server = start_server("", "-dev", "-dev-listen-address=127.0.0.1:0", "-dev-root-token-id=root")
     for name in ("ADDR", "TOKEN", "FORMAT", "CACERT", "NAMESPACE", "TOKEN_PATH"):
         monkeypatch.delenv(f"VAULT_{name}", raising=False)
@@ -39,7 +39,7 @@ def call(start_server: Any, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, cap
     return type_in
 
 
-def test_words_of_runbooks(call: Call) -> None:
+def test_commands_from_runbooks(call: Call) -> None:
     assert call("auth", "list")[1].splitlines()[0].split() == ["Path", "Type", "Accessor", "Description", "Version"]
     assert "token/" in json.loads(call("auth", "list", "-format=json")[1])
     assert call("operator", "key-status")[1].startswith("Key Term            1\nInstall Time        ")
@@ -95,7 +95,7 @@ def test_secrets_with_versions(call: Call) -> None:
 
 
 def test_a_patch_without_its_capability(call: Call, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """`bao` reads and writes then."""
+    """Without the patch capability, `bao` falls back to a read followed by a write."""
     (tmp_path / "p.hcl").write_text('path "kv/data/*" {\n  capabilities = ["read", "update"]\n}\n')
     assert call("policy", "write", "p", str(tmp_path / "p.hcl"))[0] == 0
     assert call("secrets", "enable", "-path=kv", "kv-v2")[0] == 0
@@ -108,7 +108,7 @@ def test_a_patch_without_its_capability(call: Call, tmp_path: Path, monkeypatch:
     assert json.loads(call("kv", "get", "-format=json", "kv/app")[1])["data"]["data"] == {"b": "3", "c": "4"}
 
 
-def test_any_path(call: Call, tmp_path: Path) -> None:
+def test_generic_commands_work_on_any_path(call: Call, tmp_path: Path) -> None:
     assert call("secrets", "enable", "-path=one", "-version=1", "kv")[0] == 0
     (tmp_path / "key.pem").write_text("PEM\n")
     assert call("write", "one/a b?", f"key=@{tmp_path}/key.pem", "x=y") == (
@@ -166,7 +166,7 @@ def test_tokens_and_policies(call: Call, tmp_path: Path, monkeypatch: pytest.Mon
     assert call("policy", "read", "reader") == (2, "", "Error: No policy named: reader\n")
 
 
-def test_another_root_token(cli: Any) -> None:
+def test_generating_a_new_root_token(cli: Any) -> None:
     keys = json.loads(cli("operator", "init", "-key-shares=2", "-key-threshold=2", "-format=json").stdout)
     for key in keys["unseal_keys_b64"]:
         cli("operator", "unseal", "-", stdin=key)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Response wrapping with hvac, on three real servers: what is wrapped is given out once."""
+"""Tests of response wrapping with hvac on three real servers. A wrapped response can be unwrapped only once."""
 
 from __future__ import annotations
 
@@ -20,24 +20,24 @@ UNKNOWN = b"the outcome of this request is unknown"
 
 
 def wrap(root: Any) -> str:
-    """A token for SECRET."""
+    """Wrap SECRET and return the wrapping token."""
     return str(root.sys.wrap(SECRET, ttl=600)["wrap_info"]["token"])
 
 
 def unwrap(server: Server, token: str, by_root: bool = False) -> Answer:
-    """With the token itself, or with it in the body."""
+    """Unwrap by authenticating with the wrapping token or, if `by_root`, by sending it in the body."""
     if by_root:
         return server.post("sys/wrapping/unwrap", {"token": token})
     return server.post("sys/wrapping/unwrap", token=token)
 
 
 def given(answers: list[Answer]) -> int:
-    """How many of them have the secret."""
+    """Return how many of the responses contain the secret."""
     assert all(answer.data == SECRET for answer in answers if answer.status == 200)
     return sum(SECRET["password"].encode() in answer.body for answer in answers)
 
 
-def test_wrapped_answers(way: Way) -> None:
+def test_wrapped_responses(way: Way) -> None:
     root = way.cluster.root(way.first)
     name, login = role(root)
     secret_id = root.auth.approle.generate_secret_id(name, wrap_ttl="10m")
@@ -87,7 +87,7 @@ def test_the_leader_is_killed_between_two_unwraps(cluster: Cluster) -> None:
 
 
 def test_the_leader_is_killed_during_unwraps(cluster: Cluster) -> None:
-    """Each is tried at two servers, and once more afterwards. It is lost only to one who was told that it may be."""
+    """Unwrap each token on two servers and once more later. A secret may be lost only after an "outcome unknown" error."""
     leader, root, servers = cluster.leader(), cluster.root(), cluster.running()
     tokens = [wrap(root) for _ in range(90)]
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""docs/compatibility.md has the tables of the code and of real servers, and the tests that node/tests/facts.md names exist."""
+"""Tests that the tables in docs/compatibility.md are current and that the tests cited in node/tests/facts.md exist."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ def test_the_answers_of_every_kind_of_server(tmp_path: Path) -> None:
 
 
 def test_every_test_that_is_named_exists() -> None:
-    """By its name, its file, or both; a table of rows by its name."""
+    """A citation gives a test's name, its file, or both. A table of test cases is cited by its name."""
     defined = {
         path.as_posix(): {name for names in DEFINED.findall(path.read_text(encoding="utf-8")) for name in names if name}
         for folder in ("node/tests", "tests")

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Every input that once broke a promise, and a short search for new ones."""
+"""Replays of every input that once caused a failure, and a short fuzzing run."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ SECONDS = 20 / len(TARGETS)
 
 
 @pytest.mark.parametrize("target", TARGETS)
-def test_what_was_found_before(target: str) -> None:
+def test_corpus_inputs_pass(target: str) -> None:
     one = timed(importlib.import_module(f"tests.fuzz.targets.{target}").one)
     for path in seeds(target):
         print(path)  # the last one is in the report of a failure
@@ -30,7 +30,7 @@ def test_what_was_found_before(target: str) -> None:
 
 
 @pytest.mark.parametrize("target", TARGETS)
-def test_what_is_new(target: str) -> None:
+def test_a_short_fuzzing_run_finds_no_failure(target: str) -> None:
     command = [sys.executable, "-m", "tests.fuzz.fuzz", target, str(SECONDS)]
     environment = {**os.environ, "PYTHONPATH": f"{NODE / 'src'}:{NODE}", "PYTHONHASHSEED": "0"}
     done = subprocess.run(command, cwd=NODE, env=environment, capture_output=True, text=True, errors="replace")

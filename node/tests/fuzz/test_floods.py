@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Floods on a real cluster with clients: what was acknowledged is there, every server tells its health, and writes go on.
+"""Floods against a real cluster under load. Acknowledged data must survive, and health checks and writes must go on.
 
-HOLDFAST_ATTACK=long (`make attack`): each for a minute, and health within a second, beyond what an idle server beside them needs, and
-without the time in which other programs of a busy machine had the processor. The table has both.
+With HOLDFAST_ATTACK=long (`make attack`), each flood lasts a minute and health checks must finish within a second. That
+limit excludes the latency of an idle reference server and time spent waiting for the CPU. The table shows both.
 """
 
 from __future__ import annotations
@@ -27,12 +27,12 @@ pytestmark = pytest.mark.slow
 
 LONG = os.environ.get("HOLDFAST_ATTACK") == "long"
 SECONDS = 60.0 if LONG else 4.0
-DESCRIPTORS = 1024  # of each server, so that they can be used up
+DESCRIPTORS = 1024  # per server; low enough to be exhausted
 PROMPT = 1.0  # seconds for an answer to sys/health
 
 
 class Cluster(LocalCluster):
-    """Servers that may open few files."""
+    """A cluster whose servers have a low limit on open files."""
 
     def add(self, node_id: str, data: Path | None = None) -> Server:
         server = self.servers[node_id] = Server(self.folder / node_id, node_id, data, self.tls)
@@ -44,7 +44,7 @@ class Cluster(LocalCluster):
 
 @dataclass
 class Field:
-    """A cluster, its clients, an idle server beside it, and the most memory (MiB) that a server takes without an attack."""
+    """A cluster, its clients, an idle reference server, and a server's peak memory (MiB) without a flood."""
 
     cluster: Cluster
     writers: list[Writer]
@@ -52,7 +52,7 @@ class Field:
     memory: float = 0.0
 
     def watch(self, name: str, seconds: float) -> dict[str, Seen]:
-        """Have the clients work for so long; one line of the table."""
+        """Run the clients for `seconds` and add one row to the table."""
         servers = list(self.cluster.servers.values())
         before = sum(writer.count for writer in self.writers)
         with clients(self.writers, [*servers, self.control]) as seen:
@@ -94,7 +94,7 @@ def field(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Field]:
 
 
 @pytest.mark.parametrize("kind", KINDS)
-def test_a_flood_stops_nobody(field: Field, kind: str) -> None:
+def test_the_cluster_keeps_serving_during_a_flood(field: Field, kind: str) -> None:
     servers = list(field.cluster.servers.values())
     before = sum(writer.count for writer in field.writers)
     ports = [f"{server.api_port}:{server.cluster_port}" for server in servers]

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""No request leaves objects that only the garbage collector can free: it runs rarely, and one of them can hold a MiB of a body."""
+"""Tests that requests leave no reference cycles. The garbage collector runs rarely, and a cycle can hold a 1 MiB body."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ from tests.integration.harness import SOURCE, LocalCluster, Server, wait_for
 
 pytestmark = pytest.mark.slow
 
-FEW = 20  # objects of a kind that may wait for it, of hundreds of connections
+FEW = 20  # uncollected objects allowed per type, after hundreds of connections
 
 
 @pytest.fixture(scope="module")
@@ -34,7 +34,7 @@ def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Server]:
         cluster.build(1)
         server = cluster.servers["n1"]
         server.token = cluster.token
-        garbage(server, folder / "found")  # of the start
+        garbage(server, folder / "found")  # discard garbage from startup
         yield server
     finally:
         patch.undo()
@@ -42,7 +42,7 @@ def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Server]:
 
 
 def garbage(server: Server, found: Path) -> dict[str, list[int]]:
-    """Number and bytes of each kind of object that waits for the collector."""
+    """Return the count and total size of uncollected objects by type."""
     found.unlink(missing_ok=True)
     server.signal(signal.SIGRTMIN)
     wait_for(found.exists, "the server has looked")
@@ -51,7 +51,7 @@ def garbage(server: Server, found: Path) -> dict[str, list[int]]:
 
 
 @pytest.mark.parametrize("kind", KINDS)
-def test_a_request_leaves_nothing_to_the_collector(server: Server, kind: str) -> None:
+def test_requests_leave_no_reference_cycles(server: Server, kind: str) -> None:
     command = [sys.executable, "-m", "tests.fuzz.flood", kind, server.token]
     command.append(f"{server.api_port}:{server.cluster_port}")
     environment = {**os.environ, "PYTHONPATH": f"{SOURCE}:{SOURCE.parent}"}

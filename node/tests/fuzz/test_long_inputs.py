@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Inputs much longer than the fuzzers': the cost of a parser grows with the length, not with its square."""
+"""Tests that parsers take linear, not quadratic, time on inputs much longer than the fuzzers produce."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from tests.fuzz.limits import TooSlow, timed
 pytestmark = pytest.mark.slow
 
 MANY = 40_000
-PATIENCE = 60.0  # seconds of processor time: a square takes minutes, and what is linear a few seconds
+PATIENCE = 60.0  # CPU seconds; a linear parser needs a few, a quadratic one minutes
 NAMES = b",".join(b'"k%d": 0' % number for number in range(MANY))
 INPUTS = {
     "json": [b'{"a": [' + b"0, " * MANY + b"0]}", b'{"a": "' + b"\\u0041" * MANY + b'"}', b"[" * MANY],

@@ -41,7 +41,7 @@ def reload(server: Server, says: str) -> None:
 
 
 def audited(cluster: LocalCluster) -> tuple[Server, list[Server]]:
-    """Every server gets a file of its own; the leader and the others."""
+    """Give every server its own audit file. Return the leader and the standbys."""
     cluster.mount()
     leader = cluster.leader()
     standbys = [server for server in cluster.running() if server is not leader]
@@ -59,7 +59,7 @@ def entries(path: Path) -> list[Any]:
 
 
 def seen(cluster: LocalCluster, answer: Any) -> list[tuple[str, str]]:
-    """Which servers have which entries of a request."""
+    """Return which servers logged which audit entries for a request."""
     assert answer.status == 200, answer.body
     return [
         (server.node_id, entry["type"])
@@ -111,7 +111,7 @@ def test_each_request_is_written_once_through_failover_restart_and_restore(make_
         assert "Traceback" not in server.log.read_text()
 
 
-def test_what_is_wrapped_and_what_logs_in_is_in_no_log_and_no_metric(make_cluster: Make) -> None:
+def test_wrapped_secrets_and_credentials_appear_in_no_log_or_metric(make_cluster: Make) -> None:
     cluster = make_cluster(2)
     leader, (standby,) = audited(cluster)
     wrap = {"X-Vault-Wrap-TTL": "60"}
@@ -145,8 +145,8 @@ def test_what_is_wrapped_and_what_logs_in_is_in_no_log_and_no_metric(make_cluste
     assert [secret for secret in secrets if secret in written] == []
 
 
-def test_a_standby_whose_block_is_not_in_the_table_answers_no_read(make_cluster: Make) -> None:
-    """So it is after a restore of a snapshot from before the block, until the leader has stored its own again."""
+def test_a_standby_with_an_unregistered_audit_device_serves_no_reads(make_cluster: Make) -> None:
+    """This happens after restoring a snapshot that predates the audit block, until the leader stores the block again."""
     cluster = make_cluster(2)
     leader, (standby,) = audited(cluster)
     configure(standby, {"main": log_of(standby), "other": "discard"})
@@ -154,7 +154,7 @@ def test_a_standby_whose_block_is_not_in_the_table_answers_no_read(make_cluster:
     assert seen(cluster, standby.get("secret/data/a")) == at(leader)
 
 
-def test_an_upload_that_is_broken_off_is_no_error_of_the_server(make_cluster: Make) -> None:
+def test_an_aborted_upload_is_not_a_server_error(make_cluster: Make) -> None:
     cluster = make_cluster(1)
     server, _ = audited(cluster)
     path = "sys/storage/raft/snapshot"
@@ -177,7 +177,7 @@ def test_a_scrape_is_answered_while_no_device_writes(make_cluster: Make) -> None
     assert re.search(rb"^vault_audit_log_request_failure [1-9]", figures.body, re.MULTILINE)
 
 
-def test_rotation_a_full_disk_and_a_block_that_is_wrong(make_cluster: Make) -> None:
+def test_log_rotation_a_full_disk_and_an_invalid_audit_block(make_cluster: Make) -> None:
     cluster = make_cluster(1)
     server, _ = audited(cluster)
     log = log_of(server)
@@ -210,7 +210,7 @@ def test_rotation_a_full_disk_and_a_block_that_is_wrong(make_cluster: Make) -> N
     assert "Error: the audit device other/ cannot be used: unable to open" in server.log.read_text()
 
 
-def test_a_pipe_that_hangs_stops_nothing_but_requests(make_cluster: Make) -> None:
+def test_a_blocked_pipe_stalls_only_requests(make_cluster: Make) -> None:
     cluster = make_cluster(1)
     server, _ = audited(cluster)
     os.mkfifo(pipe := server.folder / "pipe")
@@ -235,7 +235,7 @@ def test_a_pipe_that_hangs_stops_nothing_but_requests(make_cluster: Make) -> Non
 
 
 def test_huge_bodies_do_not_hold_the_event_loop(make_cluster: Make) -> None:
-    """The fixture `never_held` judges."""
+    """The `never_held` fixture makes the assertion."""
     server, _ = audited(make_cluster(1))
     bodies: tuple[Any, ...] = ("ä" * 4_000_000, [0] * 500_000, [[{}]] * 40_000)
     for body in bodies * 2:

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Real servers that find their cluster by the providers of `auto_join`; mdns and srv would ask the network of this machine."""
+"""Tests of `auto_join` with real servers. The mdns and srv providers are omitted because they query the host's network."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ SECRET = "planted/secret+access=key"
 
 @pytest.fixture
 def cluster(tmp_path: Path) -> Iterator[LocalCluster]:
-    """One server that leads."""
+    """Yield a cluster with a single server."""
     cluster = LocalCluster(tmp_path / "cluster")
     try:
         cluster.build(1)
@@ -34,7 +34,7 @@ def cluster(tmp_path: Path) -> Iterator[LocalCluster]:
 
 @pytest.fixture
 def api(tmp_path: Path) -> Iterator[KubeApi]:
-    """A stand-in of the Kubernetes API, and a kubeconfig for it in `tmp_path`."""
+    """Yield a fake Kubernetes API and write a kubeconfig for it to `tmp_path`."""
     certificates = Certificates(tmp_path)
     api = KubeApi()
     url = api.start(certificates.pair("server", "127.0.0.1"))
@@ -51,7 +51,7 @@ def api(tmp_path: Path) -> Iterator[KubeApi]:
 
 @pytest.fixture
 def ec2() -> Iterator[str]:
-    """The URL of moto's EC2 with one instance, whose address is this machine."""
+    """Yield the URL of moto's fake EC2, which has one instance with this machine's address."""
     server = ThreadedMotoServer(ip_address="127.0.0.1", port=0, verbose=False)
     server.start()
     host, port = server.get_host_and_port()
@@ -68,7 +68,7 @@ def ec2() -> Iterator[str]:
 def joined(
     cluster: LocalCluster, node_id: str, expression: str, environment: dict[str, str] | None = None, **more: Any
 ) -> Server:
-    """A server that joins through the API with `expression`."""
+    """Start a server and join it through the API with the auto_join `expression`."""
     server = cluster.servers[node_id] = Server(cluster.folder / node_id, node_id)
     server.token = cluster.token
     server.environment = environment or {}

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Clusters that open by themselves: how they come to it, and that no kill on the way shuts anybody out."""
+"""Tests of auto-unseal and seal migration. Killing servers during a migration must never lock the operator out."""
 
 from __future__ import annotations
 
@@ -20,14 +20,14 @@ Make = Callable[[int], LocalCluster]
 
 
 def configure(server: Server, *seals: dict[str, Any]) -> None:
-    """Have these `seal "static"` blocks in its configuration from the next start on."""
+    """Write these `seal "static"` blocks to the server's configuration for its next start."""
     config = json.loads(server.config.read_text())
     config["seal"] = [{"static": seal} for seal in seals]
     server.config.write_text(json.dumps(config))
 
 
 def seal(folder: Path, name: str, old: str = "", **more: Any) -> dict[str, Any]:
-    """A block with the key `name`, in a file that is made when it is first needed."""
+    """Return a seal block for the key `name`, creating the key file on first use."""
 
     def file(key: str) -> str:
         path = folder / f"{key}.key"
@@ -52,7 +52,7 @@ def restart(*servers: Server) -> None:
 
 
 def open_all(cluster: LocalCluster) -> None:
-    """As an operator after a power failure: enter what each server asks for."""
+    """Unseal every server with the keys that it asks for, as an operator would after a power failure."""
     for server in cluster.servers.values():
         if status(server)["sealed"]:
             for key in cluster.keys[: cluster.threshold]:
@@ -62,7 +62,7 @@ def open_all(cluster: LocalCluster) -> None:
 
 
 def by_themselves(cluster: LocalCluster) -> None:
-    """All servers lose their power at once, and nobody is there."""
+    """Restart all servers at once and wait for them to unseal automatically."""
     restart(*cluster.servers.values())
     answer = cluster.leader().get("secret/data/a")
     assert (answer.status, answer.data.get("data")) == (200, {"v": 1}), answer.body
@@ -70,7 +70,7 @@ def by_themselves(cluster: LocalCluster) -> None:
         wait_for(lambda server=server: not status(server)["sealed"], f"{server.node_id} is open")  # type: ignore[misc]
 
 
-def test_from_shares_to_a_key_and_to_another_key(make_cluster: Make, tmp_path: Path) -> None:
+def test_migration_from_shamir_to_a_static_seal_and_seal_key_rotation(make_cluster: Make, tmp_path: Path) -> None:
     cluster = make_cluster(3)
     cluster.mount()
     assert cluster.leader().post("secret/data/a", {"data": {"v": 1}}).status == 200
@@ -97,7 +97,7 @@ def test_from_shares_to_a_key_and_to_another_key(make_cluster: Make, tmp_path: P
         assert (found["type"], found["recovery_seal"], found["t"], found["n"]) == ("static", True, 2, 3)
     by_themselves(cluster)
 
-    # A new server needs no shares, and one with another key is no member.
+    # A new server needs no unseal keys, and one with a different seal key cannot join.
     joining = Server(cluster.folder / "n4", "n4")
     cluster.servers["n4"] = joining
     configure(joining, seal(tmp_path, "one"))
@@ -107,7 +107,7 @@ def test_from_shares_to_a_key_and_to_another_key(make_cluster: Make, tmp_path: P
     joining.token = cluster.token
     cluster.wait_voters(4)
 
-    # Another key, on every server in any order; nothing is sealed with it before the last one has it.
+    # Rotate the seal key, in any order. The new key is not used until every server has it.
     for number, server in enumerate(cluster.servers.values()):
         configure(server, seal(tmp_path, "two", "one"))
         restart(server)
@@ -127,8 +127,8 @@ def test_from_shares_to_a_key_and_to_another_key(make_cluster: Make, tmp_path: P
 @pytest.mark.parametrize(
     "kind", ["file", "file with ha_storage", pytest.param("postgresql with ha_enabled", marks=pytest.mark.postgres)]
 )
-def test_on_other_storages(kind: str, tmp_path: Path, request: pytest.FixtureRequest) -> None:
-    """Every server opens by itself, also one that was started before somebody has initialised what they share."""
+def test_auto_unseal_on_other_storage_backends(kind: str, tmp_path: Path, request: pytest.FixtureRequest) -> None:
+    """Every server auto-unseals, including one that started before the shared storage was initialised."""
     storage: dict[str, Any] = {"file": {"path": str(tmp_path / "values")}}
     environment = {}
     if kind.startswith("postgresql"):

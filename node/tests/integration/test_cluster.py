@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Clusters of real processes: what a user does with them, and what goes wrong."""
+"""Tests of common operations and failures on clusters of real processes."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ def is_sealed(server: Server) -> bool:
 
 
 class Writer(threading.Thread):
-    """Writes to whichever server takes it and remembers what was acknowledged."""
+    """A thread that writes to any available server and records the acknowledged writes."""
 
     def __init__(self, cluster: LocalCluster, prefix: str) -> None:
         super().__init__(daemon=True)
@@ -83,7 +83,7 @@ def test_the_leader_knows_where_every_servers_api_is(make_cluster: Make) -> None
 
 
 def test_requests_on_their_way_to_a_leader_that_freezes_are_answered(make_cluster: Make) -> None:
-    """Its connections stay up, so a request that a standby had just forwarded hung for 40 s and more."""
+    """A frozen leader's connections stay open, so a forwarded request must not wait for them to time out."""
     cluster = make_cluster(3)
     cluster.mount()
     old = cluster.leader()
@@ -184,7 +184,7 @@ def test_a_removal_that_would_leave_no_majority_is_refused(make_cluster: Make) -
     assert put(leader, "a", "alone") == 200
 
 
-def test_non_voter_stays_one_and_wrong_shares_leave_the_joiner_joinable(make_cluster: Make) -> None:
+def test_a_non_voter_is_not_promoted_and_a_join_survives_wrong_unseal_keys(make_cluster: Make) -> None:
     cluster = make_cluster(1)
     leader = cluster.leader()
     server = cluster.add("n2")
@@ -204,7 +204,7 @@ def test_non_voter_stays_one_and_wrong_shares_leave_the_joiner_joinable(make_clu
     cluster.wait_voters(2)
 
 
-def test_a_server_with_data_of_another_cluster_asks_nobody_and_keeps_it(make_cluster: Make) -> None:
+def test_a_server_with_data_of_another_cluster_does_not_join_and_keeps_its_data(make_cluster: Make) -> None:
     cluster, other = make_cluster(1), make_cluster(1)
     stranger = other.leader()
     stranger.stop()

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The cluster port under attack: whoever has no good certificate gets nowhere, and a member's nonsense does no damage."""
+"""Tests that the cluster port rejects peers without a valid certificate and survives malformed input from members."""
 
 from __future__ import annotations
 
@@ -84,12 +84,12 @@ class Host:
         return answer["ok"]
 
     def refusals(self) -> list[str]:
-        """Log lines about connections, messages and requests that were turned away."""
+        """Return the log lines about rejected connections, messages and requests."""
         words = ("refused", "message dropped", "removed server")
         return [line for line in self.log.read_text().splitlines() if any(w in line for w in words)]
 
     def memory(self) -> int:
-        """Resident bytes."""
+        """Return the resident memory in bytes."""
         for line in Path(f"/proc/{self.process.pid}/status").read_text().splitlines():
             if line.startswith("VmRSS:"):
                 return int(line.split()[1]) * 1024
@@ -107,7 +107,7 @@ class Host:
     # --- credentials and connections ---
 
     def certificate(self, name: str, ca: ClusterCa | None = None, days: int = 10, names: int = 1) -> Path:
-        """A PEM file with key and certificate; `days` < 0: it expired that long ago."""
+        """Write a PEM file with a key and certificate. If `days` is negative, it expired that many days ago."""
         ca = ca or self.ca
         key = ec.generate_private_key(ec.SECP256R1())
         issuer = x509.load_pem_x509_certificate(ca.cert_pem.encode())
@@ -149,13 +149,13 @@ def send(connection: ssl.SSLSocket, kind: int, payload: bytes) -> None:
 
 
 def done(connection: ssl.SSLSocket) -> None:
-    """Everything sent before has been read: the malformed frame that ends it has been answered by closing."""
+    """Wait until the server has read everything sent, by sending a malformed frame and waiting for the close."""
     send(connection, RAFT, b"")
     assert closed(connection)
 
 
 def closed(connection: socket.socket, timeout: float = 10.0) -> bool:
-    """True once the server has closed the connection."""
+    """Return whether the server closes the connection within `timeout`."""
     connection.settimeout(timeout)
     try:
         while connection.recv(65536):
@@ -176,7 +176,10 @@ def host(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Host]:
 
 @contextlib.contextmanager
 def unharmed(host: Host, lines: int = 1, words: str = "", writes: int = 0) -> Iterator[None]:
-    """The block must leave term, leadership and (but for its own `writes`) log as they were, and `lines` lines that say `words`."""
+    """Assert that the block changes neither term, leader nor log, and logs `lines` lines containing `words`.
+
+    `writes` is the number of log entries that the block itself is expected to add.
+    """
     before, seen = host.say("status"), len(host.refusals())
     yield
     wait_for(
@@ -210,7 +213,7 @@ def test_certificate_of_a_foreign_ca(host: Host) -> None:
         assert closed(connection)
 
 
-def test_an_expired_certificate_counts_until_its_server_is_removed(host: Host) -> None:
+def test_an_expired_certificate_is_accepted_until_its_server_is_removed(host: Host) -> None:
     """A wrong clock, or a member that was away while certificates were renewed, must not stop the cluster."""
     for name, removed in (("n3", False), ("n2", True)):
         with host.dial(host.certificate(name, days=-1)) as connection:
@@ -241,7 +244,7 @@ def test_older_tls_is_refused(host: Host) -> None:
 
 
 def read_frames(connection: ssl.SSLSocket) -> list[tuple[int, bytes]]:
-    """Everything that the server says until it closes the connection."""
+    """Return all frames that the server sends until it closes the connection."""
     connection.settimeout(10)
     cutter = FrameSplitter(1 << 20)
     found: list[tuple[int, bytes]] = []
@@ -296,7 +299,7 @@ def test_hello_with_another_name_or_cluster(host: Host, says: str, cluster: str,
         (HELLO, bytes(70_000), "frame of 70000 bytes"),
     ],
 )
-def test_first_frames_that_are_no_hello(host: Host, kind: int, payload: bytes, words: str) -> None:
+def test_a_first_frame_other_than_hello_is_rejected(host: Host, kind: int, payload: bytes, words: str) -> None:
     with unharmed(host, words=words), host.dial(host.certificate("n3")) as connection:
         with contextlib.suppress(OSError):
             send(connection, kind, payload)
@@ -328,7 +331,7 @@ def test_a_members_malformed_frames(host: Host, kind: int, payload: bytes, words
     ("kind", "payload", "words"),
     [(RAFT, msgpack.packb([99, 1]), "message of kind 99"), (77, b"x", "frame of kind 77")],
 )
-def test_what_a_later_version_sends_is_left_out(host: Host, kind: int, payload: bytes, words: str) -> None:
+def test_frames_from_a_later_version_are_ignored(host: Host, kind: int, payload: bytes, words: str) -> None:
     with unharmed(host, words="not msgpack"), host.greet("n3") as connection:
         for _ in range(3):
             send(connection, kind, payload)
@@ -373,7 +376,7 @@ def test_a_members_absurd_values(host: Host) -> None:
     assert not list((host.folder / "n1" / "raft").glob("part-*"))
 
 
-def test_slow_and_half_open_connections_end_and_hold_little(host: Host) -> None:
+def test_slow_and_half_open_connections_time_out_and_use_little_memory(host: Host) -> None:
     before = host.memory()
     with contextlib.ExitStack() as stack, unharmed(host, lines=41, writes=1):
         waiting: list[socket.socket] = [
@@ -412,14 +415,14 @@ def test_a_flood_of_handshakes_keeps_no_member_out(host: Host) -> None:
     with contextlib.ExitStack() as stack, unharmed(host, words="too many handshakes", writes=1):
         raws = [stack.enter_context(socket.create_connection(("127.0.0.1", host.port), 5)) for _ in range(400)]
         with host.greet("n3") as connection:
-            connection.settimeout(3)  # their time is not over yet
+            connection.settimeout(3)  # their timeout has not expired yet
             assert connection.recv(5)[4] == HELLO
         assert host.say("put meanwhile")
         assert closed(raws[0], 1.0)
     assert host.memory() - before < 64 * 1024 * 1024
 
 
-def test_a_real_server_says_whom_it_turned_away(make_cluster: Make, host: Host) -> None:
+def test_a_real_server_logs_rejected_peers(make_cluster: Make, host: Host) -> None:
     server = make_cluster(1).leader()
     stranger = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     stranger.check_hostname, stranger.verify_mode = False, ssl.CERT_NONE

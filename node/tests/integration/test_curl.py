@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The requests of the API page for sys/storage/raft, as curl makes them: each as it is written there.
+"""Tests that run the curl examples from the sys/storage/raft API page verbatim.
 
-They are taken out of fixtures/raft-page.txt, or out of the page itself where HOLDFAST_API_PAGE names a copy of it.
+The examples come from fixtures/raft-page.txt, or from the copy of the page that HOLDFAST_API_PAGE names.
 """
 
 from __future__ import annotations
@@ -34,7 +34,7 @@ FORCE, BOOTSTRAP = "Force restore raft using a snapshot", "Bootstrap an HA node"
 
 
 def samples() -> dict[str, str]:
-    """The commands of the page by their headings."""
+    """Return the page's commands, keyed by heading."""
     found, heading = {}, ""
     for title, command in SAMPLE.findall(PAGE.read_text(encoding="utf-8")):
         if title:
@@ -46,7 +46,7 @@ def samples() -> dict[str, str]:
 
 
 class Reader:
-    """Somebody who copies the page's commands into a shell, in a directory of its own."""
+    """A user who pastes the page's commands into a shell in a separate directory."""
 
     def __init__(self, folder: Path, ca: Path | None) -> None:
         self.folder = folder
@@ -58,7 +58,7 @@ class Reader:
         (folder / ".curlrc").write_text('silent\nwrite-out = "%{stderr}%{http_code}"\n')
 
     def runs(self, heading: str, server: Server, payload: Any = None) -> tuple[int, bytes]:
-        """(HTTP status, body); address and token are filled in, and `payload` is in payload.json."""
+        """Run a command with address and token filled in and `payload` in payload.json. Return (HTTP status, body)."""
         (self.folder / "payload.json").write_text("" if payload is None else json.dumps(payload))
         command = self.commands[heading].replace("http://127.0.0.1:8200/", f"{server.address}/")
         assert server.address in command
@@ -93,7 +93,7 @@ def cluster(tmp_path: Path, tls: tuple[Path, Path] | None) -> Iterator[LocalClus
 
 @pytest.fixture
 def group(tmp_path: Path, tls: tuple[Path, Path] | None, monkeypatch: pytest.MonkeyPatch) -> Iterator[Group]:
-    """Its servers trust the CA as one of their hosts, for a join there has an empty body."""
+    """Yield a group whose servers trust the CA system-wide, because a join with ha_storage has an empty body."""
     if programs() is None:
         pytest.skip(Postgres.missing)
     if tls:
@@ -116,7 +116,7 @@ def members(reader: Reader, asked: Server) -> set[str]:
 
 
 def leaves(reader: Reader, asked: Server, server: Server) -> None:
-    """`server` is removed, by the answer of `asked`."""
+    """Remove `server` and check that `asked` no longer lists it."""
     assert server.node_id in members(reader, asked)
     assert reader.runs(REMOVE, asked, {"server_id": server.node_id, "dr_operation_token": ""}) == (204, b"")
     assert server.node_id not in members(reader, asked)

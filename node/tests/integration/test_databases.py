@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Servers whose storage is not Raft: what a client sees of them, over kill -9, restarts of the database and a second server."""
+"""Tests of non-Raft storage backends across kill -9, database restarts and a second server on the same data."""
 
 from __future__ import annotations
 
@@ -49,7 +49,7 @@ def start(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[Start]:
 
 
 def ready(server: Server, keys: list[str] | None = None) -> list[str]:
-    """Initialise and unseal; the keys."""
+    """Initialise and unseal the server, and return the unseal keys."""
     if keys is None:
         answer = server.post("sys/init", {"secret_shares": 1, "secret_threshold": 1})
         assert answer.status == 200, answer.body
@@ -59,7 +59,7 @@ def ready(server: Server, keys: list[str] | None = None) -> list[str]:
     return keys
 
 
-def test_a_life(start: Start) -> None:
+def test_end_to_end(start: Start) -> None:
     server = start("one")
     kind = server.get("sys/seal-status").json["storage_type"]
     assert kind in ("file", "postgresql")
@@ -134,7 +134,8 @@ def test_a_second_server_on_the_same_data(start: Start, request: pytest.FixtureR
     second = start("two")
     second.token = first.token
     assert second.get("sys/seal-status").json["initialized"] is True
-    assert first.post("secret/data/k", {"data": {"n": 2}}).status == 200  # it is only there, sealed
+    # the second server is running but still sealed
+    assert first.post("secret/data/k", {"data": {"n": 2}}).status == 200
     first.signal(signal.SIGSTOP)
     ready(second, keys)
     assert second.get("secret/data/k").data["data"] == {"n": 2}

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Clients that only connect: they never use up the descriptors that the journal needs."""
+"""Tests that idle clients cannot exhaust the file descriptors that the write-ahead log needs."""
 
 from __future__ import annotations
 
@@ -44,8 +44,8 @@ def test_idle_connections_do_not_stop_a_server(tmp_path: Path) -> None:
 
 @pytest.mark.root(reason="only root can list the open files of a server")
 @pytest.mark.parametrize("encrypted", [False, True])
-def test_connections_that_were_used_give_way_too(tmp_path: Path, encrypted: bool) -> None:
-    """What was cancelled as a handshake was an open plain connection, which nobody counted any more."""
+def test_previously_used_connections_are_evicted_too(tmp_path: Path, encrypted: bool) -> None:
+    """An evicted plaintext connection must be closed, or it would stay open without being counted."""
     tls = certificate(tmp_path, ["127.0.0.1"]) if encrypted else None
     server = Server(tmp_path / "n1", "n1", tls=tls)
     server.wrapper = ["sh", "-c", 'ulimit -n 300 && exec "$@"', "sh"]

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Full disks, damaged files, kills at bad moments: nothing acknowledged is lost, and every refusal is a sentence."""
+"""Tests with full disks, damaged files and badly timed kills. No acknowledged write is lost, and errors are readable."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ BIG = "v" * 500_000
 
 
 def state_on_disk(server: Server) -> tuple[int, Callable[[int], dict[str, tuple[bytes, int]]]]:
-    """(commit index, the state up to a given index) as the data directory of a stopped server says."""
+    """Read a stopped server's data directory. Return its commit index and a function giving the state at an index."""
     disk = FileDisk(server.data / "raft")
     recovered = replay.recover(disk, SEGMENT)[1]
     disk.close()
@@ -73,7 +73,7 @@ def read_all(server: Server, names: list[str]) -> None:
 
 @pytest.fixture
 def small_disk(tmp_path: Path) -> Iterator[Path]:
-    """A file system of 128 MiB."""
+    """Yield a 128 MiB file system."""
     mount = tmp_path / "disk"
     mount.mkdir()
     tried = subprocess.run(
@@ -86,7 +86,7 @@ def small_disk(tmp_path: Path) -> Iterator[Path]:
 
 
 class DiskCluster(LocalCluster):
-    """Some servers' data lies elsewhere."""
+    """A cluster in which some servers use a different data directory."""
 
     def __init__(self, folder: Path, data: dict[str, Path]) -> None:
         super().__init__(folder)
@@ -113,7 +113,7 @@ def make_disk_cluster(tmp_path: Path) -> Iterator[Callable[[dict[str, Path], int
 
 
 def ballast(mount: Path) -> Path:
-    """Leave no room at all."""
+    """Fill the file system completely and return the filler file."""
     path = mount / "ballast"
     free = os.statvfs(mount)
     with path.open("wb") as file:
@@ -130,7 +130,7 @@ def refused(answer: Answer) -> bool:
 
 
 def makes_room(server: Server, token: str) -> None:
-    """What a full disk must not stop: deletions, revocations, the last uses of a token."""
+    """Check the operations that must work on a full disk: deletions, revocations and the last uses of a token."""
     assert server.request("GET", "auth/token/lookup-self", token=token).json["data"]["num_uses"] == 2
     assert server.request("DELETE", "secret/data/old").status == 204
     assert server.post("secret/destroy/old", {"versions": [1]}).status == 204
@@ -158,7 +158,7 @@ def test_full_disk_refuses_writes_and_recovers(
     filler.unlink()
     wait_for(lambda: put(server, "after", "after") == 200, "writes go on when there is room")
 
-    # Fast writers fill the disk with data: the server must stop taking them before the journal hits the wall.
+    # Fast writers fill the disk. The server must refuse writes before the write-ahead log runs out of space.
     acknowledged: list[str] = []
     full = threading.Event()
 
@@ -191,7 +191,7 @@ def test_full_disk_refuses_writes_and_recovers(
 
 @pytest.fixture
 def copying_disk(tmp_path: Path) -> Iterator[Path]:
-    """A file system that writes nothing in place, with btrfs."""
+    """Yield a copy-on-write file system (btrfs)."""
     image, mount = tmp_path / "image", tmp_path / "disk"
     mount.mkdir()
     with image.open("wb") as file:
@@ -207,7 +207,7 @@ def copying_disk(tmp_path: Path) -> Iterator[Path]:
 @pytest.mark.parametrize("storage", ["raft", "file"])
 @pytest.mark.root(reason="only root can mount file systems")
 def test_deletions_go_on_where_a_full_disk_copies_on_write(tmp_path: Path, copying_disk: Path, storage: str) -> None:
-    """What is allocated cannot be written again there, and a page of a mapped file even ends the process."""
+    """On such a disk, allocated blocks cannot be overwritten, and writing to a mapped page kills the process."""
     server = Server(tmp_path / "n1", "n1", copying_disk / "data")
     if storage == "file":
         settings = json.loads(server.config.read_text())
@@ -230,7 +230,7 @@ def test_deletions_go_on_where_a_full_disk_copies_on_write(tmp_path: Path, copyi
                 file.write(os.urandom(size))
     os.sync()
     for start in (0, 40):
-        # What was set apart before the disk was full still takes some.
+        # The space reserved before the disk filled up still accepts some writes.
         wait_for(lambda: server.post("kv1/new", {"v": "x" * 2000}).status == 507, "writes are refused")
         for number in range(start, start + 40):
             assert server.request("DELETE", f"kv1/{number}").status == 204
@@ -257,7 +257,7 @@ def test_a_server_whose_log_is_on_a_full_disk_starts(tmp_path: Path) -> None:
 
 @pytest.mark.parametrize("storage", ["raft", "file"])
 @pytest.mark.root(reason="only root can mount file systems")
-def test_no_cluster_begins_on_a_full_disk(tmp_path: Path, small_disk: Path, storage: str) -> None:
+def test_a_cluster_cannot_be_initialised_on_a_full_disk(tmp_path: Path, small_disk: Path, storage: str) -> None:
     server = Server(tmp_path / "n1", "n1", small_disk / "data")
     if storage == "file":
         config = json.loads(server.config.read_text())
@@ -275,7 +275,7 @@ def test_no_cluster_begins_on_a_full_disk(tmp_path: Path, small_disk: Path, stor
 
 
 @pytest.mark.root(reason="only root can mount file systems")
-def test_deletions_make_room_on_a_full_disk(
+def test_deletions_free_space_on_a_full_disk(
     make_disk_cluster: Callable[[dict[str, Path], int], DiskCluster], small_disk: Path
 ) -> None:
     cluster = make_disk_cluster({"n1": small_disk / "data"}, 1)
@@ -304,7 +304,7 @@ def test_a_leader_with_a_full_disk_hands_over(
 
 
 @pytest.mark.root(reason="only root can mount file systems")
-def test_a_follower_with_a_full_disk_holds_nobody_up_and_catches_up(
+def test_a_follower_with_a_full_disk_blocks_no_writes_and_catches_up(
     make_disk_cluster: Callable[[dict[str, Path], int], DiskCluster], small_disk: Path
 ) -> None:
     cluster = make_disk_cluster({"n3": small_disk / "data"}, 3)
@@ -463,7 +463,7 @@ def test_a_server_that_missed_a_compaction_catches_up_by_snapshot(make_cluster: 
     late.kill()
 
     def write(number: int) -> None:
-        # On a busy machine leadership may move in between: written is what was acknowledged.
+        # Leadership may move on a busy machine, so only acknowledged writes count.
         body = {"data": {"v": f"c{number}", "fill": BIG}}
         wait_for(lambda: leader.post(f"secret/data/c{number}", body).status == 200, "the write is acknowledged", 60)
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Snapshots through a standby, between real processes: whole, refused, and broken off on either side."""
+"""Tests of snapshot transfers through a standby: complete, refused, and aborted by either side."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ Make = Callable[[int], LocalCluster]
 
 
 def filled(make_cluster: Make, mib: int) -> tuple[LocalCluster, Server, Server]:
-    """A cluster with this much in it, its leader and a standby."""
+    """Return a cluster holding `mib` MiB of data, its leader and a standby."""
     cluster = make_cluster(3)
     cluster.mount()
     leader = cluster.leader()
@@ -36,7 +36,7 @@ def filled(make_cluster: Make, mib: int) -> tuple[LocalCluster, Server, Server]:
 
 
 def state_of(archive: bytes) -> tuple[str, int]:
-    """Hash and size of the state in a snapshot; its own checks hold."""
+    """Verify a snapshot and return the hash and size of its state."""
     reader = ArchiveReader(lambda piece: None)
     reader.feed(archive)
     verified = reader.finish()
@@ -44,7 +44,7 @@ def state_of(archive: bytes) -> tuple[str, int]:
 
 
 def begin(server: Server, method: str, path: str = PATH) -> http.client.HTTPConnection:
-    """A request with its head sent."""
+    """Send only the request's headers and return the connection."""
     connection = http.client.HTTPConnection("127.0.0.1", server.api_port, timeout=20)
     connection.putrequest(method, path)
     connection.putheader("X-Vault-Token", server.token)
@@ -59,7 +59,7 @@ def chunk(data: bytes) -> bytes:
 
 
 def rest_of(answer: http.client.HTTPResponse) -> int:
-    """Read to the end; bytes."""
+    """Read the rest of the response and return its size in bytes."""
     size = 0
     while piece := answer.read(MIB):
         size += len(piece)
@@ -72,7 +72,7 @@ def stage(server: Server) -> str:
 
 
 def sockets(server: Server) -> int:
-    """How many sockets the server has open."""
+    """Return the number of sockets that the server has open."""
     assert server.process is not None
     count = 0
     for entry in Path(f"/proc/{server.process.pid}/fd").iterdir():

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""`ha_enabled`: several servers on one PostgreSQL, of which the holder of a lock in the database serves."""
+"""Tests of `ha_enabled`: several servers share one PostgreSQL, and the holder of a database lock is active."""
 
 from __future__ import annotations
 
@@ -46,7 +46,7 @@ def three(group: Group) -> Group:
 
 
 def standby_of(group: Group) -> Server:
-    """One that does not lead and knows who does."""
+    """Return a standby that knows the leader."""
     leader = group.leader()
     found = next(server for server in group.running() if server is not leader)
     wait_for(
@@ -55,7 +55,7 @@ def standby_of(group: Group) -> Server:
     return found
 
 
-def test_a_life(three: Group) -> None:
+def test_end_to_end(three: Group) -> None:
     leader, standby = three.leader(), standby_of(three)
     about = leader.get("sys/leader").json
     assert about.pop("active_time")
@@ -112,7 +112,7 @@ def test_of_inits_at_once_one_succeeds(group: Group) -> None:
     assert group.leader()
 
 
-def test_a_server_without_ha_enabled_takes_nothing(group: Group, postgres: Postgres) -> None:
+def test_a_server_without_ha_enabled_cannot_take_over_the_database(group: Group, postgres: Postgres) -> None:
     first = group.first()
     group.mount()
     group.storage = {"postgresql": {"table": group.storage["postgresql"]["table"]}}
@@ -158,8 +158,8 @@ def test_the_database_goes_away_becomes_read_only_and_comes_back(three: Group, p
     )
 
 
-def test_the_next_one_takes_up_other_keys(three: Group) -> None:
-    """Those that wait read nothing meanwhile: no value tells them that there is another key."""
+def test_the_next_leader_picks_up_rotated_keys(three: Group) -> None:
+    """Standbys read nothing while they wait, so no stored value tells them about the new key."""
     before = three.leader()
     for _ in range(2):
         assert before.post("sys/rotate").status == 204

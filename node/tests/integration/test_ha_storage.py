@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Raft as `ha_storage` beside PostgreSQL: three servers on one database, of which Raft's leader serves."""
+"""Tests of Raft as `ha_storage` with PostgreSQL: three servers share one database, and the Raft leader is active."""
 
 from __future__ import annotations
 
@@ -37,7 +37,7 @@ def three(group: Group) -> Group:
     return group
 
 
-def test_a_life(three: Group) -> None:
+def test_end_to_end(three: Group) -> None:
     leader = three.leader()
     standby = next(server for server in three.servers.values() if server is not leader)
     assert leader.post("secret/data/a", {"data": {"v": 1}}).data["version"] == 1
@@ -81,7 +81,7 @@ def test_a_life(three: Group) -> None:
     assert three.leader().get("secret/data/a").data["data"] == {"v": 3}
 
 
-def test_what_a_join_and_a_bootstrap_refuse(group: Group) -> None:
+def test_invalid_joins_and_bootstraps_are_refused(group: Group) -> None:
     first = group.first()
     second = group.server("n2")
     assert second.get("sys/seal-status").json["initialized"] is True
@@ -122,7 +122,7 @@ def test_of_bootstraps_at_once_one_forms_the_cluster(group: Group) -> None:
     assert [server.get("one/a").data for server in servers] == [{"v": 1}] * 3
 
 
-def test_a_server_that_has_lost_its_ha_storage_block_takes_nothing(three: Group) -> None:
+def test_a_server_without_its_ha_storage_block_cannot_take_over_the_database(three: Group) -> None:
     leader = three.leader()
     assert leader.post("secret/data/a", {"data": {"v": 1}}).status == 200
     other = next(server for server in three.servers.values() if server is not leader)
@@ -136,7 +136,7 @@ def test_a_server_that_has_lost_its_ha_storage_block_takes_nothing(three: Group)
 
 
 def test_a_store_of_one_server_gets_a_cluster_by_bootstrap(group: Group) -> None:
-    """The same table, first without ha_storage."""
+    """The table is first used without ha_storage."""
     alone = filled_by_one(group)
     assert alone.get("one/a").status == 500
     refused = alone.post("sys/storage/raft/join")

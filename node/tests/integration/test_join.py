@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Joins of real servers: retried, by several ways at once, over TLS, and what is told of them meanwhile."""
+"""Tests of joining with real servers: retries, several methods at once, TLS, and status reporting."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ UNUSABLE = "no usable answer (unreachable, not TLS, or its certificate is not tr
 
 
 def certificate(folder: Path, days: int) -> tuple[Path, Path]:
-    """Certificate and key of an API server at 127.0.0.1, self-signed."""
+    """Write a self-signed certificate and key for an API server at 127.0.0.1."""
     key = ec.generate_private_key(ec.SECP256R1())
     name = x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, "api")])
     end = datetime.now(UTC) + timedelta(days=days)
@@ -60,7 +60,7 @@ def certificate(folder: Path, days: int) -> tuple[Path, Path]:
 
 @pytest.fixture
 def expired_server(tmp_path: Path) -> Iterator[tuple[str, str]]:
-    """(address, certificate PEM) of something that speaks TLS with an expired certificate."""
+    """Yield the address and PEM certificate of a TLS server whose certificate has expired."""
     public, key = certificate(tmp_path, -2)
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     context.load_cert_chain(public, key)
@@ -87,7 +87,7 @@ def expired_server(tmp_path: Path) -> Iterator[tuple[str, str]]:
 
 @pytest.fixture
 def cluster(tmp_path: Path) -> Iterator[Callable[..., LocalCluster]]:
-    """Makes clusters without servers; every process is gone afterwards."""
+    """Yield a factory for empty clusters, and stop all their processes afterwards."""
     made: list[LocalCluster] = []
 
     def make(tls: tuple[Path, Path] | None = None) -> LocalCluster:
@@ -100,7 +100,7 @@ def cluster(tmp_path: Path) -> Iterator[Callable[..., LocalCluster]]:
 
 
 def prepared(cluster: LocalCluster, node_id: str, stanzas: list[dict[str, Any]]) -> Server:
-    """A server with `retry_join` stanzas, not yet started."""
+    """Return a server with `retry_join` stanzas that has not been started."""
     server = cluster.servers[node_id] = Server(cluster.folder / node_id, node_id, None, cluster.tls)
     config = json.loads(server.config.read_text())
     config["storage"]["raft"]["retry_join"] = stanzas
@@ -115,7 +115,7 @@ def status(server: Server) -> dict[str, Any]:
 
 
 def failed_round(server: Server) -> dict[str, Any]:
-    """The status after a round that failed."""
+    """Wait for a failed round of join attempts and return the status."""
 
     def failed() -> dict[str, Any]:
         said = status(server)
@@ -133,7 +133,7 @@ def endpoint(server: Server) -> str:
 
 
 def found(cluster: LocalCluster, server: Server) -> None:
-    """The loop holds a challenge: with the shares the server becomes a member."""
+    """Wait until the server holds a join challenge, then unseal it so that it becomes a member."""
     challenged(server)
     cluster.unseal(server)
     cluster.wait_voters(len(cluster.servers))
@@ -141,7 +141,7 @@ def found(cluster: LocalCluster, server: Server) -> None:
 
 
 def founded(cluster: LocalCluster, server: Server) -> None:
-    """`server` becomes the first of the cluster."""
+    """Initialise the cluster on `server`."""
     answer = server.post("sys/init", {"secret_shares": 3, "secret_threshold": 2})
     cluster.keys, cluster.token = answer.json["keys"], answer.json["root_token"]
     for item in cluster.servers.values():
@@ -197,7 +197,7 @@ def test_stanzas_of_which_one_is_dead(tmp_path: Path, cluster: Callable[..., Loc
 
 
 def test_a_leader_that_dies_between_the_phases(cluster: Callable[..., LocalCluster]) -> None:
-    """The shares are entered once, while nobody leads; the stanzas do the rest."""
+    """The unseal keys are entered once, while there is no leader. retry_join completes the join."""
     group = cluster()
     group.build(3)
     joiner = prepared(group, "n4", [{"leader_api_addr": server.address} for server in group.servers.values()])
@@ -209,7 +209,7 @@ def test_a_leader_that_dies_between_the_phases(cluster: Callable[..., LocalClust
     assert group.configuration()["n4"]["voter"] in (True, False)
 
 
-def test_the_id_of_a_member_is_free_when_that_is_gone(cluster: Callable[..., LocalCluster]) -> None:
+def test_a_node_id_can_be_reused_once_its_member_is_gone(cluster: Callable[..., LocalCluster]) -> None:
     group = cluster()
     group.build(3)
     leader = group.leader()
@@ -228,9 +228,12 @@ def test_the_id_of_a_member_is_free_when_that_is_gone(cluster: Callable[..., Loc
 
 
 @pytest.mark.parametrize("removed", [True, False])
-def test_who_was_replaced_under_its_name_stays_out(cluster: Callable[..., LocalCluster], removed: bool) -> None:
-    """Only names were compared: the machine that had come back took the other one's place, and was counted for it. With the last one
-    that knew of a write gone, a majority of the rest had never heard of it."""
+def test_a_replaced_server_cannot_return_under_its_old_name(
+    cluster: Callable[..., LocalCluster], removed: bool
+) -> None:
+    """If only names were compared, the returning machine would count towards a quorum without having its successor's
+    writes.
+    """
     group = cluster()
     group.build(3)
     group.mount()
@@ -269,8 +272,10 @@ def test_who_was_replaced_under_its_name_stays_out(cluster: Callable[..., LocalC
     assert group.configuration()[member.node_id]["address"] == address
 
 
-def test_a_copy_of_a_running_server_stays_out(cluster: Callable[..., LocalCluster]) -> None:
-    """A cloned machine voted and acknowledged under the same name: what had been acknowledged was lost with the next leader."""
+def test_a_clone_of_a_running_server_is_rejected(cluster: Callable[..., LocalCluster]) -> None:
+    """If a clone could vote and acknowledge under the same name, acknowledged writes could be lost at the next
+    election.
+    """
     group = cluster()
     group.build(3)
     first = group.leader()
@@ -287,7 +292,7 @@ def test_a_copy_of_a_running_server_stays_out(cluster: Callable[..., LocalCluste
     for share in group.keys[: group.threshold]:
         copy.post("sys/unseal", {"key": share})
     wait_for(lambda: "stop the copy" in first.log.read_text(), "the leader names the copy")
-    assert other.stop() == 0  # who starts again may meet the copy first
+    assert other.stop() == 0  # a restarting server may reach the clone first
     other.start()
     group.unseal(other)
     wait_for(lambda: "stop the copy" in other.log.read_text()[-20_000:], "the others tell it which one is the copy")
@@ -335,7 +340,7 @@ def package(tmp_path: Path) -> dict[str, str]:
     return {"PYTHONPATH": f"{SOURCE}:{home}"}
 
 
-def test_address_and_search_together(
+def test_leader_address_and_auto_join_together(
     tmp_path: Path, cluster: Callable[..., LocalCluster], package: dict[str, str]
 ) -> None:
     group = cluster()

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Other keys on a cluster that goes on working: nobody enters a share for it, and no request fails."""
+"""Tests of key rotation and rekeying on a live cluster. No server needs unsealing again and no request fails."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ Make = Callable[[int], LocalCluster]
 
 
 class Client(threading.Thread):
-    """Writes to one server, reads there what it has written, and remembers what did not succeed."""
+    """A thread that writes to one server, reads the values back, and records failures."""
 
     def __init__(self, server: Server, token: str) -> None:
         super().__init__(daemon=True)
@@ -45,7 +45,7 @@ def term(cluster: LocalCluster) -> int:
 
 
 def lead(cluster: LocalCluster, server: Server) -> None:
-    """Have leadership go round until it is with `server`."""
+    """Move leadership until `server` is the leader."""
     while cluster.leader() is not server:
         assert cluster.leader().post("sys/step-down").status == 204
 
@@ -103,7 +103,7 @@ def test_a_restore_ends_with_a_new_data_key(make_cluster: Make) -> None:
 
 
 def rekey(cluster: LocalCluster, server: Server, shares: int = 5, *, verify: bool = False) -> tuple[list[str], str]:
-    """Other shares, and the nonce with which they have to be shown."""
+    """Rekey, and return the new unseal keys and the verification nonce."""
     body = {"secret_shares": shares, "secret_threshold": 3, "require_verification": verify}
     answer = server.post("sys/rotate/root/init", body)
     assert answer.status == 200, answer.body
@@ -115,14 +115,14 @@ def rekey(cluster: LocalCluster, server: Server, shares: int = 5, *, verify: boo
 
 
 def opens(server: Server, shares: list[str]) -> bool:
-    """Whether these shares unseal a server that has just been started."""
+    """Return whether these keys unseal a freshly started server."""
     server.post("sys/unseal", {"reset": True})
     return [server.post("sys/unseal", {"key": share}).status for share in shares][-1] == 200 and not server.get(
         "sys/seal-status"
     ).json["sealed"]
 
 
-def test_after_a_rekey_every_server_leads_without_a_share(make_cluster: Make) -> None:
+def test_after_a_rekey_every_server_can_lead_without_being_unsealed_again(make_cluster: Make) -> None:
     cluster = make_cluster(3)
     cluster.mount()
     leader = cluster.leader()
@@ -158,8 +158,8 @@ def test_after_a_rekey_every_server_leads_without_a_share(make_cluster: Make) ->
     assert value_of(cluster.leader(), "by2") == "1"
 
 
-def test_a_cluster_that_dies_opens_with_the_old_shares_or_the_new_ones(make_cluster: Make) -> None:
-    """A server that has not heard of the end of the transaction opens with the old ones, and follows."""
+def test_a_cluster_killed_during_a_rekey_unseals_with_the_old_or_new_keys(make_cluster: Make) -> None:
+    """A server that missed the end of the transaction unseals with the old keys and then catches up."""
     cluster = make_cluster(3)
     cluster.mount()
     before = 3
@@ -196,8 +196,8 @@ def test_a_cluster_that_dies_opens_with_the_old_shares_or_the_new_ones(make_clus
     assert cluster.keys == new
 
 
-def test_a_server_that_dies_after_the_answer(make_cluster: Make) -> None:
-    """All of them do, at once: the new shares open them."""
+def test_new_unseal_keys_survive_a_crash_right_after_the_response(make_cluster: Make) -> None:
+    """All servers die at once, and the new keys unseal them."""
     cluster = make_cluster(3)
     for _ in range(3):
         cluster.keys, _ = rekey(cluster, cluster.leader())

@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Requests that are as long as they may be, in every place that something is read from. None may hold the server (`never_held` of
-conftest.py looks): a path of slashes, a duration of thousands of parts and a text with commas did, and deposed leaders."""
+"""Tests that maximum-length input in any part of a request does not block the event loop.
+
+A blocked leader loses its leadership. The `never_held` fixture in conftest.py makes the assertion.
+"""
 
 from __future__ import annotations
 
@@ -41,7 +43,7 @@ QUERIES = ("a&", "a=b&", "list=true&", "%41", "help=1&", ";", "=", "&")
 
 
 def ask(server: Server, method: str, target: str, headers: dict[str, str], body: bytes = b"") -> bytes:
-    """The status line, b"" when the server has closed the connection. Everything leaves in one piece."""
+    """Send a request in one piece. Return the status line, or b"" if the server closed the connection."""
     lines = [f"{method} /v1/{target} HTTP/1.1", *(f"{name}: {value}" for name, value in headers.items())]
     lines += [f"Content-Length: {len(body)}", "Connection: close", "", ""]
     with socket.create_connection(("127.0.0.1", server.api_port), timeout=60) as client:
@@ -52,8 +54,8 @@ def ask(server: Server, method: str, target: str, headers: dict[str, str], body:
             return b""
 
 
-def test_heads(make_cluster: Callable[[int], LocalCluster]) -> None:
-    """With and without a token. Each comes twice: a machine's own hiccup is in one place once."""
+def test_long_request_lines_and_headers(make_cluster: Callable[[int], LocalCluster]) -> None:
+    """Send each request with and without a token, and twice, because a single stall may be the machine's fault."""
     cluster = make_cluster(1)
     cluster.mount()
     server = cluster.leader()
@@ -80,7 +82,7 @@ TEXTS = tuple(
 
 
 def values(parameter: Parameter) -> list[bytes]:
-    """Long texts, whatever the kind; lists and objects where they may be."""
+    """Return long strings for any parameter, plus lists and objects if it accepts them."""
     found = [b'"%s"' % text.encode() for text in TEXTS]
     if parameter.kind.startswith("[]") or parameter.kind == "map":
         found += [b"[%s0]" % (b"0," * 100_000), b"[%s0]" % b"".join(b"%d," % number for number in range(50_000))]
@@ -120,7 +122,7 @@ BY_STRANGERS = 800_000  # characters; their bodies may have 1 MiB
 
 
 def test_megabytes_in_every_field(make_cluster: Callable[[int], LocalCluster]) -> None:
-    """Refused by their length, before anything looks at the text: the policies compare every field with a pattern."""
+    """Such fields are refused by length before they are inspected, because policies match every field against patterns."""
     cluster = make_cluster(1)
     cluster.mount()
     server = cluster.leader()
@@ -155,7 +157,7 @@ def test_megabytes_in_every_field(make_cluster: Callable[[int], LocalCluster]) -
 
 
 def test_keys_with_thousands_of_folders(make_cluster: Callable[[int], LocalCluster]) -> None:
-    """A text for each folder took a gigabyte for seven keys."""
+    """Building a string for each parent folder would take a gigabyte for seven keys."""
     server = make_cluster(1).leader()
     for name in "abcdefg":
         assert server.post(f"cubbyhole/{name}/{'a/' * 15_000}a", {"v": 1}).status == 204

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Requests whose work grows with what is stored. No step of them may hold a server: `never_held` of conftest.py looks."""
+"""Tests that requests whose work grows with the stored data do not block the event loop (see the `never_held` fixture)."""
 
 from __future__ import annotations
 
@@ -71,7 +71,7 @@ def test_large_policies_are_read_after_a_restart(make_cluster: Make) -> None:
     assert not any(name.startswith("m") for name in shown)
 
 
-def test_a_mount_with_many_keys_goes(make_cluster: Make) -> None:
+def test_a_mount_with_many_keys_is_removed(make_cluster: Make) -> None:
     server = make_cluster(1).leader()
     assert server.post("sys/mounts/kv", {"type": "kv"}).status == 204
     assert set(many(lambda number: server.post(f"kv/{number}", {"a": 1}).status, range(4000))) == {204}

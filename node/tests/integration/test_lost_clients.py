@@ -29,7 +29,7 @@ def send(server: Server, path: str, body: Any) -> socket.socket:
 
 
 def test_a_login_whose_client_has_gone_is_not_hashed(make_cluster: Make) -> None:
-    """Only a hash shows that a password is wrong, and so counts towards a lockout."""
+    """A failed login counts towards a lockout only if its password was hashed, so the count reveals the hashing."""
     cluster = make_cluster(2)
     leader = cluster.leader()
     config = {"user_lockout_config": {"lockout_threshold": "20"}}

@@ -35,8 +35,8 @@ def test_a_leader_that_is_demoted_hands_over_and_a_removed_server_is_forgotten(
     assert known() == {*cluster.servers} - {old.node_id}
 
 
-def test_an_id_is_any_text(tmp_path: Path) -> None:
-    """As a charm or a rack gives it, and longer than a name in a certificate is meant to be."""
+def test_a_node_id_can_be_any_string(tmp_path: Path) -> None:
+    """IDs may come from a charm or a rack name, and may be longer than a certificate name is meant to be."""
     cluster = LocalCluster(tmp_path)
     try:
         cluster.build(3, "model-vault/{} (räck 7) " + "x" * 60)
@@ -56,7 +56,7 @@ def test_an_id_is_any_text(tmp_path: Path) -> None:
         cluster.close()
 
 
-def test_a_join_that_waits_for_shares_is_lost_by_a_restart(make_cluster: Callable[[int], LocalCluster]) -> None:
+def test_a_join_waiting_for_unseal_keys_does_not_survive_a_restart(make_cluster: Callable[[int], LocalCluster]) -> None:
     cluster = make_cluster(1)
     joiner = cluster.add("n2")
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What is in the memory of a server while it is unsealed, and after it was sealed (docs/security.md)."""
+"""Tests of which keys a server holds in memory while unsealed and after sealing (docs/security.md)."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ pytestmark = pytest.mark.root(reason="only root may read the memory of a server"
 
 
 def secrets(cluster: LocalCluster, snapshot: bytes) -> dict[str, bytes]:
-    """Every key that a server holds for as long as it is unsealed, from the shares and a snapshot."""
+    """Derive from the unseal keys and a snapshot every key that an unsealed server holds."""
     with tarfile.open(fileobj=io.BytesIO(snapshot), mode="r:gz") as archive:
         state = archive.extractfile("state.bin")
         assert state is not None
@@ -44,7 +44,7 @@ def secrets(cluster: LocalCluster, snapshot: bytes) -> dict[str, bytes]:
 
 
 def copies(server: Server, wanted: dict[str, bytes]) -> dict[str, int]:
-    """How often each secret is in the memory of a process that can be written."""
+    """Count the copies of each secret in the process's writable memory."""
     assert server.process is not None
     found = dict.fromkeys(wanted, 0)
     folder = Path(f"/proc/{server.process.pid}")
@@ -92,7 +92,7 @@ def test_a_server_cannot_be_dumped(make_cluster: Callable[[int], LocalCluster]) 
 @pytest.mark.parametrize(
     ("disable_mlock", "text"), [(None, "keys may be swapped out"), (True, ""), (False, "cannot be locked")]
 )
-def test_where_no_memory_may_be_locked(tmp_path: Path, disable_mlock: bool | None, text: str) -> None:
+def test_startup_when_memory_locking_is_not_permitted(tmp_path: Path, disable_mlock: bool | None, text: str) -> None:
     import json
 
     server = Server(tmp_path / "n1", "n1")

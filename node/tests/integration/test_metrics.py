@@ -35,14 +35,14 @@ def series(text: str) -> dict[str, float]:
 
 
 def scrape(server: Server, token: str | None = None) -> dict[str, float]:
-    """By name with labels, of which that of the cluster is left out."""
+    """Return the metrics keyed by name and labels, omitting the cluster label."""
     answer = server.get(PROMETHEUS, token=token)
     assert answer.status == 200, answer.body
     return series(re.sub(r'cluster="[^"]*",?', "", answer.body.decode()).replace("{}", ""))
 
 
 def reader(server: Server) -> str:
-    """A token with the policy of the collection."""
+    """Return a token with the collection's metrics policy."""
     policy = (MONITORING.parent / "playbooks" / "files" / "policies" / "metrics.hcl").read_text()
     assert server.post("sys/policies/acl/metrics", {"policy": policy}).status == 204
     return str(server.post("auth/token/create", {"policies": ["metrics"]}).json["auth"]["client_token"])
@@ -50,7 +50,7 @@ def reader(server: Server) -> str:
 
 @pytest.fixture(scope="module")
 def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[LocalCluster]:
-    """Three servers with TLS that have been used. Tests leave them all unsealed."""
+    """Yield three TLS servers that have handled some requests. Tests must leave them unsealed."""
     folder = tmp_path_factory.mktemp("metrics")
     issued = issue(folder, "server", ca=True, hours=5)
     made = LocalCluster(folder, (issued.cert, issued.key))
@@ -64,7 +64,7 @@ def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[LocalCluster]:
         made.close()
 
 
-def test_every_server_tells_its_own(cluster: LocalCluster) -> None:
+def test_every_server_reports_its_own_metrics(cluster: LocalCluster) -> None:
     leader = cluster.leader()
     token = reader(leader)
     for server in cluster.running():
@@ -101,7 +101,7 @@ def test_hvac_and_formats(cluster: LocalCluster) -> None:
     assert (unknown.status, unknown.body) == (400, b'metric response format "x" unknown')
 
 
-def test_dashboard_and_alerts_name_what_exists(cluster: LocalCluster, tmp_path: Path) -> None:
+def test_dashboard_and_alerts_use_only_existing_metrics(cluster: LocalCluster, tmp_path: Path) -> None:
     given = []
     for server in cluster.running():
         text = server.get(PROMETHEUS).body.decode()
@@ -167,7 +167,7 @@ def test_failover_and_restart(cluster: LocalCluster) -> None:
 
 @pytest.fixture
 def alone(tmp_path: Path) -> Iterator[Alone]:
-    """Starts a server on inmem; `more` are further listeners."""
+    """Yield a function that starts an in-memory server. Its `more` argument adds listeners."""
     made: list[Server] = []
 
     def start(*more: dict[str, Any], **top: Any) -> Server:
@@ -239,8 +239,8 @@ def test_the_telemetry_block(alone: Alone) -> None:
     assert "bao.token.count" not in gauges
 
 
-def test_a_thousand_mounts_hold_nobody_up(alone: Alone) -> None:
-    """`never_held` judges."""
+def test_a_thousand_mounts_do_not_block_the_event_loop(alone: Alone) -> None:
+    """The `never_held` fixture makes the assertion."""
     server = alone()
     ready(server)
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A new CA for the cluster port, on a cluster that goes on working."""
+"""Tests of rotating the cluster port's CA on a live cluster."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ def tls(cluster: LocalCluster) -> dict[str, Any]:
 
 
 def authorities(server: Server) -> list[x509.Certificate]:
-    """What it trusts after a restart."""
+    """Return the CA certificates that the server would trust after a restart."""
     about = json.loads((server.data / "identity" / "identity.json").read_text())
     return x509.load_pem_x509_certificates(about["ca"].encode())
 
@@ -51,7 +51,7 @@ def test_every_server_gets_a_certificate_of_the_new_authority(make_cluster: Make
         x509.load_pem_x509_certificate((server.data / "identity" / "node.crt").read_bytes()).verify_directly_issued_by(
             authorities(server)[0]
         )
-    for server in servers:  # nobody lives on what was connected before
+    for server in servers:  # so that no server relies on an existing connection
         server.kill()
     for server in servers:
         server.start()
@@ -63,7 +63,7 @@ def test_every_server_gets_a_certificate_of_the_new_authority(make_cluster: Make
         assert value_of(cluster.leader(), name) == name
 
 
-def test_a_server_that_is_away_is_waited_for(make_cluster: Make) -> None:
+def test_rotation_waits_for_an_offline_server(make_cluster: Make) -> None:
     cluster = make_cluster(3)
     away = next(server for server in cluster.servers.values() if server is not cluster.leader())
     away.kill()
@@ -84,7 +84,7 @@ def test_a_server_that_is_away_is_waited_for(make_cluster: Make) -> None:
 
 
 def test_a_lost_authority_is_replaced(make_cluster: Make) -> None:
-    """After a forced restore of another cluster's snapshot and a restart, its key is nowhere: nobody could join any more."""
+    """After a forced restore of another cluster's snapshot and a restart, the CA key is gone. Joins need a new CA."""
     other, cluster = make_cluster(1), make_cluster(1)
     snapshot = other.leader().get("sys/storage/raft/snapshot").body
     server = cluster.leader()

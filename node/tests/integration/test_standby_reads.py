@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Reads at servers that do not lead, in clusters of one and of two versions."""
+"""Tests of reads on standbys, in single-version and mixed-version clusters."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ EARLIER = "tests.integration.earlier_version"
 
 
 def here(server: Server, path: str, token: str | None = None) -> int:
-    """The status of a read that the server may not forward: 307 when it would have to."""
+    """Read with forwarding disabled and return the status, which is 307 if the server would have to forward."""
     return server.get(path, token=token, headers={"X-Vault-No-Request-Forwarding": "true"}).status
 
 
@@ -46,7 +46,7 @@ def test_standbys_answer_what_was_acknowledged_a_moment_before(make_cluster: Cal
 
 
 def test_an_earlier_version_in_the_same_cluster(make_cluster: Callable[[int], LocalCluster]) -> None:
-    """Whoever leads: a standby of this version asks only a leader that answers."""
+    """A standby of this version serves reads only if the leader's version supports them."""
     cluster = make_cluster(3)
     cluster.mount()
     old = standbys(cluster)[0]

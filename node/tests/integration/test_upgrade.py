@@ -21,7 +21,7 @@ NEXT = "tests.integration.next_version"
 
 
 def switch(cluster: LocalCluster, server: Server, module: str) -> None:
-    """Restart one server with another version, and wait until the cluster can do without the next one."""
+    """Restart one server with another version, and wait until it is safe to restart the next."""
     assert server.stop() == 0
     server.program = [sys.executable, "-m", module]
     server.start()
@@ -46,7 +46,7 @@ def new_token(server: Server) -> str:
 
 
 def renew(server: Server, token: str) -> None:
-    """Not at the first try when leadership moves."""
+    """Renew the token, retrying if leadership moves."""
 
     def done() -> bool:
         status = server.post("auth/token/renew-self", {}, token=token).status
@@ -60,7 +60,7 @@ def contents(folder: Path) -> dict[str, str]:
     return {str(p): hashlib.sha256(p.read_bytes()).hexdigest() for p in sorted(folder.rglob("*")) if p.is_file()}
 
 
-def test_a_later_version_is_rolled_in_and_back_and_in_again(make_cluster: Callable[[int], LocalCluster]) -> None:
+def test_upgrade_rollback_and_second_upgrade(make_cluster: Callable[[int], LocalCluster]) -> None:
     cluster = make_cluster(3)
     cluster.mount()
     writer = Writer(cluster, "w")

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The search against the definition: real histories are accepted, changed ones are judged as trying every order judges them."""
+"""Tests that the search accepts real histories and agrees with brute force on corrupted ones."""
 
 from __future__ import annotations
 
@@ -41,13 +41,13 @@ SMALL = st.builds(
 @pytest.mark.parametrize("name", OBJECTS)
 @settings(max_examples=60, deadline=None)
 @given(seed=SEEDS, shape=SHAPES)
-def test_what_a_real_object_does_is_accepted(name: str, seed: int, shape: Shape) -> None:
+def test_histories_of_a_real_object_are_accepted(name: str, seed: int, shape: Shape) -> None:
     generate, model = OBJECTS[name]
     assert check(model, generate(Random(seed), shape)) is None
 
 
 def changed(random: Random, history: list[Operation]) -> list[Operation]:
-    """The history with a lie in it: another's result, moved in time, an answer lost or an operation forgotten."""
+    """Return the history with one corruption: a swapped result, a shifted time, a lost response or a dropped operation."""
     history = list(history)
     for _ in range(random.randint(1, 3)):
         place = random.randrange(len(history))
@@ -70,14 +70,14 @@ def changed(random: Random, history: list[Operation]) -> list[Operation]:
 @pytest.mark.parametrize("name", OBJECTS)
 @settings(max_examples=150, deadline=None)
 @given(seed=SEEDS, shape=SMALL)
-def test_changed_histories_are_judged_as_the_definition_says(name: str, seed: int, shape: Shape) -> None:
+def test_corrupted_histories_get_the_same_verdict_as_brute_force(name: str, seed: int, shape: Shape) -> None:
     generate, model = OBJECTS[name]
     random = Random(seed)
     history = changed(random, generate(random, shape))[:6]
     found = check(model, history)
     assert (found is None) == linearizable(model, history), "\n".join(map(str, history))
     if found is not None:
-        # The counterexample is one, and the shortest: before its last return everything could be explained.
+        # The counterexample is valid and minimal: the history before its last return is linearizable.
         assert not linearizable(model, found.operations)
         end = found.last.returned
         before = [replace(o, returned=None) if o.returned == end else o for o in found.operations if o.invoked != end]
@@ -98,7 +98,7 @@ class Plain(Model):
 @pytest.mark.parametrize("name", OBJECTS)
 @settings(max_examples=150, deadline=None)
 @given(seed=SEEDS, values=st.sampled_from([0, 1, 2, 3]), lost=st.sampled_from([0.0, 0.2]))
-def test_what_a_model_knows_changes_no_verdict(name: str, seed: int, values: int, lost: float) -> None:
+def test_pruning_hints_do_not_change_the_verdict(name: str, seed: int, values: int, lost: float) -> None:
     generate, model = OBJECTS[name]
     random = Random(seed)
     history = changed(random, generate(random, Shape(clients=4, operations=14, values=values, lost=lost)))

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Histories that are known to be good or bad, and what is said of the bad ones."""
+"""Tests of the checker on known good and bad histories, including its counterexamples."""
 
 from __future__ import annotations
 
@@ -174,7 +174,7 @@ def test_keys_are_checked_one_by_one() -> None:
     assert {o.key for o in found.operations} == {"k3"}
 
 
-def test_a_model_refuses_what_it_does_not_know() -> None:
+def test_a_model_rejects_unknown_operations() -> None:
     for model in (Register(), Versioned(), Revisions()):
         with pytest.raises(ValueError, match="does not know append"):
             check(model, [op("append", 1, None, 0, 1)])
@@ -182,12 +182,12 @@ def test_a_model_refuses_what_it_does_not_know() -> None:
         check(Register(), [read(None, 2, 1)])
 
 
-def test_the_limit_of_steps_is_kept() -> None:
+def test_the_step_limit_is_enforced() -> None:
     with pytest.raises(Undecided):
         check(Register(), [write(n, n, n + 0.5) for n in range(100)], limit=50)
 
 
-def test_histories_are_kept_in_files(tmp_path: Path) -> None:
+def test_histories_round_trip_through_files(tmp_path: Path) -> None:
     history = versioned(Random(3), Shape(operations=60))
     dump(tmp_path / "history.jsonl", history)
     assert load(tmp_path / "history.jsonl") == sorted(history, key=lambda o: o.invoked)

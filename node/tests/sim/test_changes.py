@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What the simulator found in changes of the configuration, each as the shortest run that shows it."""
+"""Minimal regression tests for membership-change bugs that the simulator found."""
 
 from __future__ import annotations
 
@@ -19,8 +19,8 @@ from tests.sim.stage import Stage
 from tests.sim.world import add_learner
 
 
-def test_a_change_is_not_said_to_be_so_already_while_it_is_not_committed() -> None:
-    """A wiped server was started on the strength of it, and voted for who lacked what it had acknowledged."""
+def test_an_uncommitted_change_is_not_reported_as_already_applied() -> None:
+    """Otherwise a wiped server could be started too early and vote for a candidate that lacks entries it acknowledged."""
     stage = Stage(1, random.Random(1), 3)
     leader = stage.leader
     stage.world.isolate({leader.id})
@@ -32,7 +32,7 @@ def test_a_change_is_not_said_to_be_so_already_while_it_is_not_committed() -> No
 
 
 def test_a_server_that_knows_no_member_grants_no_vote() -> None:
-    """It may be a wiped one that has promised something before."""
+    """It may be a wiped server that voted or acknowledged entries earlier."""
     stage = Stage(2, random.Random(2), 3)
     blank = stage.world.add("n7")
     stage.run(1.0)
@@ -75,7 +75,7 @@ def test_a_server_that_is_added_again_does_not_stop_at_the_entry_that_removed_it
     assert not stage.world.nodes[target].raft.removed
 
 
-def test_an_old_word_about_a_removal_is_not_believed_by_who_was_added_again() -> None:
+def test_a_readded_server_ignores_a_stale_removal_notice() -> None:
     stage = Stage(5, random.Random(5), 4)
     target = _removed_and_added_again(stage, lambda: None)
     node = stage.world.nodes[target]
@@ -86,8 +86,8 @@ def test_an_old_word_about_a_removal_is_not_believed_by_who_was_added_again() ->
     assert not node.raft.removed
 
 
-def test_a_removed_learner_that_is_told_right_after_its_start_believes_it() -> None:
-    """Nobody speaks to it again: it never campaigns."""
+def test_a_removed_learner_accepts_a_removal_notice_right_after_starting() -> None:
+    """A learner never campaigns, so no server would contact it again."""
     stage = Stage(6, random.Random(6), 3)
     world, leader = stage.world, stage.leader
     world.add("n7")
@@ -102,7 +102,7 @@ def test_a_removed_learner_that_is_told_right_after_its_start_believes_it() -> N
     assert stage.until(lambda: node.raft.removed, 3)
 
 
-def test_a_kind_of_entry_waits_until_every_member_knows_it() -> None:
+def test_a_new_entry_type_waits_until_every_member_supports_it() -> None:
     stage = Stage(7, random.Random(7), 3)
     world = stage.world
     for node in world.nodes.values():
@@ -120,7 +120,7 @@ def test_a_kind_of_entry_waits_until_every_member_knows_it() -> None:
         assert stage.until(stage.agreed, 3)
     with pytest.raises(
         RefusedError, match=f"needs format {NEWER}"
-    ):  # until somebody finishes the upgrade, all can go back
+    ):  # until the upgrade is finished, every server can roll back
         leader.raft.propose(note, lambda _result, _reason: None)
     world.change(leader, membership.finished)
     assert stage.until(stage.agreed, 3)
@@ -136,7 +136,7 @@ def test_a_kind_of_entry_waits_until_every_member_knows_it() -> None:
         )
 
 
-def test_a_removed_leader_believes_it_whatever_changes_it_had_under_way() -> None:
+def test_a_removed_leader_accepts_its_removal_despite_pending_changes() -> None:
     """Its uncommitted tail has a configuration of a higher index than the one that removed it, but of an older term."""
     stage = Stage(7, random.Random(7), 4)
     world, old = stage.world, stage.leader
@@ -157,7 +157,7 @@ def test_a_removed_leader_believes_it_whatever_changes_it_had_under_way() -> Non
 
 
 def test_a_server_that_missed_an_addition_is_brought_up_to_date_by_another_leader() -> None:
-    """It last heard that the leader had been removed, and takes nothing from it (seed 11651)."""
+    """The server still believes that the leader was removed, and rejects its messages (seed 11651)."""
     stage = Stage(8, random.Random(8), 5)
     world, first = stage.world, stage.leader
     behind, target, third, fourth = stage.others(first.id)
@@ -184,7 +184,7 @@ def test_a_server_that_missed_an_addition_is_brought_up_to_date_by_another_leade
 
 
 def test_a_voter_that_is_demoted_by_an_uncommitted_change_can_still_be_elected() -> None:
-    """Nobody else that is left has the change, and its log is the newest (seed 12804)."""
+    """No other remaining server has the change, so this voter has the newest log (seed 12804)."""
     stage = Stage(13, random.Random(13), 4)
     world, first = stage.world, stage.leader
     demoted, one, other = stage.others(first.id)
@@ -200,7 +200,7 @@ def test_a_voter_that_is_demoted_by_an_uncommitted_change_can_still_be_elected()
     assert stage.leader.raft.commit >= stage.leader.raft.history.latest_index
 
 
-def test_two_servers_that_hold_each_other_for_removed_do_not_answer_each_other_for_ever() -> None:
+def test_servers_that_consider_each_other_removed_do_not_exchange_notices_forever() -> None:
     stage = Stage(14, random.Random(14), 3)
     world, leader = stage.world, stage.leader
     one, other = (world.nodes[n] for n in stage.others(leader.id))
@@ -213,8 +213,8 @@ def test_two_servers_that_hold_each_other_for_removed_do_not_answer_each_other_f
     assert world.sent - before < 200  # what a leader sends in that time, and what it is answered
 
 
-def test_who_was_added_again_remembers_through_a_restart_that_it_is_a_member() -> None:
-    """Its log ends before its removal, but a leader has told it of more (seed 52412)."""
+def test_a_readded_server_remembers_its_membership_across_a_restart() -> None:
+    """Its log ends before its removal, but a leader has reported a later commit index (seed 52412)."""
     stage = Stage(18, random.Random(18), 4, keep_bytes=0)
     world, leader = stage.world, stage.leader
     target, behind = (world.nodes[n] for n in stage.others(leader.id)[:2])
@@ -248,7 +248,10 @@ def test_who_was_added_again_remembers_through_a_restart_that_it_is_a_member() -
 
 
 def test_a_change_that_too_few_voters_could_commit_is_refused() -> None:
-    """It would be in force at once: its leader would step down, and nobody could lead before a dead server is back."""
+    """The change would take effect at once.
+
+    The leader would step down, and none could be elected until a dead server returns.
+    """
     stage = Stage(19, random.Random(19), 3)
     world, leader = stage.world, stage.leader
     dead, alive = stage.others(leader.id)
@@ -267,7 +270,7 @@ def test_a_change_that_too_few_voters_could_commit_is_refused() -> None:
 
 
 def test_a_change_that_needs_a_full_disk_is_refused_unless_one_is_needed_already() -> None:
-    """A healthy server was removed, and the others could write nothing, as one of them had no room (seed 709644)."""
+    """Removing a healthy server would block all writes if a remaining voter has a full disk (seed 709644)."""
     stage = Stage(19, random.Random(19), 3)
     world, leader = stage.world, stage.leader
     small, alive = stage.others(leader.id)
@@ -285,8 +288,8 @@ def test_a_change_that_needs_a_full_disk_is_refused_unless_one_is_needed_already
 
 
 @pytest.mark.parametrize("seed", range(20, 26))
-def test_leaders_whom_one_server_does_not_trust_do_not_hand_over_to_each_other_in_haste(seed: int) -> None:
-    """Two were removed and added again while it was away: it takes nothing from either, and a third brings it up to date."""
+def test_leaders_rejected_by_one_server_do_not_trade_leadership_rapidly(seed: int) -> None:
+    """Two servers were removed and re-added while it was down. It rejects both, so a third must bring it up to date."""
     stage = Stage(seed, random.Random(seed), 5)
     world, behind = stage.world, "n0"
     if stage.leader.id not in ("n1", "n2"):
@@ -321,8 +324,8 @@ def test_leaders_whom_one_server_does_not_trust_do_not_hand_over_to_each_other_i
     assert stage.leader.raft.current_term - term <= 1 + (world.now - since) / world.timing.quorum
 
 
-def test_who_was_added_again_does_not_lead_by_what_its_earlier_self_was() -> None:
-    """Its first snapshot is from before its removal and calls it a voter, and a server that lags believes so too (seed 708878)."""
+def test_a_readded_server_does_not_lead_based_on_its_former_voter_role() -> None:
+    """Its first snapshot predates its removal and lists it as a voter, as does a lagging server (seed 708878)."""
     stage = Stage(20, random.Random(20), 3, keep_bytes=0)
     world, leader = stage.world, stage.leader
     target, behind = (world.nodes[n] for n in stage.others(leader.id))

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The simulator finds what it is there to find. A mutant that is not caught by the seed that did so last costs a search."""
+"""Tests that the simulator catches every mutant. If a mutant's recorded seed no longer does, other seeds are searched."""
 
 from __future__ import annotations
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What a read costs: messages and time."""
+"""Tests of the cost of a read in messages and time."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from tests.sim.stage import Stage
 
 
 class Traffic:
-    """Which messages of some kinds leave from now on, and to whom."""
+    """A record of the messages of certain types sent from now on, and their recipients."""
 
     def __init__(self, stage: Stage, *kinds: type) -> None:
         self.sent: list[tuple[str, str]] = []
@@ -30,7 +30,7 @@ def reads(stage: Stage) -> int:
 
 
 @pytest.mark.parametrize("servers", [3, 5])
-def test_a_leader_asks_the_fewest_that_are_needed_and_then_all(servers: int) -> None:
+def test_a_leader_asks_a_minimal_quorum_first_and_then_all_voters(servers: int) -> None:
     stage = Stage(3, random.Random(3), servers)
     leader = stage.leader
     stage.read(leader)
@@ -50,7 +50,7 @@ def test_a_leader_asks_the_fewest_that_are_needed_and_then_all(servers: int) -> 
     assert stage.until(lambda: reads(stage) > before, 0.04)
 
 
-def test_a_follower_asks_once_for_all_and_no_heartbeat_follows() -> None:
+def test_a_follower_batches_read_requests_and_triggers_no_heartbeat() -> None:
     stage = Stage(3, random.Random(3), 3)
     leader = stage.leader
     follower = stage.world.nodes[stage.others(leader.id)[0]]

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What the simulator found in consensus/, each as the shortest run that shows it."""
+"""Minimal regression tests for consensus bugs that the simulator found."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ from tests.sim.stage import Stage
 
 @pytest.mark.parametrize("failure", ["the process dies before fdatasync", "fdatasync fails"])
 def test_what_recovery_reads_survives_the_next_power_loss(failure: str) -> None:
-    """It is acknowledged as durable right after the start, be it that only the page cache had it."""
+    """Recovered entries are acknowledged as durable right after startup, even if they were only in the page cache."""
     for luck in range(30):
         disk = SimDisk(random.Random(luck))
         writer.create(disk, "cl", "n1", SEGMENT)
@@ -47,8 +47,11 @@ def test_what_recovery_reads_survives_the_next_power_loss(failure: str) -> None:
         assert replay.recover(disk, SEGMENT)[1].entries[-1] == entry
 
 
-def test_the_head_of_an_earlier_attempt_at_a_segment_is_not_believed() -> None:
-    """The power took the segment's name and left the head, then left the name before the new head: term and vote went back."""
+def test_a_stale_segment_header_is_not_trusted() -> None:
+    """One power cut loses a segment's name but keeps its header; the next keeps the name but not the new header.
+
+    Trusting the old header would roll back the term and vote.
+    """
     begun = 0
     for luck in range(300):
         rng = random.Random(luck)
@@ -70,8 +73,10 @@ def test_the_head_of_an_earlier_attempt_at_a_segment_is_not_believed() -> None:
     assert begun > 100
 
 
-def test_a_proposal_that_was_cut_may_still_take_effect() -> None:
-    """Five servers: one that holds it wins the election after the one that cut it. "It failed" would have been a lie."""
+def test_a_truncated_proposal_may_still_take_effect() -> None:
+    """With five servers, one that still holds the truncated proposal can win a later election, so it must not be
+    reported as failed.
+    """
     stage = Stage(3, random.Random(3), 5)
     world, old = stage.world, stage.leader
     keeper, rival, third, fourth = stage.others(old.id)
@@ -96,7 +101,7 @@ def test_a_proposal_that_was_cut_may_still_take_effect() -> None:
     assert stage.until(lambda: world.nodes[keeper].machine.state.get(operation.key) == operation.value, 2)
 
 
-def test_a_lease_does_not_outlast_the_patience_of_servers_whose_performance_multiplier_is_smaller() -> None:
+def test_a_lease_respects_servers_with_a_smaller_performance_multiplier() -> None:
     """Each server has its own configuration, and a change of it reaches them one after the other."""
     stage = Stage(10, random.Random(10), 3, lease_reads=True)
     world = stage.world
@@ -117,8 +122,8 @@ def _dropped(stage: Stage, *nodes: Node) -> Callable[[], bool]:
     return lambda: not any(name.startswith("restore-") for node in nodes for name in node.disk.list())
 
 
-def test_who_waits_for_a_restore_file_that_nobody_has_leads_if_nobody_else_can() -> None:
-    """It alone has the last entry, and can be given the state by a leader only (seeds 30894 and 33355)."""
+def test_a_server_missing_a_restore_file_leads_if_no_other_can() -> None:
+    """It alone has the last entry, and only a leader can send it the state (seeds 30894 and 33355)."""
     stage = Stage(15, random.Random(15), 3)
     world, first = stage.world, stage.leader
     waiting, other = (world.nodes[n] for n in stage.others(first.id))
@@ -139,7 +144,10 @@ def test_who_waits_for_a_restore_file_that_nobody_has_leads_if_nobody_else_can()
 
 @pytest.mark.parametrize("seed", [12, 14, 15])
 def test_a_snapshot_and_a_restore_file_do_not_push_each_other_out(seed: int) -> None:
-    """Who missed a restore is offered the file by one server and a snapshot by the leader: it takes one after the other."""
+    """A server that missed a restore is offered the file by one peer and a snapshot by the leader.
+
+    It takes them in turn.
+    """
     stage = Stage(seed, random.Random(seed), 3, chunk=16)
     world, leader = stage.world, stage.leader
     late, holder = (world.nodes[n] for n in stage.others(leader.id))
@@ -155,7 +163,7 @@ def test_a_snapshot_and_a_restore_file_do_not_push_each_other_out(seed: int) -> 
     assert world.sent - before < 3000
 
 
-def test_two_who_wait_for_a_restore_file_do_not_hand_leadership_to_each_other_for_ever() -> None:
+def test_servers_missing_a_restore_file_do_not_trade_leadership_forever() -> None:
     stage = Stage(16, random.Random(16), 5)
     world, first = stage.world, stage.leader
     names = stage.others(first.id)
@@ -192,7 +200,7 @@ def test_a_large_state_is_written_when_the_log_has_grown_to_an_eighth_of_it() ->
 
 @pytest.mark.parametrize("late", [t.Heartbeat(2, 1000), t.Append(2, 1000, 1, 0, 1, [])])
 def test_the_answer_to_a_message_of_an_earlier_term_confirms_no_read(late: t.Message) -> None:
-    """A leader that was elected again took its number for one of its own (seed 52)."""
+    """A re-elected leader must not mistake the old sequence number for a current one (seed 52)."""
     stage = Stage(26, random.Random(26), 3)
     world, leader = stage.world, stage.leader
     heir, other = stage.others(leader.id)
@@ -211,7 +219,7 @@ def test_the_answer_to_a_message_of_an_earlier_term_confirms_no_read(late: t.Mes
 
 @pytest.mark.parametrize("alone", [1, 3])
 def test_a_quarter_of_an_hour_without_a_leader(alone: int) -> None:
-    """The pauses between votes grew by a power of two until no number could hold them, and Raft ended: a server came back sealed."""
+    """The exponential backoff between elections must not overflow, which would stop Raft."""
     stage = Stage(7, random.Random(7), 3)
     gone = [stage.leader.id, *stage.others(stage.leader.id)][:alone]
     for name in gone:
@@ -224,8 +232,8 @@ def test_a_quarter_of_an_hour_without_a_leader(alone: int) -> None:
 
 
 @pytest.mark.parametrize("voters", [1, 3])
-def test_a_leader_that_was_suspended_takes_nobody_for_dead(voters: int) -> None:
-    """It had heard nobody for so long that autopilot removed the servers that were there all the time."""
+def test_a_suspended_leader_does_not_declare_servers_dead(voters: int) -> None:
+    """Time spent suspended must not count as silence, or autopilot would remove healthy servers."""
     rng = random.Random(5)
     stage = Stage(5, rng, voters)
     world, leader = stage.world, stage.leader

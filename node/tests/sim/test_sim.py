@@ -34,7 +34,7 @@ def test_fresh_seeds(seed: int) -> None:
     assert leader.raft.commit >= leader.raft.leadership.noop_index
 
 
-def test_a_seed_is_one_run() -> None:
+def test_a_seed_is_deterministic() -> None:
     first, second = run(7), run(7)
     assert first.checks.committed == second.checks.committed
     assert first.sent == second.sent

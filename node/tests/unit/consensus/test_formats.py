@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Versions that meet: what a later one says is read over or refused, and never damages anything (docs/decisions/0014)."""
+"""Tests that data from a later version is ignored or refused, and never causes damage (docs/decisions/0014)."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ SEGMENT = 4096
 LATER = t.FORMAT + 1
 
 
-def test_fields_of_a_later_version_are_read_over() -> None:
+def test_fields_of_a_later_version_are_ignored() -> None:
     entry = t.Entry(b"\x00a", 8, 3)
     append = t.Append(3, 4, 7, 3, 6, [entry])
     packed = msgpack.unpackb(codec.encode(append))
@@ -82,7 +82,7 @@ def test_an_upgrade_is_finished_when_all_can_read_it_and_not_before() -> None:
 
 
 def journal(*records: tuple[int, bytes]) -> SimDisk:
-    """A journal of one segment that ends with these records."""
+    """Return a disk with one log segment that ends with these records."""
     disk = SimDisk(random.Random(1))
     writer.create(disk, "cl", "n1", SEGMENT)
     name = writer.segment_name(1)
@@ -114,7 +114,7 @@ def configured(number: int) -> tuple[int, bytes]:
         ),
     ],
 )
-def test_data_of_a_later_version_refuse_the_start_and_stay_as_they_are(record: tuple[int, bytes], text: str) -> None:
+def test_data_of_a_later_version_prevents_startup_and_is_left_unchanged(record: tuple[int, bytes], text: str) -> None:
     disk = journal(configured(t.FORMAT) if record[0] == 99 else record, *([record] if record[0] == 99 else []))
     disk.create(writer.segment_name(2), SEGMENT)  # what a crash has left would be cleared away otherwise
     before = contents(disk)
@@ -135,7 +135,7 @@ def test_the_format_of_a_segment(number: int, text: str, monkeypatch: pytest.Mon
     assert contents(disk) == before
 
 
-def test_further_fields_of_known_records_are_read_over() -> None:
+def test_extra_fields_of_known_records_are_ignored() -> None:
     vote: Any = msgpack.packb([5, "n1", "more"])
     disk = journal(configured(t.FORMAT), (writer.META, vote), (writer.COMMIT, writer.U64.pack(2) + b"more"))
     recovered = replay.recover(disk, SEGMENT)[1]

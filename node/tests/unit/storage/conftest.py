@@ -104,7 +104,7 @@ async def group(tmp_path: Path) -> AsyncIterator[Group]:
 
 @pytest.fixture(scope="session")
 def postgres() -> Iterator[Postgres]:
-    """One database server for all tests that need one; each takes tables of its own."""
+    """Yield a database server shared by all tests. Each test uses its own tables."""
     if programs() is None:
         pytest.skip(Postgres.missing)
     found = Postgres()

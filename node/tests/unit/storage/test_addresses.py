@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Addresses are data: a member that comes up with another one is found by all, or does not count as healthy."""
+"""Tests of address changes. A member that restarts with a new address is found by all peers or counts as unhealthy."""
 
 from __future__ import annotations
 
@@ -60,7 +60,7 @@ async def test_addresses_changed_one_after_the_other_are_committed(group: Any) -
 
 @pytest.mark.parametrize("leads", ["somebody else", "one of them"])
 async def test_two_servers_that_swap_addresses(group: Any, leads: str) -> None:
-    """Both dial themselves at first. The third, whom both find, tells a leader among them where the other one is."""
+    """At first both dial themselves. Both reach the third server, which tells the leader the other's new address."""
     await three(group)
     await until(lambda: healthy(group))
     one, other = (n for n, s in group.running.items() if not s.high_availability.is_leader())

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A leader that alone has lost the storage that all servers share."""
+"""Tests of a leader that is the only server to lose access to the shared storage."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from .conftest import until
 
 
 class Raft:
-    """Leads until leadership is moved."""
+    """A fake Raft that leads until leadership is transferred."""
 
     leads = True
     membership = object()
@@ -43,7 +43,7 @@ class Raft:
 
 
 class Table(SlowTable):
-    """Answers, or not."""
+    """A table that can be made unreachable."""
 
     trouble = ""
     rewriting = 0.0
@@ -58,8 +58,8 @@ class Table(SlowTable):
 
 
 @pytest.mark.parametrize("trouble", ["the database cannot be reached", "silent"])
-async def test_it_makes_room_for_another_one(monkeypatch: pytest.MonkeyPatch, trouble: str) -> None:
-    """Every write of the cluster failed for as long as that lasted, though the others reached the storage."""
+async def test_a_leader_that_cannot_reach_the_storage_hands_over(monkeypatch: pytest.MonkeyPatch, trouble: str) -> None:
+    """Otherwise all writes would fail during the outage, although the other servers can reach the storage."""
     monkeypatch.setattr(shared, "_LOOK", 0.01)
     monkeypatch.setattr(shared, "_PATIENCE", 0.1)
     raft, table = Raft(), Table()

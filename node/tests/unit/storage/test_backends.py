@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What every backend promises (storage.types.Storage), tried on each one that needs no other server."""
+"""Tests of the `storage.types.Storage` contract on every backend that needs no other server."""
 
 from __future__ import annotations
 
@@ -52,7 +52,7 @@ async def storage(make: Callable[[], Backend]) -> AsyncIterator[Backend]:
 
 
 class Leader:
-    """Says that this server leads a cluster in `term`; None: it does not."""
+    """A fake that reports this server as the leader in `term`, or as a standby if that is None."""
 
     def __init__(self, term: int | None) -> None:
         self.term = term
@@ -62,7 +62,7 @@ class Leader:
 
 
 async def always() -> None:
-    """It has led ever since."""
+    """Confirm leadership unconditionally."""
 
 
 async def version_at(storage: Backend, key: str) -> Version:
@@ -138,8 +138,8 @@ async def test_a_folder_of_many_is_one_child_and_a_long_list_comes_whole(storage
     assert [len(page) async for page in storage.scan("big/")] in ([1000, 1000, 1000], [1000, 1000, 1000, 0])
 
 
-async def test_of_writers_that_expect_the_same_one_wins(storage: Backend) -> None:
-    """And what each one sees afterwards is its own, or a later one's."""
+async def test_one_of_several_writers_expecting_the_same_version_wins(storage: Backend) -> None:
+    """Afterwards each writer sees its own value or a later one."""
     wins = 0
 
     async def add(number: int) -> None:
@@ -161,7 +161,7 @@ async def test_of_writers_that_expect_the_same_one_wins(storage: Backend) -> Non
     assert int(await value_of(storage, "counter")) == wins > 0
 
 
-async def test_a_group_of_writes_is_as_if_one_came_after_the_other(storage: Backend) -> None:
+async def test_grouped_writes_behave_as_if_sequential(storage: Backend) -> None:
     results = await asyncio.gather(
         storage.transaction({"k": ABSENT}, {"k": b"1"}),
         storage.transaction({"k": ABSENT}, {"k": b"2"}),
@@ -175,7 +175,7 @@ async def test_a_group_of_writes_is_as_if_one_came_after_the_other(storage: Back
 
 
 @pytest.mark.parametrize("make", PERSISTENT, indirect=True)
-async def test_refusals(storage: Backend) -> None:
+async def test_invalid_operations_are_refused(storage: Backend) -> None:
     with pytest.raises(EntryTooLarge):
         await storage.transaction({}, {"ä" * 16_385: b""})
 
@@ -194,7 +194,7 @@ async def test_what_was_written_outlives_the_process(make: Callable[[], Backend]
     await second.stop()
 
 
-async def test_a_caller_that_goes_away_leaves_the_others_alone(storage: Backend) -> None:
+async def test_a_cancelled_caller_does_not_affect_others(storage: Backend) -> None:
     gone = asyncio.create_task(storage.transaction({}, {"gone": b"1"}))
     others: list[Any] = [asyncio.create_task(storage.transaction({}, {f"k{n}": b"1"})) for n in range(3)]
     await asyncio.sleep(0)

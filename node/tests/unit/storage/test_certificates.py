@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What the servers show and trust on the cluster port, replaced while they run."""
+"""Tests of replacing the cluster port's certificates and CA while servers run."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ def followed(storages: list[RaftStorage], ca: tuple[str, ...]) -> bool:
 
 
 async def rotate(storages: list[RaftStorage], old: ClusterCa, new: ClusterCa) -> None:
-    """As `Rotation` does, step by step."""
+    """Rotate the CA step by step, as `Rotation` does."""
     certificates, mark = storages[0].membership.certificates, fingerprint(new.cert_pem)
     servers = {storage.membership.node_id for storage in storages}
     certificates.sign_with(None)
@@ -38,7 +38,7 @@ async def rotate(storages: list[RaftStorage], old: ClusterCa, new: ClusterCa) ->
     await until(lambda: followed(storages, (new.cert_pem,)))
 
 
-async def test_who_has_a_certificate_of_the_old_authority_is_out(
+async def test_a_certificate_from_the_old_ca_is_rejected(
     group: Group, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:
     monkeypatch.setattr(transport, "_SETTLED", 0.5)
@@ -91,7 +91,7 @@ async def test_a_certificate_that_is_not_for_this_server_is_not_taken(group: Gro
     await certificates.replace(group.ca.sign(certificates.request(), "n1"))
 
 
-def test_a_server_that_says_nothing_is_missing() -> None:
+def test_an_unresponsive_server_is_reported_as_missing() -> None:
     holdings = {
         "n1": CertificateFingerprints(("old", "new"), "new"),
         "n2": CertificateFingerprints(("old", "new"), "old"),

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What is kept in memory of a database: never anything that a write has overtaken, and never more than the limit."""
+"""Tests of the database cache, which must never hold stale values or exceed its limit."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ def item(value: bytes) -> Item:
     return Item(value, version_of(value))
 
 
-def test_a_read_that_a_write_has_overtaken_is_not_kept() -> None:
+def test_a_read_overtaken_by_a_write_is_not_cached() -> None:
     cache = Cache()
     early = cache.reading(["a", "b"])
     cache.writing(["a"])
@@ -31,7 +31,7 @@ def test_a_read_that_a_write_has_overtaken_is_not_kept() -> None:
     assert cache.get("b", "?") == item(b"b")
 
 
-def test_a_write_of_unknown_outcome_leaves_nothing() -> None:
+def test_a_write_with_unknown_outcome_evicts_the_key() -> None:
     cache = Cache()
     cache.read(cache.reading(["a", "none"]), {"a": item(b"old")})
     assert (cache.get("a", "?"), cache.get("none", "?")) == (item(b"old"), None)
@@ -41,7 +41,7 @@ def test_a_write_of_unknown_outcome_leaves_nothing() -> None:
     assert (cache.get("a", "?"), cache.get("none", "?")) == ("?", "?")
 
 
-def test_a_read_that_fails_leaves_nothing_and_a_clear_ends_reads() -> None:
+def test_a_failed_read_caches_nothing_and_clear_invalidates_pending_reads() -> None:
     cache = Cache()
     cache.read(cache.reading(["a"]), None)
     assert cache.get("a", "?") == "?"
@@ -52,7 +52,7 @@ def test_a_read_that_fails_leaves_nothing_and_a_clear_ends_reads() -> None:
     assert cache._reading == {}
 
 
-def test_the_cache_keeps_what_was_used_last_within_its_limit() -> None:
+def test_the_cache_keeps_recently_used_items_within_its_limit() -> None:
     cache = Cache(10_000)
     for number in range(100):
         cache.read(cache.reading([f"{number:04}"]), {f"{number:04}": item(b"x" * 100)})
@@ -66,7 +66,7 @@ def test_the_cache_keeps_what_was_used_last_within_its_limit() -> None:
 
 
 class Table(SlowTable):
-    """Keeps count, waits at `gate`, and fails with `error`."""
+    """A table that counts calls, waits at `gate`, and fails with `error`."""
 
     def __init__(self) -> None:
         super().__init__()
@@ -103,7 +103,7 @@ async def test_writers_that_wait_for_a_commit_share_the_next_one() -> None:
     assert sum(table.groups) == 100
 
 
-async def test_what_was_written_or_read_is_not_asked_for_again() -> None:
+async def test_written_and_read_values_are_served_from_the_cache() -> None:
     table = Table()
     storage = Database("file", table)
     await storage.transaction({}, {"a": b"1"}, ["b"])
@@ -135,7 +135,7 @@ async def test_a_failed_commit_fails_its_group_and_no_other(error: Any) -> None:
 
 
 @pytest.mark.parametrize("error", [StorageError("the database answered with an error (54000)"), TypeError("no text")])
-async def test_what_the_database_refuses_for_one_caller_fails_no_other(error: Exception) -> None:
+async def test_a_write_refused_by_the_database_does_not_fail_other_callers(error: Exception) -> None:
     table = Table()
     storage = Database("postgresql", table)
     write = table.write
@@ -174,8 +174,8 @@ async def test_a_write_that_may_have_been_committed_before_an_unexpected_error_i
     assert {type(outcome) for outcome in found} == {OutcomeUnknown}
 
 
-async def test_what_is_tried_again_ends_when_the_table_has_gone_back() -> None:
-    """It was decided on a state that is gone."""
+async def test_retries_stop_when_the_table_has_been_rolled_back() -> None:
+    """The write was based on a state that no longer exists."""
     table = Table()
     storage = Database("postgresql", table)
     sizes: list[int] = []
@@ -194,7 +194,7 @@ async def test_what_is_tried_again_ends_when_the_table_has_gone_back() -> None:
     assert sizes == [4, 2]
 
 
-async def test_stopping_ends_what_is_under_way_and_refuses_the_rest() -> None:
+async def test_stopping_ends_pending_writes_and_refuses_new_ones() -> None:
     table = Table()
     storage = Database("file", table)
     table.gate.clear()

@@ -49,6 +49,6 @@ async def test_the_directory_is_free_again_when_the_storage_has_stopped(tmp_path
     await storage.stop()
     await storage.stop()
     (tmp_path / "data" / "node-id").write_bytes(b"\xff")
-    with pytest.raises(StorageError, match="cannot read"):  # nor does what cannot be opened keep it
+    with pytest.raises(StorageError, match="cannot read"):  # a failed start releases the lock too
         RaftConfig(tmp_path / "data").open(surroundings)
     DataLock(tmp_path / "data").release()

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A disk that fails once: the server stops, nothing is acknowledged, and nothing is tried a second time.
+"""Tests that a single disk failure stops the server, with nothing acknowledged and nothing retried.
 
-After a failed fsync the kernel may call the lost pages clean, so a second one that succeeds proves nothing (Rebello et al. 2020).
-What is refused for want of room, or of a descriptor, before any fsync breaks nothing: it waits.
+After a failed fsync the kernel may mark the lost pages clean, so a successful retry proves nothing (Rebello et al.
+2020). A call that fails for lack of space or descriptors before any fsync is harmless, and waits.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ from .conftest import Group, until
 
 
 class FailsOnce:
-    """Stands before a method of a disk: the first call that concerns the journal fails, later ones would succeed."""
+    """A wrapper for a disk method that fails only the first call on the write-ahead log."""
 
     def __init__(self, real: Any, error: int) -> None:
         self.real, self.error, self.calls = real, error, 0
@@ -60,7 +60,7 @@ async def test_a_failed_flush_is_fatal_and_never_repeated(
     for _ in range(20):
         await asyncio.sleep(0.01)
     assert failing.calls == 1
-    assert not task.done()  # in production the process is gone by now; here nobody may have said "written"
+    assert not task.done()  # in production the process has exited by now; here the write must not be acknowledged
     assert await storage.get("bad") is None
     task.cancel()
     with contextlib.suppress(asyncio.CancelledError, StorageError):
@@ -68,7 +68,7 @@ async def test_a_failed_flush_is_fatal_and_never_repeated(
 
 
 class Lacks:
-    """Stands before the methods of a disk that need something, and refuses them while `error` is set."""
+    """A wrapper that fails the disk methods that need resources while `error` is set."""
 
     def __init__(self, patch: pytest.MonkeyPatch, disk: Any, calls: tuple[str, ...]) -> None:
         self.error, self.refused = 0, 0
@@ -95,10 +95,10 @@ class Lacks:
         (errno.ENFILE, ("list",)),
     ],
 )
-async def test_a_flush_waits_for_what_it_lacks(
+async def test_a_flush_waits_for_space_or_descriptors(
     group: Group, monkeypatch: pytest.MonkeyPatch, error: int, calls: tuple[str, ...]
 ) -> None:
-    """Also when it has to begin a segment, and without a reserve."""
+    """This also holds when the flush must start a new segment and there is no reserve."""
     storage = await group.first()
     await storage.transaction({}, {"good": b"1"})
     running = storage._life.replica
@@ -134,7 +134,7 @@ async def test_a_flush_waits_for_what_it_lacks(
     assert group.fatal == []
 
 
-async def test_a_server_ends_at_once_while_its_journal_waits(group: Group, monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_a_server_stops_promptly_while_its_wal_is_waiting(group: Group, monkeypatch: pytest.MonkeyPatch) -> None:
     storage = await group.first()
     await storage.transaction({}, {"good": b"1"})
     running = storage._life.replica
@@ -156,9 +156,7 @@ async def test_a_server_ends_at_once_while_its_journal_waits(group: Group, monke
     assert group.fatal == []
 
 
-async def test_a_quota_that_only_shows_when_it_is_used_up_refuses_writes_only(
-    group: Group, monkeypatch: pytest.MonkeyPatch
-) -> None:
+async def test_a_hidden_quota_only_causes_writes_to_be_refused(group: Group, monkeypatch: pytest.MonkeyPatch) -> None:
     storage = await group.first()
     running = storage._life.replica
     assert running is not None
@@ -178,10 +176,10 @@ async def test_a_quota_that_only_shows_when_it_is_used_up_refuses_writes_only(
     assert group.fatal == []
 
 
-async def test_what_outgrows_its_quota_takes_deletions_until_the_next_snapshot_fits(
+async def test_a_server_over_quota_accepts_deletions_until_the_next_snapshot_fits(
     group: Group, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """If clients could write on, the log would take the room that is left, and nothing that is deleted would leave the disk."""
+    """If writes continued, the log would use up the remaining space and deleted data could never be compacted away."""
     storage = await group.first()
     running = storage._life.replica
     assert running is not None
@@ -204,7 +202,7 @@ async def test_what_outgrows_its_quota_takes_deletions_until_the_next_snapshot_f
 
 
 async def test_the_reserve_is_for_deletions(group: Group, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Where a file system copies on write, or a quota is used up that it does not tell of, what is allocated is no room."""
+    """Allocated blocks are not writable on a copy-on-write file system or under an exhausted hidden quota."""
     storage = await group.first()
     await storage.transaction({}, {"old": b"1"})
     running = storage._life.replica
@@ -252,8 +250,10 @@ async def test_a_segment_that_cannot_be_begun_is_fatal(
         await task
 
 
-async def test_a_spare_that_cannot_be_made_ahead_stops_nobody(group: Group, monkeypatch: pytest.MonkeyPatch) -> None:
-    """The room may have gone meanwhile; the flush that needs it finds out."""
+async def test_failing_to_preallocate_a_spare_segment_is_not_fatal(
+    group: Group, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """Space may run out in the meantime. The flush that needs the segment handles that."""
     storage = await group.first()
     running = storage._life.replica
     assert running is not None

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The `file` backend: what it takes for its own, and what it says of a disk that fails."""
+"""Tests of the `file` backend: which data it accepts as its own, and how it reports disk failures."""
 
 from __future__ import annotations
 
@@ -57,7 +57,7 @@ async def test_a_database_of_another_program_is_refused_untouched(tmp_path: Path
     assert [file.name for file in tmp_path.iterdir()] == ["holdfast.db"]
 
 
-async def test_a_later_form_is_refused(tmp_path: Path) -> None:
+async def test_a_later_format_is_refused(tmp_path: Path) -> None:
     storage = FileStorage(tmp_path)
     await storage.start()
     await storage.stop()
@@ -96,7 +96,7 @@ async def test_a_full_disk_refuses_writes_until_there_is_room(tmp_path: Path) ->
 
 
 async def test_a_quota_refuses_writes_until_there_is_room(tmp_path: Path) -> None:
-    """To SQLite it is an error of the disk. A limit on the size of files shows the same."""
+    """SQLite reports an exhausted quota as a disk error. A file size limit has the same effect."""
     storage = FileStorage(tmp_path)
     await storage.start()
     await storage.transaction({}, {"k": b"1", "old": b"1"})
@@ -170,7 +170,7 @@ MIB = 1_048_576
 
 
 class Disk:
-    """Says what is free."""
+    """A fake that reports free disk space."""
 
     def __init__(self, monkeypatch: pytest.MonkeyPatch, free: int) -> None:
         self.free = free
@@ -185,7 +185,7 @@ async def started(path: Path) -> FileStorage:
     return storage
 
 
-async def test_a_disk_that_is_nearly_full_takes_what_makes_room(
+async def test_a_nearly_full_disk_accepts_writes_that_free_space(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     disk = Disk(monkeypatch, 50 * MIB)
@@ -208,9 +208,7 @@ async def test_a_disk_that_is_nearly_full_takes_what_makes_room(
     await storage.stop()
 
 
-async def test_the_last_room_is_set_apart_and_used_when_the_disk_is_full(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
+async def test_reserved_space_is_used_when_the_disk_is_full(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """Other programs fill disks too."""
     disk = Disk(monkeypatch, 50 * MIB)
     storage = await started(tmp_path)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Requests of a standby to the leader, over real connections in one process."""
+"""Tests of request forwarding from a standby to the leader, over real connections in one process."""
 
 from __future__ import annotations
 
@@ -23,14 +23,14 @@ MIB = 1024 * 1024
 
 
 class Log:
-    """What a handler or a body has been through."""
+    """A record of what happened to a handler or a body."""
 
     def __init__(self) -> None:
         self.pieces = 0
         self.ended: list[str] = []
 
     async def body(self, count: int, size: int = 64 * 1024, then: Exception | None = None) -> AsyncIterator[bytes]:
-        """`count` pieces of `size` bytes, then an error if there is one."""
+        """Yield `count` pieces of `size` bytes, then raise `then` if it is given."""
         try:
             for number in range(count):
                 self.pieces += 1
@@ -42,7 +42,7 @@ class Log:
             self.ended.append("closed")
 
     async def never(self, _head: bytes, _body: Body) -> tuple[bytes, Body]:
-        """A handler that only ends when it is cancelled."""
+        """Block until cancelled."""
         self.pieces += 1
         try:
             await asyncio.Event().wait()
@@ -65,7 +65,7 @@ def open_to(storage: RaftStorage, leader: str = "n1") -> int:
 
 
 async def settled(count: Any) -> int:
-    """The value that `count()` has for a while."""
+    """Wait until `count()` stops changing and return its value."""
     before, same = -1, 0
     while same < 10:
         await asyncio.sleep(0.02)
@@ -76,7 +76,7 @@ async def settled(count: Any) -> int:
 
 @pytest.fixture
 async def pair(group: Group) -> tuple[RaftStorage, RaftStorage]:
-    """A leader and a standby."""
+    """Return a leader and a standby."""
     leader = await group.first()
     two = await group.join("n2", leader, voter=False)
     leader.high_availability.on_forward(echo)
@@ -95,7 +95,7 @@ async def test_head_and_body_arrive_on_one_connection(pair: Pair) -> None:
     assert open_to(two) == 1
 
 
-async def test_bodies_of_any_length_both_ways_and_nobody_is_elected(pair: Pair) -> None:
+async def test_bodies_of_any_length_pass_both_ways_without_an_election(pair: Pair) -> None:
     leader, two = pair
     term, sent, got = leader.high_availability.term, hashlib.sha256(), hashlib.sha256()
 
@@ -113,7 +113,7 @@ async def test_bodies_of_any_length_both_ways_and_nobody_is_elected(pair: Pair) 
     assert open_to(two) == 1
 
 
-async def test_who_does_not_read_stops_who_sends(pair: Pair) -> None:
+async def test_a_slow_reader_applies_backpressure(pair: Pair) -> None:
     leader, two = pair
     up, down, held = Log(), Log(), asyncio.Event()
 
@@ -161,7 +161,7 @@ async def test_the_deadline_ends_both_sides(pair: Pair) -> None:
         await anext(answer)
 
 
-async def test_what_nobody_waits_for_ends(pair: Pair) -> None:
+async def test_an_abandoned_request_is_cancelled(pair: Pair) -> None:
     leader, two = pair
     log = Log()
     leader.high_availability.on_forward(log.never)
@@ -229,7 +229,7 @@ async def test_an_answer_may_come_before_the_request_is_complete(pair: Pair) -> 
     assert open_to(two) == 1
 
 
-async def test_a_leader_that_has_done_nothing_says_so(pair: Pair, monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_a_leader_reports_a_request_that_it_did_not_process(pair: Pair, monkeypatch: pytest.MonkeyPatch) -> None:
     leader, two = pair
 
     async def lost(_head: bytes, _body: Body) -> tuple[bytes, Body]:
@@ -247,7 +247,7 @@ async def test_a_leader_that_has_done_nothing_says_so(pair: Pair, monkeypatch: p
         await two.high_availability.forward(b"", BufferedBody(b"x"), 5.0)
 
 
-async def test_an_error_nobody_expected_is_not_told_to_others(pair: Pair) -> None:
+async def test_an_unexpected_error_is_not_disclosed_to_peers(pair: Pair) -> None:
     leader, two = pair
 
     async def fails(_head: bytes, _body: Body) -> tuple[bytes, Body]:
@@ -294,7 +294,7 @@ async def test_connections_are_limited_and_further_requests_wait(pair: Pair, mon
     assert (running, open_to(two)) == (9, 3)
 
 
-async def test_the_answering_side_takes_only_so_many(pair: Pair, monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_the_leader_limits_concurrent_requests(pair: Pair, monkeypatch: pytest.MonkeyPatch) -> None:
     leader, two = pair
     monkeypatch.setattr(stream_server, "PER_PEER", 1)
     log = Log()
@@ -342,7 +342,7 @@ async def test_a_silent_leader_is_given_up(pair: Pair, monkeypatch: pytest.Monke
         await asked
 
 
-async def test_a_new_leader_ends_what_the_old_one_owes(group: Group) -> None:
+async def test_a_leader_change_ends_requests_pending_on_the_old_leader(group: Group) -> None:
     leader = await group.first()
     two = await group.join("n2", leader)
     three = await group.join("n3", leader, voter=False)
@@ -360,7 +360,7 @@ async def test_a_new_leader_ends_what_the_old_one_owes(group: Group) -> None:
     assert await whole(await three.high_availability.forward(b"a", BufferedBody(b"b"), 5.0)) == (b"a", b"b")
 
 
-async def test_a_server_that_is_silent_or_lost_is_not_worked_for(pair: Pair, monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_requests_from_a_silent_or_lost_server_are_cancelled(pair: Pair, monkeypatch: pytest.MonkeyPatch) -> None:
     leader, two = pair
     log = Log()
     leader.high_availability.on_forward(log.never)
@@ -380,7 +380,7 @@ async def test_a_server_that_is_silent_or_lost_is_not_worked_for(pair: Pair, mon
     await until(lambda: log.ended == ["cancelled"] * 2)
 
 
-async def test_connections_that_rest_are_closed(pair: Pair, monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_idle_connections_are_closed(pair: Pair, monkeypatch: pytest.MonkeyPatch) -> None:
     leader, two = pair
     for module in (stream_client, stream_server):
         with monkeypatch.context() as patch:
@@ -391,7 +391,7 @@ async def test_connections_that_rest_are_closed(pair: Pair, monkeypatch: pytest.
 
 
 async def _greeted(two: RaftStorage, leader: RaftStorage) -> tuple[asyncio.StreamReader, asyncio.StreamWriter]:
-    """A connection with the credentials of `two` that has said what it is for."""
+    """Open a connection with the credentials of `two` and send the hello."""
     assert two._life.replica is not None
     transport = two._life.replica.transport
     host, _, port = leader.settings.cluster_addr.rpartition(":")
@@ -434,7 +434,7 @@ NONSENSE = [
 ]
 
 
-async def test_nonsense_closes_the_connection(pair: Pair, caplog: pytest.LogCaptureFixture) -> None:
+async def test_malformed_frames_close_the_connection(pair: Pair, caplog: pytest.LogCaptureFixture) -> None:
     leader, two = pair
     for sent in NONSENSE:
         caplog.clear()
@@ -556,7 +556,7 @@ async def test_small_bodies_share_the_connection_of_raft(pair: Pair) -> None:
 
 
 async def test_many_new_connections_are_made_a_few_at_a_time(pair: Pair, monkeypatch: pytest.MonkeyPatch) -> None:
-    """64 handshakes at once took longer than a request waits for a leader, where the machine had other work."""
+    """On a busy machine, 64 simultaneous handshakes take longer than a request waits for the leader."""
     _, two = pair
     replica = two._life.replica
     assert replica is not None
@@ -580,7 +580,7 @@ async def test_many_new_connections_are_made_a_few_at_a_time(pair: Pair, monkeyp
     assert 0 < most <= 4
 
 
-async def test_what_servers_keep_in_memory_has_a_revision(pair: Pair) -> None:
+async def test_in_memory_state_has_a_revision(pair: Pair) -> None:
     leader, two = pair
     await leader.transaction({}, {"core/mounts/1": b"1"})
     await two.high_availability.standby_read_barrier()

@@ -129,7 +129,7 @@ async def test_too_large(group: Group) -> None:
      ({"max_entry_size": 20 << 20, "max_transaction_size": 30 << 20}, 30 << 20)],
 )  # fmt: skip
 def test_large_values_need_large_transactions(tmp_path: Path, options: Any, most: int) -> None:
-    """Values of more than 8 MiB were refused, whatever `max_entry_size` said."""
+    """Values above 8 MiB must be accepted if `max_entry_size` allows them."""
     around = BackendContext((("127.0.0.1", 0),), "127.0.0.1:1", "https://127.0.0.1:2", "1")
     storage = RaftConfig(tmp_path, "n1", **options).open_raft(around)
     assert storage.settings.max_transaction_size == most
@@ -167,7 +167,7 @@ async def test_state_of_another_node_id_is_refused(group: Group) -> None:
 
 
 async def test_a_journal_beside_another_identity_is_refused(group: Group) -> None:
-    """n2's journal beside n1's identity would vote twice."""
+    """A server with n2's write-ahead log and n1's identity could vote twice."""
     leader = await group.first()
     two = await group.join("n2", leader)
     await two.stop()
@@ -179,7 +179,7 @@ async def test_a_journal_beside_another_identity_is_refused(group: Group) -> Non
 
 
 @pytest.mark.parametrize("text", ["", "{}", "[1]", '{"cluster_id": 1}', "\x00\xff"])
-async def test_a_damaged_identity_is_refused_in_words(group: Group, text: str) -> None:
+async def test_a_damaged_identity_is_refused_with_a_clear_error(group: Group, text: str) -> None:
     storage = await group.first()
     await storage.stop()
     (group.folder / "n1" / "identity" / "identity.json").write_text(text)
@@ -187,7 +187,7 @@ async def test_a_damaged_identity_is_refused_in_words(group: Group, text: str) -
         await group.storage("n1").start()
 
 
-async def test_a_damaged_journal_and_a_damaged_snapshot_are_refused_in_words(group: Group) -> None:
+async def test_a_damaged_wal_or_snapshot_is_refused_with_a_clear_error(group: Group) -> None:
     storage = await group.first()
     for number in range(5):
         await storage.transaction({}, {f"k{number}": b"x" * 50})
@@ -212,7 +212,7 @@ async def test_a_damaged_journal_and_a_damaged_snapshot_are_refused_in_words(gro
         await group.storage("n1").start()
 
 
-async def test_a_port_in_use_is_said(group: Group) -> None:
+async def test_a_port_in_use_is_reported(group: Group) -> None:
     storage = await group.first()
     await storage.stop()
     taken = await asyncio.start_server(lambda _r, _w: None, "127.0.0.1", group.ports["n1"])
@@ -224,7 +224,9 @@ async def test_a_port_in_use_is_said(group: Group) -> None:
     await taken.wait_closed()
 
 
-async def test_no_room_refuses_and_comes_back(group: Group, monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_writes_are_refused_on_a_full_disk_and_resume_afterwards(
+    group: Group, monkeypatch: pytest.MonkeyPatch
+) -> None:
     storage = await group.first()
     running = storage._life.replica
     assert running is not None
@@ -270,7 +272,7 @@ async def _ask(storage: RaftStorage, peer: str, body: bytes) -> list[object]:
     return answer
 
 
-async def test_a_removed_server_is_not_heard(group: Group) -> None:
+async def test_a_removed_server_is_rejected(group: Group) -> None:
     """Its certificate is still good, and the leader's remove and demote verbs are one frame away."""
     leader = await group.first()
     await group.join("n2", leader)
@@ -298,7 +300,7 @@ async def test_malformed_requests_are_answered(group: Group, body: bytes) -> Non
 
 
 async def test_a_request_fails_with_its_connection_although_there_is_another(group: Group) -> None:
-    """Both servers dial: often there are two. Waiting for an answer on the other one took 90 s."""
+    """Both servers dial, so there are often two connections. A request must not wait for its response on the other one."""
     leader = await group.first()
     two = await group.join("n2", leader)
     assert leader._life.replica is not None

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""While a restore takes the place of the state: no half state is ever read, and two states are never held together."""
+"""Tests of replacing the state during a restore. No partial state is read, and two states are never in memory at once."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ from .conftest import Group, until
 
 
 class Gate:
-    """Holds the loading of a restore file at its first record."""
+    """A gate that pauses the loading of a restore file at its first record."""
 
     def __init__(self, monkeypatch: pytest.MonkeyPatch) -> None:
         self.reached, self.open = threading.Event(), threading.Event()
@@ -120,7 +120,7 @@ async def test_a_read_on_its_way_is_refused_when_the_new_state_takes_long(
     storage = await group.first()
 
     async def at_once() -> None:
-        """As if the replacement began right after the read came in."""
+        """Behave as if the replacement began right after the read arrived."""
 
     monkeypatch.setattr(storage._life.replica, "whole", at_once)
     gate = Gate(monkeypatch)
@@ -211,7 +211,7 @@ async def test_a_verified_file_that_cannot_be_loaded_stops_the_server(group: Gro
         await task
 
 
-async def test_a_restore_file_goes_with_the_snapshot_that_covers_it(group: Group, tmp_path: Path) -> None:
+async def test_a_restore_file_is_deleted_once_a_snapshot_covers_it(group: Group, tmp_path: Path) -> None:
     """The snapshot that follows is usually of the very index of the restore."""
     storage = await group.first()
     await (await begin_restore(storage, tmp_path / "s", encode_entry("a", b"1")))
@@ -251,7 +251,7 @@ async def test_a_snapshot_that_fails_for_whatever_reason_is_tried_again(
 
 
 async def restored(group: Group, folder: Path, content: bytes) -> tuple[RaftStorage, StorageError | None]:
-    """Restore at whoever leads: on a busy machine leadership may move. The leader, and the refusal, if it was refused."""
+    """Restore on the current leader, which may change on a busy machine. Return the leader and the error, if any."""
     while True:
         leader = await until(
             lambda: next((s for s in group.running.values() if s.high_availability.is_leader()), None), 60
@@ -268,7 +268,7 @@ async def restored(group: Group, folder: Path, content: bytes) -> tuple[RaftStor
 async def test_a_restore_for_which_a_majority_has_no_room_is_refused(
     group: Group, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """It waited for ever, and every later restore was refused."""
+    """Otherwise the restore would wait forever and block every later restore."""
     leader = await group.first()
     others = [await group.join(name, leader) for name in ("n2", "n3")]
     await until(lambda: len([s for s in leader.membership.servers() if s.voter]) == 3)
@@ -287,9 +287,7 @@ async def test_a_restore_for_which_a_majority_has_no_room_is_refused(
     await until(lambda: any(s._life.need().figures()["keys"] >= 300 for s in group.running.values()))
 
 
-async def test_a_restore_that_does_not_go_on_is_given_up(
-    group: Group, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
+async def test_a_stalled_restore_is_abandoned(group: Group, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     leader = await group.first()
     for other in [await group.join(name, leader) for name in ("n2", "n3")] + [leader]:
         other._life.need().raft._handlers[Chunk] = lambda *_: None

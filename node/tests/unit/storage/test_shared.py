@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A storage that several servers reach: a leader that cannot work on it makes room for another one."""
+"""Tests that a leader which cannot use the shared storage hands over leadership."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from tests.stores import SlowTable
 
 
 class Elector:
-    """Leads until it hands over; `alone`: nobody takes it."""
+    """A fake elector that leads until it hands over. If `alone`, no other server takes over."""
 
     membership = None
 
@@ -41,7 +41,7 @@ class Elector:
 
 
 class Table(SlowTable):
-    """Reads always work; `error` is what becomes of a claim ("confirm") or of a write."""
+    """A table whose reads always work. `error` is raised by a claim ("confirm") or a write."""
 
     rewriting = 0.0
 
@@ -107,7 +107,7 @@ async def test_a_leader_alone_goes_on_trying(caplog: pytest.LogCaptureFixture) -
 
 
 @pytest.mark.parametrize("error", [NoSpace("full"), Unavailable("away")])
-async def test_a_full_storage_and_one_that_another_server_leads_on_move_nothing(error: Exception) -> None:
+async def test_full_storage_or_another_active_leader_causes_no_handover(error: Exception) -> None:
     elector = Elector()
     elector.leads = isinstance(error, NoSpace)
     table = Table("write", error)

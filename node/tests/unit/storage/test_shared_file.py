@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The `file` backend of several servers: what becomes of a leader's writes once another one leads, and of damaged files."""
+"""Tests of the shared `file` backend: writes by a deposed leader, and damaged files."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ from tests.stores import keys_of, value_of, values_of
 
 
 class Raft:
-    """What a server's Raft says: its term, None while another one leads. A paused one still believes what it knew."""
+    """A fake Raft that reports its term, or None on a standby. A paused server keeps its stale view."""
 
     def __init__(self, term: int | None = None, cluster_id: str = "c") -> None:
         self.term, self.cluster_id = term, cluster_id
@@ -43,7 +43,7 @@ async def server(path: Path, raft: Raft) -> Database:
     return found
 
 
-async def test_what_a_replaced_leader_still_writes_is_nowhere(tmp_path: Path) -> None:
+async def test_writes_of_a_deposed_leader_are_discarded(tmp_path: Path) -> None:
     old, new, standby = Raft(1), Raft(), Raft()
     first, second, third = [await server(tmp_path, raft) for raft in (old, new, standby)]
     await first.transaction({}, {"k": b"1", "gone": b"1"})
@@ -68,7 +68,7 @@ async def test_what_a_replaced_leader_still_writes_is_nowhere(tmp_path: Path) ->
         await storage.stop()
 
 
-async def test_a_leader_that_comes_late_with_its_files_replaces_nobody(tmp_path: Path) -> None:
+async def test_a_late_leader_does_not_replace_a_newer_one(tmp_path: Path) -> None:
     first = await server(tmp_path, Raft(1))
     await first.transaction({}, {"k": b"1"})
     paused = await server(tmp_path, Raft(2))
@@ -109,7 +109,7 @@ async def test_a_second_cluster_is_refused(tmp_path: Path) -> None:
         await storage.stop()
 
 
-async def test_whose_it_is_outlasts_a_power_loss(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_ownership_survives_a_power_loss(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     synced: dict[int, int] = {}  # inode: size
     fsync, link = os.fsync, os.link
 
@@ -143,7 +143,7 @@ async def test_whose_it_is_outlasts_a_power_loss(tmp_path: Path, monkeypatch: py
     await storage.stop()
 
 
-async def test_half_a_record_is_left_out_and_damage_is_named(tmp_path: Path) -> None:
+async def test_a_torn_record_is_skipped_and_damage_is_reported(tmp_path: Path) -> None:
     first = await server(tmp_path, Raft(1))
     for number in range(3):
         await first.transaction({}, {f"k{number}": b"x" * 50})
@@ -190,7 +190,7 @@ async def test_a_disk_that_fails(
     )
 
 
-async def test_a_long_log_is_written_anew(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_a_long_log_is_compacted(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("holdfast.storage.shared_file._LOG", 1000)
     storage, reader = await server(tmp_path, Raft(1)), await server(tmp_path, Raft())
     for number in range(100):
@@ -199,7 +199,7 @@ async def test_a_long_log_is_written_anew(tmp_path: Path, monkeypatch: pytest.Mo
     assert sum(file.stat().st_size for file in (tmp_path / "shared").iterdir()) < 3000
 
 
-async def test_the_values_of_one_server_are_taken_over_once(tmp_path: Path) -> None:
+async def test_standalone_data_is_imported_once(tmp_path: Path) -> None:
     alone = FileStorage(tmp_path)
     await alone.start()
     await alone.transaction({}, {"a/b": b"1", "c": b""})
@@ -212,7 +212,7 @@ async def test_the_values_of_one_server_are_taken_over_once(tmp_path: Path) -> N
         await FileStorage(tmp_path).start()
 
 
-async def test_values_of_one_server_that_came_in_between_are_not_put_aside(tmp_path: Path) -> None:
+async def test_standalone_data_written_in_between_is_not_discarded(tmp_path: Path) -> None:
     raft = Raft()
     storage = await server(tmp_path, raft)
     alone = FileStorage(tmp_path)
@@ -236,7 +236,7 @@ async def test_values_of_one_server_that_came_in_between_are_not_put_aside(tmp_p
     assert file.exists()
 
 
-async def test_a_takeover_that_was_cut_off_goes_on(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_an_interrupted_import_resumes(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     alone = FileStorage(tmp_path)
     await alone.start()
     await alone.transaction({}, {"k": b"1"})
@@ -290,10 +290,10 @@ def test_the_millionth_generation_of_a_leadership_is_the_latest(tmp_path: Path) 
     assert {file.name for file in tmp_path.iterdir()} == {f"{1:016}-1000001.{kind}" for kind in ("state", "log")}
 
 
-async def test_a_shared_disk_that_is_nearly_full_takes_deletions_and_gets_room_by_them(
+async def test_a_nearly_full_shared_disk_accepts_deletions_and_frees_space(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """The next leader writes everything once, so there has to be room for that."""
+    """The next leader rewrites all data once, so space must remain for that."""
     storage, total = await server(tmp_path, Raft(1)), 40_000_000
 
     def free(_: Any) -> Any:
@@ -311,10 +311,10 @@ async def test_a_shared_disk_that_is_nearly_full_takes_deletions_and_gets_room_b
     await storage.stop()
 
 
-async def test_the_last_room_of_a_shared_disk_is_for_what_makes_room(
+async def test_the_last_free_space_of_a_shared_disk_is_reserved_for_freeing_space(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """A quota is used up of which the file system does not tell."""
+    """The exhausted quota is one that the file system does not report."""
     storage = await server(tmp_path, Raft(1))
     await storage.transaction({}, {"old": b"1"})
     table: Any = storage._table

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Starts and joins that cannot work: a sentence that names file or address, and no half state."""
+"""Tests that a failed start or join reports the file or address at fault and leaves no partial state."""
 
 from __future__ import annotations
 
@@ -107,8 +107,8 @@ async def test_a_missing_snapshot_file_is_named(group: Any) -> None:
         await group.storage("n1").start()
 
 
-async def test_a_raft_directory_that_is_none_is_refused(group: Any) -> None:
-    """It was taken for a new server, which anybody may initialise."""
+async def test_a_raft_path_that_is_not_a_directory_is_refused(group: Any) -> None:
+    """Otherwise it would be treated as a new server, which anyone may initialise."""
     storage = group.storage("n1")
     storage.settings.path.mkdir()
     (storage.settings.path / "raft").write_text("x")
@@ -116,8 +116,8 @@ async def test_a_raft_directory_that_is_none_is_refused(group: Any) -> None:
         await storage.start()
 
 
-async def test_an_identity_without_a_journal_is_no_new_server(group: Any) -> None:
-    """Anybody could have initialised it."""
+async def test_an_identity_without_a_wal_is_not_treated_as_a_new_server(group: Any) -> None:
+    """Otherwise anyone could initialise it."""
     storage = await group.first()
     await storage.stop()
     folder = group.folder / "n1"
@@ -134,7 +134,7 @@ async def test_an_identity_without_a_journal_is_no_new_server(group: Any) -> Non
 
 
 @pytest.mark.parametrize("step", range(13))
-async def test_a_first_start_that_the_power_cuts_off_can_be_made_again(
+async def test_a_first_start_interrupted_by_a_power_cut_can_be_repeated(
     group: Any, monkeypatch: pytest.MonkeyPatch, step: int
 ) -> None:
     """The process dies at one of the points where something becomes durable."""

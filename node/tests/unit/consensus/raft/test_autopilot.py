@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What autopilot does next."""
+"""Tests of autopilot's decisions."""
 
 from __future__ import annotations
 
@@ -43,7 +43,7 @@ def test_a_learner_is_promoted_when_caught_up_and_stable() -> None:
     assert decide(config("a", "", "b"), {"b": WELL}) is None
 
 
-def test_dead_servers_go_non_voters_first_and_only_when_asked() -> None:
+def test_dead_servers_are_removed_non_voters_first_and_only_if_enabled() -> None:
     now = config("abcde", "", "f")
     servers = dict.fromkeys("bcd", WELL) | {"e": DEAD, "f": DEAD}
     assert decide(now, servers) == Cleanup("f")
@@ -53,7 +53,7 @@ def test_dead_servers_go_non_voters_first_and_only_when_asked() -> None:
 
 
 @pytest.mark.parametrize(("voters", "dead"), [("abc", "b"), ("abcd", "bc"), ("abcde", "bcd"), ("abcdef", "bcd")])
-def test_no_cleanup_that_leaves_too_few_or_touches_half(voters: str, dead: str) -> None:
+def test_cleanup_is_skipped_if_too_few_would_remain_or_half_are_dead(voters: str, dead: str) -> None:
     servers = {i: DEAD if i in dead else WELL for i in voters[1:]}
     assert decide(config(voters), servers) is None
 
@@ -116,13 +116,13 @@ def test_failure_tolerance_counts_links_between_voters(voters: str, well: str, c
 
 
 @pytest.mark.parametrize("interval", [0.2, 30.0])
-def test_silence_is_what_was_not_heard_while_the_leader_ran(interval: float, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_silence_counts_only_while_the_leader_was_running(interval: float, monkeypatch: pytest.MonkeyPatch) -> None:
     now = [0.0]
     monkeypatch.setattr(clock, "now", lambda: now[0])
     autopilot = Autopilot("a", interval)
 
     def after(seconds: float, change: float = 0.0) -> float:
-        """A round that itself takes `change` seconds; b has never answered, c does now."""
+        """Run a round that itself takes `change` seconds. Server b has never responded; c responds now."""
         now[0] += seconds
         found = autopilot._listen({"b": replace(DEAD, contact_age=now[0]), "c": replace(WELL, contact_age=0.01)})
         now[0] += change

@@ -38,7 +38,7 @@ def test_boot_counts_as_contact_and_handing_over_ends_it() -> None:
     assert not election.sticky(101.2)
 
 
-def test_a_leader_that_speaks_ends_a_pre_vote() -> None:
+def test_a_message_from_the_leader_ends_a_pre_vote() -> None:
     election = Election(0.0, 0.4, Fixed(0.0))
     election.pre_term, election.pre_votes = 7, {"a", "b"}
     election.heard(1.0)
@@ -54,7 +54,7 @@ def test_up_to_date(candidate: tuple[int, int], own: tuple[int, int], newer: boo
     assert up_to_date(*candidate, *own) is newer
 
 
-def test_pre_votes_are_asked_for_soon_again_and_then_less_often() -> None:
+def test_pre_votes_are_retried_with_backoff() -> None:
     election = Election(0.0, 0.4, Fixed(0.0))
     waits = []
     for _ in range(5):
@@ -66,7 +66,7 @@ def test_pre_votes_are_asked_for_soon_again_and_then_less_often() -> None:
     assert election.deadline == pytest.approx(30.1)
 
 
-def test_who_may_lead_from_now_on_waits_only_for_a_lease_that_may_be_held() -> None:
+def test_a_newly_eligible_server_waits_only_for_a_possible_lease() -> None:
     election = Election(0.0, 0.4, Fixed(0.5))
     election.soon(0.1)
     assert election.deadline == pytest.approx(0.45)

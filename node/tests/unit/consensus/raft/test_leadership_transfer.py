@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A leader that hands over stays out of the way, however long the other's disk needs to note its new term."""
+"""Tests that a leader does not interfere with its successor, however long that takes to persist its new term."""
 
 from __future__ import annotations
 
@@ -11,14 +11,15 @@ from tests.sim.world import World
 
 
 @pytest.mark.parametrize("seed", range(10))
-def test_the_old_leader_does_not_take_over_from_its_heir(seed: int) -> None:
+def test_the_old_leader_does_not_depose_its_successor(seed: int) -> None:
     world = World(seed)
     world.run(5.0)
     old = world.leader()
     assert old is not None
     term = old.raft.current_term
     heir = next(node for node in world.nodes.values() if node is not old)
-    # The heir's vote for itself must be durable before it asks others; heartbeats tell the old leader of the term earlier.
+    # The successor must persist its own vote before requesting others. Heartbeats reveal the new term to the old leader
+    # sooner.
     heir.flush_delay = 0.03
     for number in range(50):
         world.write(old, "k", bytes([number]))
@@ -30,8 +31,8 @@ def test_the_old_leader_does_not_take_over_from_its_heir(seed: int) -> None:
     assert heir.raft.current_term == term + 1
 
 
-def test_when_the_leaders_connections_break_the_next_one_is_there_soon() -> None:
-    """As soon as the old one can hold no lease any more, in simulated seconds; it is rare that two share the votes."""
+def test_failover_is_fast_when_the_leaders_connections_break() -> None:
+    """A leader is elected as soon as the old lease must have expired, in simulated time. Split votes are rare."""
     took = []
     for seed in range(60):
         world = World(seed)
@@ -51,7 +52,7 @@ def test_when_the_leaders_connections_break_the_next_one_is_there_soon() -> None
 
 @pytest.mark.parametrize("named", [False, True])
 def test_a_target_that_falls_silent_is_given_up(named: bool) -> None:
-    """Nothing can be written while leadership is handed over: not for long to somebody who is asleep."""
+    """Writes are blocked during a transfer, so a transfer to an unresponsive server must be abandoned quickly."""
     world = World(4)
     world.run(5.0)
     old = world.leader()

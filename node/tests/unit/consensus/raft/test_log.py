@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Raft's view of the log: how far it is durable, whatever is cut while a flush is under way."""
+"""Tests of the log's durable index, including truncation during a flush."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ def add(log: RaftLog, term: int, count: int = 1) -> None:
         log.add(b"\x00x", log.last + 1, term)
 
 
-def test_durable_only_when_told() -> None:
+def test_entries_are_durable_only_after_the_flush_is_reported() -> None:
     _, log = new_log()
     add(log, 1, 3)
     assert log.durable_index == 1
@@ -40,7 +40,7 @@ def test_durable_only_when_told() -> None:
     assert (log.last, log.durable_index) == (5, 4)
 
 
-def test_entries_that_replace_cut_ones_are_not_durable_with_the_old_flush() -> None:
+def test_replacement_entries_are_not_made_durable_by_an_earlier_flush() -> None:
     _, log = new_log()
     add(log, 1, 4)
     old = log.take()
@@ -121,7 +121,7 @@ def test_slices_hold_at_least_one_entry_and_stop_at_the_limit() -> None:
     assert [e.index for e in log.slice(3, 10_000)] == [3, 4, 5, 6]
 
 
-def test_term_vote_and_commit_come_back() -> None:
+def test_term_vote_and_commit_index_are_recovered() -> None:
     disk, log = new_log()
     log.setCurrentTerm(4, "n2")
     add(log, 4, 3)
@@ -133,7 +133,7 @@ def test_term_vote_and_commit_come_back() -> None:
     assert again.durable_index == 4
 
 
-def test_a_leaders_commit_index_beyond_the_log_comes_back_and_does_not_count_as_ours() -> None:
+def test_a_leader_commit_index_beyond_the_log_is_recovered_separately() -> None:
     disk, log = new_log()
     add(log, 4, 3)
     log.leader_commit = 4

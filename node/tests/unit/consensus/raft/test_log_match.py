@@ -16,7 +16,7 @@ def entries(first: int, terms: list[int]) -> list[Entry]:
 
 
 def run(terms: list[int], commit: int, prev: int, prev_term: int, new: list[int], first: int = 1) -> Accept | Reject:
-    """`terms` are those of the entries first, first+1, …"""
+    """Call `reconcile` on a log whose entries, starting at index `first`, have the given `terms`."""
     return reconcile(
         first, first + len(terms) - 1, commit, lambda i: terms[i - first], prev, prev_term, entries(prev + 1, new)
     )
@@ -55,7 +55,7 @@ def test_entries_below_the_sentinel_are_skipped() -> None:
     assert run([2, 2], 11, 5, 1, [], first=10) == Accept(None, (), 5)
 
 
-def test_cutting_a_committed_entry_is_an_assertion() -> None:
+def test_truncating_a_committed_entry_fails_an_assertion() -> None:
     with pytest.raises(AssertionError, match="committed entry 3"):
         run([0, 1, 1], 3, 2, 1, [2])
 

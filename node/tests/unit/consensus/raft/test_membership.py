@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Configurations: what may follow what, and what is in force."""
+"""Tests of which configuration changes are allowed and which configuration is in effect."""
 
 from __future__ import annotations
 

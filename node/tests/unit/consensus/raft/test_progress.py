@@ -29,7 +29,7 @@ def test_probe_sends_one_append_at_a_time() -> None:
     assert progress.due(10, 0.15, TIMING)
 
 
-def test_a_match_begins_the_pipeline_and_the_window_ends_it() -> None:
+def test_a_match_starts_pipelining_up_to_the_window() -> None:
     progress = replicating()
     for last in range(11, 15):
         assert progress.due(99, 0.0, TIMING)
@@ -50,7 +50,7 @@ def test_a_late_match_does_not_rewind(  # B1
     assert (progress.match, progress.next) == (12, 14)
 
 
-def test_old_rejections_mean_nothing() -> None:
+def test_stale_rejections_are_ignored() -> None:
     progress = replicating()
     progress.on_reject(10, 3)
     progress.on_reject(4, 3)
@@ -147,7 +147,7 @@ def test_a_server_lags_by_the_time_its_last_round_took() -> None:  # dissertatio
     assert progress.behind(10, 0, 1.0) == float("inf")
     progress.on_match(10, 2.0)
     assert progress.behind(10, 0, 2.0) == 0.0
-    assert progress.behind(11, 0, 2.0) == 2.0  # so long did it take last time
+    assert progress.behind(11, 0, 2.0) == 2.0  # the duration of the previous round
     progress.sent(15, 5.0)
     progress.on_match(12, 5.1)
     progress.sent(20, 5.1)

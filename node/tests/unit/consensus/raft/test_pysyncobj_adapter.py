@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""pysyncobj: only the proven source, and never an unpickled byte."""
+"""Tests that only the verified pysyncobj source is loaded and that nothing is ever unpickled."""
 
 from __future__ import annotations
 
@@ -40,14 +40,14 @@ def test_a_source_that_differs_in_one_byte_is_refused(
         pysyncobj_adapter._verify()
 
 
-def test_a_missing_package_is_said(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_missing_package_is_reported(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(importlib.util, "find_spec", lambda _name: None)
     with pytest.raises(ImportError, match="not installed"):
         pysyncobj_adapter._verify()
 
 
 def test_every_module_with_code_that_runs_is_verified() -> None:
-    """Whatever of pysyncobj is loaded and has code of its own is in the table, or is never used by us."""
+    """Every loaded pysyncobj module that contains code is either in the hash table or never used."""
     loaded = {n.partition(".")[2] for n in sys.modules if n.startswith("pysyncobj.")}
     inert = {"atomic_replace", "dns_resolver", "encryptor", "fast_queue", "monotonic", "pipe_notifier", "poller"}
     inert |= {"tcp_connection", "tcp_server", "utility", "version", "win_inet_pton", "revision", "debug_utils"}
@@ -76,7 +76,7 @@ def test_no_name_of_pickle_is_left_in_pysyncobj() -> None:
 
 
 def test_the_node_works_where_unpickling_raises(tmp_path: Path) -> None:
-    """`import holdfast.node`, then a whole server's life, in a process in which every way to unpickle raises."""
+    """Import `holdfast.node` and run a server's full lifecycle in a process where any unpickling raises."""
     code = f"""
 import pickle, _pickle
 def no(*args, **kwargs):

@@ -19,7 +19,7 @@ def test_majority(voters: str, needed: int) -> None:
     assert quorum.majority(voters) == needed
 
 
-def test_who_does_not_vote_does_not_count() -> None:
+def test_non_voters_do_not_count() -> None:
     assert not quorum.reached("abc", {"a", "x", "y"})
     assert quorum.reached("abc", {"a", "c", "x"})
 
@@ -47,7 +47,7 @@ def test_commit_index_is_the_highest_that_a_majority_holds(
 
 @settings(max_examples=200, deadline=None)
 @given(st.sets(st.sampled_from(IDS), min_size=1), st.data())
-def test_two_majorities_meet(voters: set[str], data: st.DataObject) -> None:
+def test_any_two_majorities_overlap(voters: set[str], data: st.DataObject) -> None:
     one = data.draw(st.sets(st.sampled_from(sorted(voters))))
     two = data.draw(st.sets(st.sampled_from(sorted(voters))))
     if quorum.reached(voters, one) and quorum.reached(voters, two):

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""ReadIndex batches: nobody is released before a round that began after it, nor before its index is applied."""
+"""Tests of ReadIndex batching. A read completes only after a round that began later, and once its index is applied."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ def test_every_read_is_answered_once_and_never_too_early(steps: list[str]) -> No
             number = len(arrived)
             arrived[number] = begun
 
-            def done(ok: bool, number: int = number) -> None:  # it looks at the figures of the time it is called
+            def done(ok: bool, number: int = number) -> None:  # uses the values at the time of the call
                 assert number not in answers
                 answers[number] = ok
                 if ok:
@@ -54,7 +54,7 @@ def test_every_read_is_answered_once_and_never_too_early(steps: list[str]) -> No
     assert set(answers) == set(arrived)
 
 
-def test_one_round_at_a_time_serves_all_who_wait() -> None:
+def test_one_round_at_a_time_serves_all_waiting_reads() -> None:
     reads, out = PendingReads(), []
     for number in range(3):
         reads.add(lambda ok, number=number: out.append((number, ok)))  # type: ignore[misc]
@@ -95,7 +95,7 @@ def test_a_lease_never_outlives_the_stickiness_of_a_majority(steps: list[tuple[s
             assert (now - heard) * rate < election
 
 
-def test_a_lease_counts_from_the_sending_and_ends_for_good() -> None:
+def test_a_lease_starts_at_send_time_and_ends_permanently() -> None:
     lease = Lease(0.3)
     lease.sent(1, 10.0)
     lease.sent(2, 10.1)
@@ -131,7 +131,7 @@ def test_covered_reads_wait_until_their_index_is_applied() -> None:
     assert answers == [True, False]
 
 
-def test_a_lost_question_is_asked_again_for_all_who_waited_for_it() -> None:
+def test_a_lost_read_request_is_retried_for_all_waiters() -> None:
     questions, out = ReadIndexRequests(random.Random(1)), []
     questions.add(lambda ok: out.append(("a", ok)))
     first = questions.ask(0.0)
@@ -150,5 +150,5 @@ def test_a_lost_question_is_asked_again_for_all_who_waited_for_it() -> None:
     assert questions.idle
 
 
-def test_processes_number_their_questions_differently() -> None:
+def test_processes_use_distinct_read_request_numbers() -> None:
     assert len({ReadIndexRequests(random.Random(seed)).ask(0.0) for seed in range(100)}) == 100

@@ -69,7 +69,7 @@ def test_chunks_that_do_not_fit_change_nothing() -> None:
     assert receiver.offset == 0
 
 
-def test_absurd_answers_do_not_make_a_sender_read_beyond_the_file() -> None:
+def test_invalid_acks_do_not_make_a_sender_read_beyond_the_file() -> None:
     data = b"x" * 35
     disk, (sender, _) = disk_with(data), pair(data)
     sender.on_ack(ChunkAck(NAME, 2**60, False), 0.0)
@@ -79,7 +79,7 @@ def test_absurd_answers_do_not_make_a_sender_read_beyond_the_file() -> None:
     assert sender.due(disk, 3.4, TIMING)[0].offset == 0
 
 
-def test_a_late_answer_does_not_send_everything_again_and_a_receiver_that_starts_again_is_heard() -> None:
+def test_a_late_ack_does_not_restart_the_transfer_but_a_receiver_restart_does() -> None:
     data = bytes(range(100))
     disk, (sender, _) = disk_with(data), pair(data)
     sender.on_ack(ChunkAck(NAME, 0, False), 0.0)
@@ -141,7 +141,7 @@ CHUNK, SYNC = 50, 200
 
 
 def receive(disk: SimDisk, data: bytes, sha: str) -> tuple[int, int]:
-    """One process receives `data` in chunks, going on with what it finds: (bytes found, attempts)."""
+    """Receive `data` in chunks, resuming any partial file. Return (bytes already present, attempts)."""
     receiver = Receiver(NAME, len(data), sha, SYNC)
     receiver.find(disk)
     while receiver.resuming:
@@ -158,7 +158,7 @@ def receive(disk: SimDisk, data: bytes, sha: str) -> tuple[int, int]:
 
 
 def test_a_transfer_cut_off_at_any_disk_call_is_resumed_and_arrives_whole() -> None:
-    """kill -9 keeps what was written, power loss tears it: the file that gets its name is right in every case."""
+    """kill -9 keeps written data and a power loss tears it. In both cases the final file must be correct."""
     data = random.Random(5).randbytes(1530)
     sha = hashlib.sha256(data).hexdigest()
     calls = 0
@@ -192,7 +192,7 @@ def test_a_transfer_cut_off_at_any_disk_call_is_resumed_and_arrives_whole() -> N
     assert again <= resumed // 10  # what a power cut left of a synced part is nearly always good
 
 
-def test_a_part_file_that_is_longer_or_rotten_costs_a_new_transfer_only() -> None:
+def test_an_oversized_or_corrupt_part_file_only_costs_a_new_transfer() -> None:
     data = random.Random(6).randbytes(1000)
     sha = hashlib.sha256(data).hexdigest()
     for left in (data + b"x", bytes(700), data[:100], b""):

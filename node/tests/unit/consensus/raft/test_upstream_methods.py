@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Which methods of pysyncobj still run is what docs/decisions/0005 says: a stock path that comes alive, or dies, is noticed."""
+"""Tests that exactly the pysyncobj methods listed in docs/decisions/0005 are executed."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ DECISION = Path(__file__).parents[5] / "docs" / "decisions" / "0005-stock-method
 
 
 def running(wanted: set[str]) -> set[str]:
-    """Names of SyncObj's methods that run in simulated clusters once servers are constructed; ends early when all of `wanted` did."""
+    """Return the SyncObj methods that run in simulated clusters after construction. Stop once all of `wanted` have run."""
     seen: set[str] = set()
     constructing = 0
 
@@ -42,7 +42,7 @@ def running(wanted: set[str]) -> set[str]:
         for name, method in list(vars(SyncObj).items()):
             if inspect.isfunction(method):
                 patch.setattr(SyncObj, name, watched(name.removeprefix("_SyncObj"), method))
-        for name, private in pysyncobj_adapter.CALLS.items():  # the seam has taken hold of these already
+        for name, private in pysyncobj_adapter.CALLS.items():  # the adapter already holds references to these
             patch.setattr(
                 pysyncobj_adapter.SyncObjAdapter,
                 name,
@@ -55,7 +55,7 @@ def running(wanted: set[str]) -> set[str]:
     return seen - {"__init__"}
 
 
-def test_the_stock_methods_that_run_are_the_documented_ones() -> None:
+def test_the_upstream_methods_that_run_are_the_documented_ones() -> None:
     rows = set(re.findall(r"^\| `(\w+)` \|", DECISION.read_text(encoding="utf-8"), re.MULTILINE))
     assert len(rows) > 5
     assert running(rows) == rows

@@ -12,7 +12,7 @@ from holdfast.consensus.replica.deadlines import Deadlines
 from holdfast.consensus.types import Timing
 
 
-async def test_what_is_not_done_in_time_fails() -> None:
+async def test_a_future_that_misses_its_deadline_fails() -> None:
     deadlines = Deadlines(0.02, lambda: ValueError("late"))
     quick, late, later = deadlines.future(), deadlines.future(), deadlines.future()
     quick.set_result(1)
@@ -22,7 +22,7 @@ async def test_what_is_not_done_in_time_fails() -> None:
             await future
 
 
-async def test_a_later_future_has_its_whole_time() -> None:
+async def test_a_later_future_gets_its_full_timeout() -> None:
     deadlines = Deadlines(0.05, lambda: ValueError("late"))
     first = deadlines.future()
     await asyncio.sleep(0.03)

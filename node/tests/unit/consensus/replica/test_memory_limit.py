@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What a server may have of the machine's memory."""
+"""Tests of how a server determines its memory limit."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ MIB = 1 << 20
         (None, {}, None),
     ],
 )
-def test_the_least_that_a_control_group_allows(
+def test_the_lowest_cgroup_limit_applies(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, groups: str | None, files: dict[str, int | str], least: int | None
 ) -> None:
     for name, value in files.items():
@@ -43,7 +43,7 @@ def test_the_least_that_a_control_group_allows(
 
 
 @pytest.mark.parametrize(("most", "size"), [(100, 25), (400, 160), (4096, 3116)])
-def test_what_a_state_may_take(monkeypatch: pytest.MonkeyPatch, most: int, size: int) -> None:
+def test_the_memory_budget_for_the_state(monkeypatch: pytest.MonkeyPatch, most: int, size: int) -> None:
     monkeypatch.setattr(memory_limit, "limit", lambda: most * MIB)
     assert memory_limit.fits((size - 1) * MIB, 0)
     assert not memory_limit.fits((size + 1) * MIB, 0)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What callers are told of an outcome. "It had no effect" is said only when that is sure, for they try again then."""
+"""Tests of the outcomes reported to callers. "No effect" is reported only when certain, because callers then retry."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ REASONS = range(1, 12)  # pysyncobj's FAIL_REASON has eight
 
 
 class Leader:
-    """Answers each proposal at once, with `reason`, or (None) never."""
+    """A fake leader that answers each proposal at once with `reason`, or never if that is None."""
 
     leadership: Any = "held"
 
@@ -38,7 +38,7 @@ class Leader:
 
 
 @pytest.mark.parametrize("reason", REASONS)
-async def test_only_what_was_surely_replaced_is_said_to_have_failed(reason: int) -> None:
+async def test_only_a_definitely_replaced_proposal_is_reported_as_failed(reason: int) -> None:
     wanted = {DISCARDED: NotLeaderError, REQUEST_DENIED: RefusedError}.get(reason, UnknownOutcomeError)
     leader: Any = Leader(reason)
     with pytest.raises(wanted):
@@ -48,7 +48,7 @@ async def test_only_what_was_surely_replaced_is_said_to_have_failed(reason: int)
     assert leader.proposed == 2
 
 
-async def test_what_nobody_answers_is_unknown(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_an_unanswered_proposal_has_an_unknown_outcome(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(proposals, "WRITE_TIMEOUT", 0.01)
     leader: Any = Leader(None)
     with pytest.raises(UnknownOutcomeError):
@@ -72,8 +72,8 @@ def replica(**parts: Any) -> Replica:
     return made
 
 
-async def test_an_addition_that_is_so_already_is_believed_of_a_leader_with_a_majority_only() -> None:
-    """Who is told so starts a wiped server on the strength of it."""
+async def test_only_a_leader_with_a_quorum_reports_a_member_as_already_added() -> None:
+    """The caller starts a wiped server based on this result."""
     asked = []
 
     async def change(wanted: Callable[[Configuration], Configuration]) -> bool:
@@ -99,7 +99,7 @@ def test_a_leader_serves_when_it_is_ready_and_not_before() -> None:
 
 
 class Line(asyncio.Transport):
-    """A connection on which nothing comes back by itself."""
+    """A transport that never responds by itself."""
 
     def __init__(self) -> None:
         super().__init__()
@@ -120,7 +120,7 @@ class Line(asyncio.Transport):
 
 
 def asking() -> ClientConnection:
-    """A connection that has been greeted."""
+    """Return a connection that has completed the hello exchange."""
 
     async def dial(_connection: Any) -> None:
         raise OSError("nobody there")
@@ -146,9 +146,7 @@ def abort(code: int) -> Callable[[ClientConnection], None]:
         (abort(streams.NOT_LEADER + 1), True),
     ],
 )
-async def test_a_request_that_has_left_may_have_been_heard(
-    happens: Callable[[ClientConnection], Any], sent: bool
-) -> None:
+async def test_a_sent_request_may_have_been_received(happens: Callable[[ClientConnection], Any], sent: bool) -> None:
     connection = asking()
     asked = asyncio.create_task(connection.ask(b"head", BufferedBody(b"body"), None))
     await asyncio.sleep(0)

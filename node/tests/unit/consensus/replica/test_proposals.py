@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Configuration changes that meet another one."""
+"""Tests of concurrent configuration changes."""
 
 from __future__ import annotations
 
@@ -26,13 +26,13 @@ class Busy:
         return True
 
 
-async def test_a_change_waits_for_another_one_however_it_meets_it() -> None:
+async def test_a_change_waits_for_a_pending_change_whenever_it_is_detected() -> None:
     raft: Any = Busy(3)
     assert await Proposals(raft, lambda: None).change(lambda old: old)
     assert raft.denied == -1
 
 
-async def test_it_does_not_wait_for_ever() -> None:
+async def test_waiting_for_a_pending_change_times_out() -> None:
     raft: Any = Busy(10**6)
     with pytest.raises(RefusedError, match="under way"):
         await Proposals(raft, lambda: None).change(lambda old: old, timeout=0.1)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Who gives way when there are too many unfinished handshakes, and how."""
+"""Tests of which connection is evicted when there are too many pending handshakes."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ def test_an_address_with_too_many_pushes_out_its_own_oldest() -> None:
     assert len(under_way) == PER_ADDRESS + 1
 
 
-def test_when_all_places_are_taken_the_address_with_most_gives_way() -> None:
+def test_when_all_slots_are_taken_the_busiest_address_is_evicted() -> None:
     under_way = Handshakes()
     for n in range(MAX_HANDSHAKES):
         assert under_way.enter(n, "10.0.0.1" if n < 100 else f"10.1.0.{n}") is None
@@ -33,7 +33,7 @@ def test_when_all_places_are_taken_the_address_with_most_gives_way() -> None:
     assert len(under_way) == MAX_HANDSHAKES
 
 
-def test_handshakes_of_members_stay() -> None:
+def test_handshakes_of_members_are_not_evicted() -> None:
     under_way = Handshakes(lambda: {"10.0.0.1"})
     for n in range(100):
         under_way.enter(("member", n), "10.0.0.1")
@@ -44,8 +44,8 @@ def test_handshakes_of_members_stay() -> None:
     assert under_way.enter("one more", "10.0.0.1") not in [("member", n) for n in range(100)]
 
 
-async def test_a_handshake_that_gives_way_when_it_is_done_leaves_no_descriptor(tmp_path: Path) -> None:
-    """A TLS connection that closes waits for the other side, which says nothing here."""
+async def test_a_handshake_evicted_as_it_completes_leaks_no_descriptor(tmp_path: Path) -> None:
+    """Closing a TLS connection waits for the peer, which stays silent here."""
     own = issue(tmp_path, "own", ca=True)
     server = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     server.load_cert_chain(own.cert, own.key)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Which of two servers with one name is the copy."""
+"""Tests of deciding which of two servers with the same name is the clone."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from holdfast.consensus.transport.clone_guard import CloneGuard
 from holdfast.consensus.transport.codec import WireError
 
 
-def test_who_has_been_connected_for_longer_counts(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_the_server_connected_for_longer_wins(monkeypatch: pytest.MonkeyPatch) -> None:
     time = SimpleNamespace(now=100.0)
     monkeypatch.setattr(clone_guard, "clock", SimpleNamespace(now=lambda: time.now))
     known = CloneGuard()
@@ -24,7 +24,7 @@ def test_who_has_been_connected_for_longer_counts(monkeypatch: pytest.MonkeyPatc
     assert not known.other("n2", 2, 61)
     assert not known.other("n2", 1)
     assert not known.other("n5", 2)
-    time.now += clone_guard.SILENT  # who said it is paused, perhaps: what it said may be old
+    time.now += clone_guard.SILENT  # the reporting server may be paused, so its report may be stale
     assert not known.other("n2", 2)
     known.heard("n3", clone_guard.pack({"n2": (1, 60.0)}))
     known.forget("n3")

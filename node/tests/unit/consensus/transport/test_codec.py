@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Messages as bytes: what goes in comes out, and anything else is a WireError."""
+"""Tests of message encoding. Valid messages round-trip, and anything else raises WireError."""
 
 from __future__ import annotations
 
@@ -118,7 +118,7 @@ def test_a_flipped_byte_or_a_cut_is_a_message_or_a_wire_error(message: t.Message
         [1, 5, 1, 3, 1, 1, ["x"]],
     ],
 )
-def test_refused(fields: Any) -> None:
+def test_invalid_messages_are_refused(fields: Any) -> None:
     with pytest.raises(codec.WireError):
         codec.decode(msgpack.packb(fields))
 
@@ -131,7 +131,7 @@ def test_deep_nesting_and_huge_lengths_cost_nothing() -> None:
 
 @settings(max_examples=300, deadline=None)
 @given(st.binary(max_size=100) | st.lists(ANYTHING, max_size=8).map(msgpack.packb))
-def test_any_hello_is_one_or_a_wire_error(data: bytes) -> None:
+def test_any_hello_is_valid_or_a_wire_error(data: bytes) -> None:
     try:
         hello = Hello.unpack(data)
     except codec.WireError:
@@ -191,7 +191,7 @@ def test_a_configuration_with_a_field_of_the_wrong_type_is_refused(fields: Any) 
 
 @settings(max_examples=400, deadline=None)
 @given(st.binary(max_size=80) | ANYTHING.map(msgpack.packb) | st.lists(ANYTHING, max_size=4).map(msgpack.packb))
-def test_other_bytes_are_no_configuration(data: bytes) -> None:
+def test_arbitrary_bytes_are_not_a_configuration(data: bytes) -> None:
     try:
         found = t.Configuration.unpack(data)
     except ValueError:
@@ -201,7 +201,7 @@ def test_other_bytes_are_no_configuration(data: bytes) -> None:
 
 @settings(max_examples=300, deadline=None)
 @given(st.lists(ANYTHING, max_size=8) | ANYTHING)
-def test_other_fields_are_no_snapshot(fields: Any) -> None:
+def test_invalid_fields_are_not_a_snapshot(fields: Any) -> None:
     try:
         found = t.Snapshot.unpack(fields)
     except ValueError:

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Who is connected to whom, and where those are dialled that have moved."""
+"""Tests of tracking links between servers and of dialling servers whose address has changed."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ def test_two_servers_are_linked_when_both_say_so() -> None:
     assert not links.between("n2", "n3", {"n2"})
 
 
-def test_a_server_that_moved_is_dialled_where_others_have_it_too() -> None:
+def test_a_moved_server_is_also_dialled_at_the_address_that_others_report() -> None:
     links = PeerMap("n1")
     assert [links.where("n3", "a:1") for _ in range(2)] == ["a:1", "a:1"]
     links.heard_addresses("n2", msgpack.packb({"n3": "b:1"}))

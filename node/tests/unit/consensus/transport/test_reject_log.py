@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Refused connections are logged, but not without end."""
+"""Tests that logging of rejected connections is rate-limited."""
 
 from __future__ import annotations
 

@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Power cuts at every disk call of what the real server does beside logging (after ALICE, Pillai et al. 2014).
+"""Tests that cut the power at every disk call of compaction and snapshot installation (after ALICE, Pillai et al.
+2014).
 
-Compaction (file, record, segments and old file gone, segments reused), installation of a snapshot (part file, rename, reset of the
-log), and both after a restart in the middle. One run for every call; each must end with a directory that recovers, with the snapshot
-file that its journal names, whole, and with everything that was acknowledged.
+Both are also tested after a restart in the middle. There is one run per disk call. Each run must leave a recoverable
+directory that holds the complete snapshot file named in the write-ahead log and every acknowledged write.
 """
 
 from __future__ import annotations
@@ -27,7 +27,7 @@ VALUE = 400
 
 @pytest.fixture(autouse=True)
 def _small(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Segments so small that a few dozen writes begin, drop and reuse several."""
+    """Shrink segments so that a few dozen writes create, drop and reuse several."""
     monkeypatch.setattr("tests.sim.node.SEGMENT", SEGMENT)
     monkeypatch.setattr(
         sim, "TIMING", replace(sim.TIMING, compact_bytes=5000, keep_bytes=1000, chunk=20, sync_bytes=40)
@@ -46,7 +46,7 @@ def write(world: World, count: int, until: Callable[[], bool] = lambda: False) -
 
 
 def check_directory(world: World, node: Node) -> None:
-    """What a stopped server's disk says: sound, and with every acknowledged write (of a cluster of one)."""
+    """Assert that the disk of a stopped single-server cluster recovers and holds every acknowledged write."""
     _, recovered = replay.recover(node.disk, SEGMENT)
     base = 1
     if recovered.snapshot is not None:
@@ -94,7 +94,7 @@ def test_compaction_and_the_reuse_of_segments() -> None:
     assert tried > 100
 
 
-def test_installation_of_a_snapshot_and_what_a_restart_makes_of_it() -> None:
+def test_snapshot_installation_and_recovery_after_a_restart() -> None:
     def script(point: int | None) -> tuple[World, Node, int]:
         world = World(11, servers=3)
         write(world, 10)
@@ -108,7 +108,7 @@ def test_installation_of_a_snapshot_and_what_a_restart_makes_of_it() -> None:
             world.run(world.now + 0.05)
             if not late.up or late.raft.snapshot is not None:
                 break
-        if late.up:  # and some life after it
+        if late.up:  # keep running for a while afterwards
             write(world, 30, lambda: not late.up)
         return world, late, late.disk.calls - calls
 
@@ -134,8 +134,8 @@ def test_installation_of_a_snapshot_and_what_a_restart_makes_of_it() -> None:
     assert resumed > 10
 
 
-def test_the_log_waits_for_who_is_being_sent_a_snapshot(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Else a server that needs longer for a snapshot than the log lasts would get one snapshot after the other for ever."""
+def test_the_log_is_retained_for_a_server_receiving_a_snapshot(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Otherwise a server whose transfer outlasts the retained log would receive snapshots forever."""
 
     def kept(there: bool) -> int:
         world = World(21, servers=3)
@@ -149,7 +149,8 @@ def test_the_log_waits_for_who_is_being_sent_a_snapshot(monkeypatch: pytest.Monk
         write(world, 60)
         if there:
             with monkeypatch.context() as patch:
-                patch.setattr("holdfast.consensus.raft.snapshot_transfer.Sender.due", lambda *_: [])  # it never gets on
+                # the transfer never progresses
+                patch.setattr("holdfast.consensus.raft.snapshot_transfer.Sender.due", lambda *_: [])
                 late.start()
                 write(world, 60)
         else:

@@ -13,9 +13,7 @@ from holdfast.consensus.wal import disk as disk_module
 from holdfast.consensus.wal.disk import FileDisk
 
 
-def test_a_large_file_loses_its_name_at_once_and_its_room_in_steps(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_a_large_file_is_unlinked_at_once_and_freed_in_steps(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(disk_module, "_STEP", 1000)
     sizes: list[int] = []
     real = os.ftruncate
@@ -53,10 +51,10 @@ def test_an_enospc_while_creating_leaves_nothing(tmp_path: Path, monkeypatch: py
     assert disk.list() == []
 
 
-def test_a_large_file_is_removed_though_there_is_no_room_for_a_thread(
+def test_a_large_file_is_removed_even_if_no_thread_can_be_started(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """The limit of processes was reached for a moment, and Raft ended."""
+    """Briefly reaching the process limit must not stop Raft."""
     disk = FileDisk(tmp_path)
     disk.create("snap", 40 * 1024 * 1024)
 

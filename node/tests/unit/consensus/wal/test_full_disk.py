@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A leader without room hands over to a voter that has some, where that helps; and what of the room is whose."""
+"""Tests of leadership transfer away from a full disk, and of how the remaining space is reserved."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ def fill(node: Node) -> None:
     node.disk.capacity = node.disk.capacity - node.disk.free()
 
 
-def test_a_leader_with_a_full_disk_hands_over_to_who_has_room() -> None:
+def test_a_leader_with_a_full_disk_hands_over_to_a_voter_with_free_space() -> None:
     world, old, _ = led()
     fill(old)
     world.run(6.0)
@@ -42,7 +42,7 @@ def test_a_leader_with_a_full_disk_hands_over_to_who_has_room() -> None:
 
 
 @pytest.mark.parametrize("why", ["the others are full", "who has room is sealed", "one other is full"])
-def test_it_stays_where_nobody_could_do_better(why: str) -> None:
+def test_the_leader_stays_if_no_other_voter_could_do_better(why: str) -> None:
     world, old, others = led()
     term = old.raft.current_term
     if why == "who has room is sealed":
@@ -60,8 +60,8 @@ def test_it_stays_where_nobody_could_do_better(why: str) -> None:
     assert old.raft.leadership.transfer_target is None
 
 
-def test_who_is_silent_is_not_full() -> None:
-    """After a pause of all hosts nobody had been heard, and writes were refused for disks that were nearly empty."""
+def test_a_silent_server_does_not_count_as_full() -> None:
+    """After all hosts were paused, no peer has been heard from. That must not cause writes to be refused."""
     world, leader, others = led()
     leading, now = leader.raft.leadership, world.now
     assert not leading.lacks_room(now)
@@ -75,7 +75,7 @@ def test_who_is_silent_is_not_full() -> None:
 
 
 class Disk:
-    """As much as a test says is free, of 10 GiB."""
+    """A fake 10 GiB disk whose free space the test sets."""
 
     def __init__(self) -> None:
         self.left = 5 << 30
@@ -94,7 +94,7 @@ def now(monkeypatch: pytest.MonkeyPatch) -> SimpleNamespace:
     return time
 
 
-def test_the_last_room_is_for_deletions(now: Any) -> None:
+def test_the_last_free_space_is_reserved_for_deletions(now: Any) -> None:
     disk: Any = Disk()
     space = DiskSpace(disk, lambda spare: KEPT + 10_000)
     assert space(5000)
@@ -109,7 +109,7 @@ def test_the_last_room_is_for_deletions(now: Any) -> None:
 
 
 def test_full_memory_leaves_room_for_deletions(now: Any) -> None:
-    """A state that had outgrown the memory ended the server, and ended it again while it was loaded."""
+    """A state that outgrows memory would kill the server, and kill it again on every load."""
     fits = [True, False, True]
     others: Any = Disk()
     space = DiskSpace(others, lambda spare: 10 * KEPT, memory=lambda: fits[0])
@@ -126,8 +126,8 @@ def test_full_memory_leaves_room_for_deletions(now: Any) -> None:
     assert space.roomy()
 
 
-def test_what_is_in_the_log_is_not_taken_off_a_second_time(now: Any) -> None:
-    """Right after the last write that found room there was none for deletions."""
+def test_logged_bytes_are_not_subtracted_twice(now: Any) -> None:
+    """Space for deletions must remain right after the last accepted write."""
     disk: Any = Disk()
     logged = 0
     space = DiskSpace(disk, lambda spare: 3 * KEPT - logged)
@@ -142,8 +142,8 @@ def test_what_is_in_the_log_is_not_taken_off_a_second_time(now: Any) -> None:
     assert space.last(KEPT - 1000)
 
 
-def test_writes_end_while_the_next_snapshot_still_has_room(now: Any) -> None:
-    """Without one nothing that is deleted ever leaves the disk."""
+def test_writes_are_refused_while_the_next_snapshot_still_fits(now: Any) -> None:
+    """Deleted data leaves the disk only through a snapshot."""
     disk: Any = Disk()
     size = 4 << 30
     space = DiskSpace(disk, lambda spare: 1 << 30, lambda: size)
@@ -157,7 +157,7 @@ def test_writes_end_while_the_next_snapshot_still_has_room(now: Any) -> None:
     assert space(1)
 
 
-def test_writes_end_when_too_many_others_have_no_room(now: Any) -> None:
+def test_writes_are_refused_when_too_many_peers_are_full(now: Any) -> None:
     room = [True]
     disk: Any = Disk()
     space = DiskSpace(disk, lambda spare: 1 << 30, majority=lambda: room[0])

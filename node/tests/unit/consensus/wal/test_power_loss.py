@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Whole Raft servers on real files, and what a power cut at any file call would leave of what they have promised.
+"""Tests that complete Raft servers on real files keep their durability guarantees after a power cut at any file call.
 
-The simulator has its own disk, event loop and journal thread. Here `FileDisk`, `Driver`, `StateMachine` and `Replica` run, and a
-simulated disk follows each of their file calls (tests/sim/recorder.py). The checks are those of the simulator: nothing is sent or
-acknowledged before it is durable, and at whatever call the power goes, the journal recovers and says so.
+The simulator replaces the disk, event loop and log thread. Here the real `FileDisk`, `Driver`, `StateMachine` and
+`Replica` run, and a simulated disk mirrors their file calls (tests/sim/recorder.py). The simulator's checks apply:
+nothing is sent or acknowledged before it is durable, and the write-ahead log recovers it after any power cut.
 """
 
 from __future__ import annotations
@@ -68,7 +68,7 @@ class Server:
         self.raft.eligible = True
 
     async def power_loss(self) -> None:
-        """What the disk holds now, torn, is all that is left; what the server does from now on is in vain."""
+        """Freeze the disk with its unsynced writes torn. The server's later writes are discarded."""
         with self.world.recorder.lock:
             left, promises = self.disk.copy(random.Random(self.id)), copy.copy(self.promises)
             promises.journal = promises.journal and promises.journal.copy()
@@ -82,7 +82,7 @@ class Server:
 
 
 class Port:
-    """The network of one server: what is sent is looked at."""
+    """One server's network port, which checks every message sent."""
 
     def __init__(self, promises: Promises, network: Any) -> None:
         self._promises, self._network = promises, network
@@ -94,7 +94,7 @@ class Port:
 
 
 class World:
-    """Servers that have not run yet, and what was acknowledged to clients. `broken`: the promises that were not kept."""
+    """A set of servers and the writes acknowledged to clients. `broken` lists the violated guarantees."""
 
     def __init__(self, patch: pytest.MonkeyPatch, folder: Path, count: int) -> None:
         self.facts = Facts()
@@ -128,7 +128,7 @@ class World:
         return raft
 
     async def write(self, count: int, size: int = 600) -> None:
-        """Clients write new keys until `count` more are acknowledged, four at a time."""
+        """Write new keys, four at a time, until `count` more are acknowledged."""
         wanted, rng = len(self.acknowledged) + count, random.Random(count)
 
         async def client() -> None:
@@ -167,7 +167,7 @@ class World:
             assert {key: item and item[0] for key, item in found.items()} == self.acknowledged
 
 
-def test_servers_keep_their_promises_wherever_the_power_goes(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_durability_holds_wherever_the_power_is_cut(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     async def run() -> None:
         world = World(monkeypatch, tmp_path, 3)
         servers = list(world.nodes.values())
@@ -196,7 +196,7 @@ def test_servers_keep_their_promises_wherever_the_power_goes(tmp_path: Path, mon
 
 
 async def two_lives(patch: pytest.MonkeyPatch, folder: Path, count: int = 1, fails_after: int | None = None) -> None:
-    """Servers live until the power goes everywhere (or, after so many calls, the first one's disk fails), and are started again."""
+    """Run servers until a power cut, or until the first one's disk fails after `fails_after` calls. Then restart them."""
     world = World(patch, folder, count)
     servers = list(world.nodes.values())
     for server in servers:
@@ -220,13 +220,13 @@ async def two_lives(patch: pytest.MonkeyPatch, folder: Path, count: int = 1, fai
 
 
 @pytest.mark.parametrize("calls", [3, 4, 5, 20])
-def test_a_server_whose_disk_fails_stops_and_has_lied_to_nobody(
+def test_a_server_whose_disk_fails_stops_without_false_acknowledgements(
     calls: int, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     asyncio.run(two_lives(monkeypatch, tmp_path, fails_after=calls))
 
 
-# What must not be missing, and what is there instead when it is: each of these breaks a promise that the checks see.
+# Essential pieces of code and their replacements. Each replacement breaks a guarantee that the checks must detect.
 BROKEN: dict[str, tuple[Any, str, str, str]] = {
     "data are not synced": (FileDisk, "sync", "os.fdatasync(self._descriptor(name))", "pass"),
     "names are not synced": (FileDisk, "sync_dir", "os.fsync(descriptor)", "pass"),
@@ -250,8 +250,10 @@ BROKEN: dict[str, tuple[Any, str, str, str]] = {
 
 
 @pytest.mark.parametrize("name", BROKEN)
-def test_the_checks_see_what_is_missing(name: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """The threads of a server run as they like, and something else may do what was left out: a few lives show it."""
+def test_the_checks_detect_an_omitted_durability_step(
+    name: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """Thread scheduling varies and other code may mask the omitted step, so several runs are made."""
     edit(monkeypatch, *BROKEN[name])
 
     def lives() -> None:

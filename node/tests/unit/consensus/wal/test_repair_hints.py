@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Nobody is told to wipe what may be the only copy."""
+"""Tests that repair hints never advise wiping what may be the only copy of the data."""
 
 from __future__ import annotations
 
@@ -28,7 +28,9 @@ def test_the_only_voter_is_never_to_be_wiped(found: Configuration) -> None:
         (None, ""),
     ],
 )
-def test_otherwise_only_while_the_cluster_works_without_it(found: Configuration | None, named: str) -> None:
+def test_wiping_is_advised_only_if_the_cluster_works_without_the_server(
+    found: Configuration | None, named: str
+) -> None:
     said = what_to_do("a", found)
     assert said.startswith(named)
     assert "if the cluster works without this server, wipe this server" in said

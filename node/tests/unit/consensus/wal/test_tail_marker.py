@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A journal that has lost its end is refused, whatever took it; one that the power cut off while it went on is not."""
+"""Tests that a write-ahead log that has lost its tail is refused, while one interrupted by a power cut is accepted."""
 
 from __future__ import annotations
 
@@ -59,7 +59,7 @@ LOSSES: dict[str, Callable[[SimDisk, list[str]], None]] = {
 
 @pytest.mark.parametrize("entries", [4, 60])
 @pytest.mark.parametrize("loss", LOSSES)
-def test_a_journal_without_its_end_is_refused_and_stays_as_it_is(entries: int, loss: str) -> None:
+def test_a_wal_without_its_tail_is_refused_and_left_unchanged(entries: int, loss: str) -> None:
     disk, names = journal(entries)
     assert (len(names) > 3) == (entries > 4)
     LOSSES[loss](disk, names)
@@ -81,7 +81,7 @@ def test_an_earlier_copy_of_the_newest_segment_is_refused() -> None:
         replay.recover(disk, SEGMENT)
 
 
-def test_without_the_file_nobody_knows_whether_the_journal_is_whole() -> None:
+def test_without_the_marker_the_wal_cannot_be_verified_as_complete() -> None:
     disk, _ = journal(60)
     pristine = disk.read(NAME)
     disk.remove(NAME)
@@ -92,13 +92,13 @@ def test_without_the_file_nobody_knows_whether_the_journal_is_whole() -> None:
     disk.create(NAME, len(pristine))
     with pytest.raises(WalError, match="newest is damaged"):
         replay.recover(disk, SEGMENT)
-    for place in (0, 4096):  # the power went in the middle of a write: the other place still stands
+    for place in (0, 4096):  # a torn write leaves the other slot intact
         disk.write(NAME, 0, pristine)
         disk.write(NAME, place, b"\xff" * 20)
         assert replay.recover(disk, SEGMENT)[1].entries[-1].index == 61
 
 
-def test_a_segment_that_was_begun_and_not_yet_noted_is_no_loss() -> None:
+def test_a_new_segment_not_yet_in_the_marker_is_not_a_loss() -> None:
     disk, names = journal(60)
     noted = disk.read(NAME)
     log, recovered = replay.recover(disk, SEGMENT)

@@ -1,9 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The journal after a power cut at every point, and with damage everywhere (after ALICE, Pillai et al. 2014).
+"""Tests of the write-ahead log with a power cut at every point and damage in every region (after ALICE, Pillai et al.
+2014).
 
-A workload of flushes (entries, terms, cuts, snapshots, resets) runs on a simulated disk that loses, keeps or tears whatever was not
-synced. However it ends, the recovered log must be what some prefix of the records says, and that prefix must contain every record
-that was synced.
+A workload of flushes (entries, terms, truncations, snapshots, resets) runs on a simulated disk that loses, keeps or
+tears unsynced data. The recovered log must match a prefix of the records, and that prefix must include every synced
+record.
 """
 
 from __future__ import annotations
@@ -28,12 +29,12 @@ Say = Callable[["Model"], None]
 
 @pytest.fixture(autouse=True)
 def _small_segments(monkeypatch: pytest.MonkeyPatch) -> None:
-    """The slack of real segments would hide rolling and recycling."""
+    """Remove the segment slack, which would hide rolling and recycling."""
     monkeypatch.setattr(writer, "SLACK", 0)
 
 
 class Model:
-    """What a log must say after each record."""
+    """The expected state of the log after each record."""
 
     def __init__(self) -> None:
         self.entries: dict[int, tuple[int, bytes]] = {}
@@ -209,7 +210,7 @@ def test_creation_is_all_or_nothing() -> None:
 
 
 def test_a_disk_that_is_full_now_and_then_loses_nothing() -> None:
-    """It copies on write: what is allocated takes nothing either. A flush is tried again, or its server starts anew meanwhile."""
+    """The disk is copy-on-write, so even allocated blocks refuse writes. A flush is retried, or the server restarts."""
     waited = restarted = 0
     for seed in range(150):
         disk, log = opened(seed)
@@ -252,7 +253,7 @@ def test_a_disk_that_is_full_now_and_then_loses_nothing() -> None:
 
 
 @pytest.mark.parametrize("room", [40, 1 << 40])
-def test_what_a_torn_flush_left_is_never_read_also_where_there_is_no_room_for_zeros(room: int) -> None:
+def test_torn_flush_remains_are_never_read_even_without_space_to_zero_them(room: int) -> None:
     """Its second record would fit behind the first one of the next flush."""
     disk, log = opened(1)
     name, before = writer.segment_name(1), log._segments[-1].end
@@ -283,7 +284,7 @@ def several_segments() -> tuple[SimDisk, list[str]]:
 
 
 def end_of(disk: SimDisk, name: str) -> int:
-    """Where the records of a segment end."""
+    """Return the offset at which a segment's records end."""
     return [after for _, _, _, after in replay._records(int(name[4:-4]), disk.read(name))][-1]
 
 
@@ -303,8 +304,10 @@ def test_bit_rot_in_every_region_is_refused_with_file_and_offset() -> None:
     assert replay.recover(disk, SEGMENT)[1].entries == whole
 
 
-def test_what_a_torn_flush_left_is_gone_after_a_recovery_whose_sync_failed() -> None:
-    """The zeros of the first recovery are in the page cache only, and the kernel takes them for written (simulator, seed 31505)."""
+def test_torn_flush_remains_are_erased_after_a_recovery_whose_sync_failed() -> None:
+    """The first recovery's zeros are only in the page cache, but the kernel considers them written (simulator, seed
+    31505).
+    """
     for seed in range(20):
         disk, _ = opened(seed)
         name = writer.segment_name(1)
@@ -319,7 +322,7 @@ def test_what_a_torn_flush_left_is_gone_after_a_recovery_whose_sync_failed() -> 
         assert not any(disk.read(name, end))
 
 
-def test_a_damaged_last_flush_is_a_torn_one_until_it_was_noted() -> None:
+def test_a_damaged_last_flush_counts_as_torn_until_it_is_marked() -> None:
     disk, names = several_segments()
     whole = replay.recover(disk, SEGMENT)
     log, last = whole[0], whole[1].entries[-1]
@@ -346,7 +349,7 @@ def test_damage_in_the_only_segment_names_the_offset() -> None:
         replay.recover(disk, SEGMENT)
 
 
-def test_a_rotten_head_of_the_newest_segment_is_damage_not_an_unfinished_creation() -> None:
+def test_a_corrupt_header_in_the_newest_segment_is_reported_as_damage() -> None:
     disk, names = several_segments()
     disk.rot(names[-1], 12)
     with pytest.raises(WalError, match=f"{names[-1]}: offset 0 is damaged"):
@@ -435,8 +438,11 @@ def test_recycled_files_never_bring_old_records_back() -> None:
     assert 1 <= len([n for n in names if n.startswith(writer.SPARE)]) <= writer.SPARES
 
 
-def test_a_cut_below_a_segment_that_is_gone() -> None:
-    """The cut is in the newest segment, what it cut is in one that a later snapshot has made superfluous."""
+def test_truncation_into_a_deleted_segment() -> None:
+    """The truncation record is in the newest segment.
+
+    The truncated entries are in one that a later snapshot made obsolete.
+    """
     disk, log = opened(6)
     for index in range(2, 12):
         log.entry(Entry(b"\x00" + bytes(250), index, 1))
@@ -495,7 +501,7 @@ def test_removed_and_votes_survive_rolling() -> None:
 
 
 class LimitedDisk(SimDisk):
-    """Refuses to reserve what it does not have."""
+    """A disk that refuses to allocate more than its free space."""
 
     def create(self, name: str, size: int) -> None:
         if size > self.free():
@@ -503,8 +509,8 @@ class LimitedDisk(SimDisk):
         super().create(name, size)
 
 
-def test_what_capacity_grants_can_be_written_whatever_else_takes_the_disk(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Entries come as fast as they are granted, flushes lag, and a snapshot takes and gives back all the room there is."""
+def test_granted_capacity_stays_writable_when_the_disk_fills_up(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Entries arrive as fast as they are granted, flushes lag, and a snapshot takes and releases all free space."""
     segment = 256 * 1024
     monkeypatch.setattr(writer, "SLACK", 16 * 1024)
     monkeypatch.setattr(writer, "MARGIN", 4 * segment)
@@ -540,8 +546,8 @@ def test_what_capacity_grants_can_be_written_whatever_else_takes_the_disk(monkey
     assert grown > 500
 
 
-def test_what_is_on_its_way_to_a_slow_disk_counts_for_capacity(monkeypatch: pytest.MonkeyPatch) -> None:
-    """A flush that takes longer than the time between two looks: what it writes would be granted twice."""
+def test_pending_writes_to_a_slow_disk_count_against_capacity(monkeypatch: pytest.MonkeyPatch) -> None:
+    """If a flush outlasts the interval between two free-space checks, its bytes must not be granted twice."""
     segment = 256 * 1024
     monkeypatch.setattr(writer, "SLACK", 16 * 1024)
     disk = LimitedDisk(random.Random(1), capacity=segment + 9500)
@@ -557,7 +563,7 @@ def test_what_is_on_its_way_to_a_slow_disk_counts_for_capacity(monkeypatch: pyte
     assert replay.recover(disk, segment)[1].entries[-1].index == 3
 
 
-def test_capacity_comes_back_with_the_room(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_capacity_returns_when_space_is_freed(monkeypatch: pytest.MonkeyPatch) -> None:
     segment = 256 * 1024
     disk = LimitedDisk(random.Random(1), capacity=3 * segment + 8192)
     writer.create(disk, "cl", "n1", segment)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Tables of their own on a real server of PostgreSQL."""
+"""Fixtures that give each test its own tables on a real PostgreSQL server."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ async def storage(settings: PostgresSettings) -> AsyncIterator[Database]:
 
 @pytest.fixture
 def own() -> Iterator[Postgres]:
-    """A server that the test may stop."""
+    """Yield a database server that the test may stop."""
     if programs() is None:
         pytest.skip(Postgres.missing)
     found = Postgres()
@@ -44,7 +44,7 @@ def own() -> Iterator[Postgres]:
 
 
 def run(postgres: Postgres, *statements: str) -> list[Any]:
-    """What an administrator does; the rows of the last statement."""
+    """Run SQL statements as an administrator and return the rows of the last one."""
     with psycopg.connect(postgres.url(), autocommit=True) as connection:
         for statement in statements:
             cursor = connection.execute(statement.encode())

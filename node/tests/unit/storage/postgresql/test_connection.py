@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""How the database is reached: passwords, TLS, the driver."""
+"""Tests of connecting to the database: passwords, TLS and the driver."""
 
 from __future__ import annotations
 
@@ -110,7 +110,7 @@ async def test_a_database_with_another_encoding_is_refused_untouched(postgres: P
 
 
 @pytest.mark.parametrize("where", ["environment", "URL", "role"])
-async def test_texts_are_sent_as_utf8_whatever_else_is_configured(
+async def test_strings_are_sent_as_utf8_regardless_of_configuration(
     postgres: Postgres, settings: PostgresSettings, monkeypatch: pytest.MonkeyPatch, where: str
 ) -> None:
     if where == "environment":
@@ -132,7 +132,7 @@ async def test_texts_are_sent_as_utf8_whatever_else_is_configured(
 
 
 class Pooled:
-    """Every client gets the session that was used last, as PgBouncer gives it out for each transaction."""
+    """A fake pooler that gives every client the most recently used session, like PgBouncer in transaction mode."""
 
     def __init__(self, session: psycopg.AsyncConnection[Any]) -> None:
         self._session = session

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A database that has lost what it had acknowledged, such as after a failover to a replica that lagged behind."""
+"""Tests with a database that has lost acknowledged writes, for example after a failover to a lagging replica."""
 
 from __future__ import annotations
 
@@ -20,14 +20,14 @@ from .conftest import run
 
 
 class Copy:
-    """What a replica had."""
+    """A copy of the tables as a lagging replica would have them."""
 
     def __init__(self, postgres: Postgres, table: str) -> None:
         self._postgres, self._tables = postgres, (table, f"{table}_fence")
         run(postgres, *(f"CREATE TABLE {name}_copy AS SELECT * FROM {name}" for name in self._tables))
 
     def takes_over(self) -> None:
-        """In one transaction, as a failover is for its clients."""
+        """Replace the tables with the copy in one transaction, which is how clients see a failover."""
         steps = [f"TRUNCATE {name}; INSERT INTO {name} SELECT * FROM {name}_copy" for name in self._tables]
         run(self._postgres, "; ".join(["BEGIN", *steps, "COMMIT"]))
 
@@ -50,7 +50,7 @@ def storage(settings: PostgresSettings, mode: str) -> Database:
 
 
 @pytest.mark.parametrize("first", ["read", "write"])
-async def test_what_a_lagging_replica_has_lost_is_noticed_and_nothing_is_answered_from_memory(
+async def test_writes_lost_by_a_lagging_replica_are_detected_and_the_cache_is_not_used(
     storage: Database, settings: PostgresSettings, postgres: Postgres, mode: str, first: str, caplog: Any
 ) -> None:
     told: list[int] = []
@@ -133,7 +133,7 @@ async def test_a_failover_in_the_middle_of_a_write(
 async def test_a_write_after_one_whose_outcome_stayed_unknown(
     storage: Database, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """The name in the fence is one that the server has not been told of."""
+    """The fence holds a name that the server never saw confirmed."""
     await storage.start()
     await storage.transaction({}, {"k": b"1"})
     table: Any = storage._table

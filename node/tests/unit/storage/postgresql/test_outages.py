@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What becomes of a write whose connection or database is lost."""
+"""Tests of writes whose connection or database is lost."""
 
 from __future__ import annotations
 
@@ -114,7 +114,8 @@ async def test_a_database_that_stays_away_is_unavailable_and_comes_back(
     for refused in (storage.read_barrier(), storage.list("")):
         with pytest.raises(Unavailable, match="the database cannot be reached"):
             await refused
-    with contextlib.suppress(Unavailable, OutcomeUnknown):  # of the connection that was just lost nobody can tell
+    # the outcome on the connection that was just lost is unknown
+    with contextlib.suppress(Unavailable, OutcomeUnknown):
         await storage.transaction({}, {"k": b"2"})
     with pytest.raises(Unavailable, match="the database cannot be reached"):  # this one was never sent
         await storage.transaction({}, {"k": b"2"})
@@ -132,7 +133,7 @@ async def test_a_database_that_stays_away_is_unavailable_and_comes_back(
 
 
 @pytest.mark.postgres
-async def test_a_database_that_was_away_for_long_is_asked_as_often_as_before(own: Postgres) -> None:
+async def test_reconnect_attempts_do_not_slow_down_during_a_long_outage(own: Postgres) -> None:
     storage = database(PostgresSettings(own.url()))
     await storage.start()
     await storage.transaction({}, {"k": b"1"})
@@ -185,7 +186,7 @@ async def test_a_read_only_database_says_so(own: Postgres) -> None:
     await storage.stop()
 
 
-async def test_a_full_disk_is_no_space(storage: Database, monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_a_full_disk_raises_no_space(storage: Database, monkeypatch: pytest.MonkeyPatch) -> None:
     async def full(*_: Any) -> None:
         raise psycopg.errors.DiskFull("could not extend file")
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Whose table it is: who may write, under a term, a lock or alone."""
+"""Tests of table ownership: which server may write, under a Raft term, under a lock, or standalone."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ from tests.unit.storage.conftest import until
 from .conftest import database, run
 
 
-async def test_who_claims_the_table_later_is_the_only_one_who_writes_and_reads(settings: PostgresSettings) -> None:
+async def test_only_the_latest_claimant_of_the_table_writes_and_reads(settings: PostgresSettings) -> None:
     first, second = database(settings), database(settings)
     await first.start()
     await second.start()
@@ -81,7 +81,7 @@ async def test_a_statement_under_an_earlier_name_writes_nothing_however_late_it_
 
 
 class Term:
-    """What Raft says of a server."""
+    """A fake of a server's Raft leadership state."""
 
     def __init__(self) -> None:
         self.leads: tuple[str, int] | None = None
@@ -126,7 +126,7 @@ async def test_under_raft_the_leader_of_the_latest_term_writes(settings: Postgre
     await second.stop()
 
 
-async def test_what_was_kept_in_a_term_ends_with_it(settings: PostgresSettings) -> None:
+async def test_the_cache_is_cleared_when_the_term_ends(settings: PostgresSettings) -> None:
     terms = Term(), Term()
     first, second = (Database("postgresql", PostgresTable(settings, term)) for term in terms)
     await first.start()
@@ -143,7 +143,7 @@ async def test_what_was_kept_in_a_term_ends_with_it(settings: PostgresSettings) 
     await second.stop()
 
 
-async def test_a_server_without_a_cluster_takes_nothing_from_one(settings: PostgresSettings) -> None:
+async def test_a_standalone_server_cannot_take_a_table_from_a_cluster(settings: PostgresSettings) -> None:
     term = Term()
     clustered, alone = Database("postgresql", PostgresTable(settings, term)), database(settings)
     await clustered.start()
@@ -185,7 +185,7 @@ async def test_a_cluster_that_has_claimed_the_table_gives_it_back(settings: Post
 
 
 class Overtaken:
-    """A leader whose connection is lost in the middle of a write; another one leads before it looks again."""
+    """A leader that loses its connection during a write and is replaced before it checks the outcome."""
 
     def __init__(self, settings: PostgresSettings) -> None:
         self.term, self.other_term = Term(), Term()
@@ -204,7 +204,11 @@ class Overtaken:
         await self.other.stop()
 
     def cut(self, monkeypatch: pytest.MonkeyPatch, *, applied: bool, again: bool) -> None:
-        """The next write: `applied` or not before its connection is lost; `again`: this one leads once more, in a third term."""
+        """Drop the connection during the next write.
+
+        `applied`: the write takes effect first.
+        `again`: this server becomes the leader again, in a third term.
+        """
         write = self.table._write
 
         async def cut(puts: Any, deletes: Any) -> None:
@@ -240,7 +244,7 @@ async def test_a_write_ends_with_the_term_that_it_was_decided_in(
     await case.stop()
 
 
-async def test_an_answer_that_comes_after_the_term_is_not_kept(
+async def test_a_result_that_arrives_after_the_term_is_not_cached(
     settings: PostgresSettings, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     case = Overtaken(settings)
@@ -262,8 +266,8 @@ async def test_an_answer_that_comes_after_the_term_is_not_kept(
     await case.stop()
 
 
-async def test_a_lock_whose_connection_answers_nothing_is_looked_at_on_another_one(postgres: Postgres) -> None:
-    """The server took itself for the leader for as long as the session of the database stood still."""
+async def test_a_lock_with_a_hung_connection_is_checked_on_another_connection(postgres: Postgres) -> None:
+    """Otherwise the server would consider itself the leader for as long as its database session hangs."""
     settings = PostgresSettings(postgres.url(), table="t_silent", ha_table="t_silent_locks")
     table = PostgresTable(settings, lambda: None, certain=False)
     await table.open()
@@ -288,7 +292,7 @@ async def test_a_lock_whose_connection_answers_nothing_is_looked_at_on_another_o
 
 
 async def test_a_lock_from_before_the_databases_clock_was_set_back(postgres: Postgres) -> None:
-    """Its holder is dead, and nobody led until the clock had caught up."""
+    """If the lock's holder is dead, a new leader must not have to wait for the clock to catch up."""
     settings = PostgresSettings(postgres.url(), table="t_back", ha_table="t_back_locks")
     table = PostgresTable(settings, lambda: None, certain=False)
     await table.open()

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What is found in the database, and what is made there."""
+"""Tests of handling existing tables and creating missing ones."""
 
 from __future__ import annotations
 
@@ -70,12 +70,14 @@ def own_schema(postgres: Postgres) -> str:
 
 
 @pytest.mark.parametrize("table", ["", ".", ".x", "x.", "x" * 58, "a%b", "a\0b", "ä" * 29])
-def test_names_that_cannot_be(table: str) -> None:
+def test_invalid_table_names_are_refused(table: str) -> None:
     with pytest.raises(ValueError, match=r"table|name"):
         Statements(table)
 
 
-async def test_missing_tables_are_named_with_what_makes_them(settings: PostgresSettings, postgres: Postgres) -> None:
+async def test_the_error_for_missing_tables_says_how_to_create_them(
+    settings: PostgresSettings, postgres: Postgres
+) -> None:
     skipping = PostgresSettings(settings.connection_url, settings.table, skip_create_table=True)
     with pytest.raises(StorageError, match=f"the table {settings.table} does not exist.*create it with: ") as error:
         await database(skipping).start()
