@@ -1,9 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
-"""How many functions a request calls, Python's and C's, at a server alone: the work of a request, whatever else the machine does.
+"""A count of the Python and C function calls per request on a single server.
 
-`python -m tests.calls` prints the figures beside the recorded ones, and fails when one has grown by more than 5 %;
-`python -m tests.calls --record` records them. A client is an
-object that feeds the listener's protocol, so neither network nor TLS counts.
+It measures work independently of machine load.
+
+`python -m tests.calls` prints the counts beside the recorded ones and fails if one has grown by more than 5 %. `python
+-m tests.calls --record` records them. Clients feed the listener's protocol directly, so network and TLS are not
+counted.
 """
 
 from __future__ import annotations
@@ -27,17 +29,17 @@ from holdfast.node import Node
 from tests.ports import free_ports
 
 RECORDED = Path(__file__).with_name("calls.json")
-_CLIENTS = 64  # that ask at the same time
+_CLIENTS = 64  # concurrent clients
 _ROUNDS = 10
 _VALUE = "x" * 1024
-_GROWTH = 1.05  # of the recorded figure, until somebody looks at it
+_GROWTH = 1.05  # allowed ratio to the recorded count
 
 
 class Client:
-    """A connection of the listener without a network."""
+    """A fake transport that connects to the listener without a network."""
 
     def __init__(self, node: Node, answered: Callable[[bytes], None]) -> None:
-        self.write = answered  # of the transport
+        self.write = answered  # part of the transport interface
         acceptor = node.servers[0]._acceptor
         assert acceptor is not None
         self._protocol: Any = acceptor._factory()
@@ -45,21 +47,21 @@ class Client:
         self._protocol.connection_made(self)
 
     def get_extra_info(self, name: str, default: Any = None) -> Any:
-        """Of the transport."""
+        """Return fixed socket addresses."""
         return {"peername": ("127.0.0.1", 4000), "sockname": ("127.0.0.1", 8200)}.get(name, default)
 
     def is_closing(self) -> bool:
-        """Of the transport."""
+        """Return False: the connection never closes."""
         return False
 
     def ignore(self, *_: Any, **__: Any) -> None:
-        """Of the transport."""
+        """Stand in for the transport methods that have no effect here."""
 
     close = abort = pause_reading = resume_reading = set_write_buffer_limits = ignore
 
 
 class Clients:
-    """They ask at the same time, and again when all are answered."""
+    """Clients that send requests concurrently, in rounds."""
 
     def __init__(self, node: Node) -> None:
         self._clients = [Client(node, self._answered) for _ in range(_CLIENTS)]
@@ -74,7 +76,7 @@ class Clients:
             self._done.set_result(None)
 
     async def ask(self, requests: list[bytes]) -> None:
-        """A request of each of the first clients; return when all are answered."""
+        """Send each request from a different client and wait for all responses."""
         self._left, self._done = len(requests), asyncio.get_running_loop().create_future()
         for client, request in zip(self._clients, requests, strict=False):
             client.send(request)
@@ -101,7 +103,7 @@ async def _count(node: Node, patch: pytest.MonkeyPatch) -> dict[str, int]:
         "kv2 write": ("POST", "secret/data/", {"data": {"v": _VALUE}}),
         "kv2 read": ("GET", "secret/data/", None),
     }
-    patch.setattr(driver, "TICK", 60.0)  # what a server does all the time is not the request's
+    patch.setattr(driver, "TICK", 60.0)  # keep periodic work out of the count
     found = {}
     for name, (method, path, body) in kinds.items():
         requests = [_request(method, f"{path}{number}", token, body) for number in range(_CLIENTS)]
@@ -119,7 +121,7 @@ async def _count(node: Node, patch: pytest.MonkeyPatch) -> dict[str, int]:
             await clients.ask(requests)
             rounds.append(calls - before)
         sys.setprofile(None)
-        found[name] = round(min(rounds[3:]) / _CLIENTS)  # in others something else ran, too
+        found[name] = round(min(rounds[3:]) / _CLIENTS)  # other rounds include unrelated work
     return found
 
 
@@ -143,17 +145,17 @@ async def _measure(folder: Path, patch: pytest.MonkeyPatch) -> dict[str, int]:
 
 
 def measure() -> dict[str, int]:
-    """Calls of one request of each kind."""
+    """Return the number of calls for each kind of request."""
     with (
         pytest.MonkeyPatch.context() as patch,
         tempfile.TemporaryDirectory() as folder,
-        asyncio.Runner(loop_factory=uvloop.new_event_loop) as runner,  # not the watched one, which calls more
+        asyncio.Runner(loop_factory=uvloop.new_event_loop) as runner,  # the watchdog's loop would add calls
     ):
         return runner.run(_measure(Path(folder), patch))
 
 
 def main() -> int:
-    """Print or record. 1 when a request calls more than recorded."""
+    """Print or record the counts. Return 1 if one has grown too much."""
     logging.disable()
     known, found = json.loads(RECORDED.read_text()) if RECORDED.exists() else {}, measure()
     for name, calls in found.items():

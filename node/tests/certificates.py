@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Certificates for tests: authorities, what they issue, and TLS contexts of them."""
+"""Test certificates: CAs, the certificates that they issue, and TLS contexts."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ from cryptography.x509.oid import NameOID
 
 @dataclass(frozen=True, slots=True)
 class Issued:
-    """A certificate for 127.0.0.1 (`ca`: an authority) and its key; they are in the files `cert` and `key`."""
+    """A certificate (for 127.0.0.1, or a CA) and its key, stored in the files `cert` and `key`."""
 
     certificate: x509.Certificate
     private: ec.EllipticCurvePrivateKey
@@ -32,7 +32,10 @@ class Issued:
 
 
 def issue(directory: Path, name: str, issuer: Issued | None = None, *, ca: bool = False, hours: float = 1) -> Issued:
-    """`name` is the subject, and that of the files; without `issuer` it signs itself. It ends in `hours` from now."""
+    """Issue a certificate that expires in `hours`, self-signed if there is no `issuer`.
+
+    `name` names the subject and the files.
+    """
     private = ec.generate_private_key(ec.SECP256R1())
     subject = x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, name)])
     now = datetime.datetime.now(datetime.UTC)
@@ -55,21 +58,21 @@ def issue(directory: Path, name: str, issuer: Issued | None = None, *, ca: bool 
 
 
 def chain(directory: Path) -> tuple[Issued, Issued, Issued]:
-    """A root, an authority that it has issued, and a server of that."""
+    """Return a root CA, an intermediate CA and a server certificate."""
     root = issue(directory, "root", ca=True)
     middle = issue(directory, "middle", root, ca=True)
     return root, middle, issue(directory, "server", middle)
 
 
 def serving(issued: Issued) -> ssl.SSLContext:
-    """The server side of a certificate."""
+    """Return a server TLS context for the certificate."""
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     context.load_cert_chain(issued.cert, issued.key)
     return context
 
 
 def shake_hands(client: ssl.SSLContext, server: ssl.SSLContext) -> ssl.SSLObject:
-    """The client's side of a connection in memory. Raises what either side refuses."""
+    """Perform a handshake in memory and return the client side. Raise the error if either side rejects it."""
     there, back = ssl.MemoryBIO(), ssl.MemoryBIO()
     sides = (
         client.wrap_bio(back, there, server_hostname="127.0.0.1"),

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""An imaginary Raft group in memory: storage, membership and leadership as the core sees them."""
+"""A fake in-memory Raft group that provides storage, membership and leadership to the core."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ from holdfast.storage.types import (
 
 
 class World:
-    """One imaginary Raft group: what has been committed, who is a member, who leads."""
+    """The shared state of a fake Raft group: committed data, members and leader."""
 
     def __init__(self, storage: Storage | None = None) -> None:
         self.storage: Any = storage or InmemStorage()
@@ -50,7 +50,7 @@ class World:
             cluster.emit(Event.LEADER_GAINED)
 
     def candidates(self) -> list[FakeCluster]:
-        """Eligible voters."""
+        """Return the voters that may become leader."""
         return [
             cluster
             for name, cluster in self.clusters.items()
@@ -59,18 +59,18 @@ class World:
 
 
 class RaftStorage:
-    """The world's storage as one member sees it; empty before it has joined."""
+    """The group's storage as one member sees it. It is empty until the member joins."""
 
     storage_type = "raft"
     steady = True
     value_limit = 0
     shared = False
-    snapshots = None  # they are HTTP's
+    snapshots = None  # snapshots belong to the HTTP layer
 
     def __init__(self) -> None:
         self.world: World | None = None
         self.cluster: FakeCluster | None = None
-        self.reserved = ""  # for which cluster
+        self.reserved = ""  # the ID of the cluster that reserved it
 
     @property
     def high_availability(self) -> FakeCluster | None:
@@ -81,13 +81,13 @@ class RaftStorage:
         return self.cluster
 
     async def start(self) -> None:
-        """Nothing to open."""
+        """Do nothing: there is nothing to open."""
 
     async def stop(self) -> None:
-        """Nothing to close."""
+        """Do nothing: there is nothing to close."""
 
     def on_replaced(self, listener: Callable[[], None]) -> None:
-        """There is an event."""
+        """Ignore the listener: replacement is signalled by an event."""
 
     async def reserve(self, cluster_id: str) -> None:
         if self.reserved:
@@ -127,7 +127,7 @@ WORLDS: dict[str, World] = {}  # by cluster_id, for the servers that join
 
 
 class FakeCluster:
-    """`HighAvailability` and `RaftMembership` without network: everything that they promise happens at once."""
+    """A fake `HighAvailability` and `RaftMembership` without a network. Every operation completes at once."""
 
     def __init__(self, node_id: str, storage: RaftStorage) -> None:
         self.node_id = node_id
@@ -141,9 +141,9 @@ class FakeCluster:
         self.autopilot = AutopilotConfig()
         self.flushed = 0
         self.fail_bootstrap = False
-        self.answers = False  # reads, while it does not lead
+        self.answers = False  # whether it serves reads as a standby
         self.seals: tuple[str, ...] = ("shamir",)
-        self.new_storage: Callable[[], Storage] = InmemStorage  # of a cluster that it founds
+        self.new_storage: Callable[[], Storage] = InmemStorage  # storage for a cluster that it bootstraps
         storage.cluster = self
 
     def emit(self, event: Event) -> None:
@@ -190,7 +190,7 @@ class FakeCluster:
         return {}
 
     def sign_with(self, sign: Callable[[str, str], str] | None) -> None:
-        """Nobody asks for a certificate here."""
+        """Do nothing: no certificates are requested here."""
 
     async def trust(self, ca: Sequence[str]) -> None:
         assert self.world is not None

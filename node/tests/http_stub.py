@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Cores behind a real loopback connection, for joins."""
+"""Helpers for join tests, which serve a core over a real loopback connection."""
 
 from __future__ import annotations
 
@@ -76,7 +76,7 @@ async def eventually(condition: Callable[[], bool]) -> None:
 
 
 class Candidate:
-    """The joiner's side of the two phases by hand, with the shares of `cluster`."""
+    """A joining server that performs the two join phases by hand, using the unseal keys of `cluster`."""
 
     def __init__(self, cluster: Any, node_id: str = "raft2") -> None:
         self._cluster = cluster
@@ -85,13 +85,13 @@ class Candidate:
         self.csr = new_request(node_id)[1]
 
     async def challenge(self, **changed: Any) -> tuple[int, Any]:
-        """What phase one answers."""
+        """Send the phase-one request and return its status and body."""
         body = {"server_id": self.node_id, "cluster_addr": f"{self.node_id}.test:8201", "csr": self.csr, **changed}
         answer: tuple[int, Any] = await self._cluster.call("PUT", CHALLENGE, body, token="")
         return answer
 
     def answer(self, data: dict[str, Any], **changed: Any) -> dict[str, Any]:
-        """The body of phase two for the `data` of phase one; `changed` before it is proven."""
+        """Build the phase-two body from phase one's `data`. `changed` is applied before the proof is computed."""
         about = data["cluster"]
         aad = binding.challenge_aad(about["cluster_id"], self.node_id, public_bytes(self.csr), about["ca_pem"])
         secret = decrypt(self._kek, base64.b64decode(data["challenge"]), aad)
@@ -99,19 +99,19 @@ class Candidate:
         return binding.proven(bytes(secret), "answer", {**body, "csr": self.csr, "ticket": data["ticket"], **changed})
 
     async def send(self, body: dict[str, Any]) -> tuple[int, Any]:
-        """What phase two answers."""
+        """Send the phase-two request and return its status and body."""
         answer: tuple[int, Any] = await self._cluster.call("PUT", ANSWER, body, token="")
         return answer
 
 
 def reasons(caplog: Any) -> str:
-    """What the log says of joins that failed."""
+    """Return the logged reasons for failed joins."""
     told = [record for record in caplog.records if record.message.startswith("join failed")]
     return "\n".join(f"{record.message}: {record.fields['reasons']}" for record in told)
 
 
 def certificate(tmp_path: Path, name: str = "") -> tuple[str, ssl.SSLContext]:
-    """PEM and server side of a self-signed certificate for `name`, or for 127.0.0.1."""
+    """Return the PEM and a server TLS context for a self-signed certificate for `name`, or for 127.0.0.1."""
     key = ec.generate_private_key(ec.SECP256R1())
     subject = x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, "test")])
     now = datetime.datetime.now(datetime.UTC)

@@ -13,5 +13,5 @@ from holdfast.logical.response import Operation
 def request_for(
     kind: type[BackendType], operation: Operation, path: str, data: dict[str, Any] | None = None, owner: str = ""
 ) -> MountRequest:
-    """With its row among the routes of `kind`."""
+    """Build a request and match it to its route in the backend type `kind`."""
     return MountRequest(operation, path, data or {}, owner, *kind.routes.find(path))

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A kind of auto-unseal, as small as one can be: its keys lie in the configuration, the present one first."""
+"""A minimal auto-unseal type for tests. Its keys are in the configuration, with the current key first."""
 
 from __future__ import annotations
 
@@ -42,13 +42,13 @@ class Pocket:
 
 @dataclass(frozen=True)
 class PocketSettings:
-    """What its block has become."""
+    """The parsed seal block."""
 
     pocket: tuple[bytes, ...]
     kind: str = KIND
     secret_files: tuple[Path, ...] = ()
     weakness: str = ""
-    away: list[str] = field(default_factory=list, compare=False)  # why it cannot be used now
+    away: list[str] = field(default_factory=list, compare=False)  # reasons why the seal is currently unavailable
 
     @property
     def keys(self) -> tuple[str, ...]:

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Ports for servers that tests start.
+"""Port allocation for test servers.
 
-Not those that the system gives out: between the question and the start of the server an outgoing connection could get the same one.
+Ephemeral ports are avoided because an outgoing connection could take one before the server binds it.
 """
 
 from __future__ import annotations
@@ -10,12 +10,12 @@ import os
 import random
 import socket
 
-_FIRST, _EACH, _WORKERS = 10_000, 3_000, 3  # below the system's range, and below that of the plays' tests
+_FIRST, _EACH, _WORKERS = 10_000, 3_000, 3  # below the ephemeral range and the playbook tests' range
 _RANDOM = random.SystemRandom()
 
 
 def free_ports(count: int) -> list[int]:
-    """Ports of this test process that nobody uses on 127.0.0.1."""
+    """Return ports from this test process's range that are free on 127.0.0.1."""
     worker = int(os.environ.get("PYTEST_XDIST_WORKER", "gw0")[2:]) % _WORKERS
     found: list[int] = []
     while len(found) < count:

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A PostgreSQL of the tests' own: in its own directory, on its own port, with TLS, run by an unprivileged user."""
+"""A private PostgreSQL server for tests, with its own directory and port, TLS, and an unprivileged user."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ _MISSING = "PostgreSQL (initdb, postgres) is not installed here"
 
 
 def programs() -> Path | None:
-    """Where initdb and postgres are; None: nowhere."""
+    """Return the directory that contains initdb and postgres, or None."""
     found = shutil.which("initdb")
     places = [Path(found).resolve().parent] if found else []
     places += sorted(Path("/usr/lib/postgresql").glob("*/bin"), reverse=True)
@@ -33,7 +33,7 @@ def programs() -> Path | None:
 
 
 def certificate(folder: Path) -> None:
-    """server.crt and server.key for 127.0.0.1."""
+    """Write server.crt and server.key for 127.0.0.1."""
     key = ec.generate_private_key(ec.SECP256R1())
     name = x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, "postgres of a test")])
     now = datetime.datetime.now(datetime.UTC)
@@ -62,7 +62,7 @@ class Postgres:
     missing = _MISSING
 
     def __init__(self, *, durable: bool = False) -> None:
-        """`durable`: with fsync, as in production."""
+        """Prepare a server. `durable` enables fsync, as in production."""
         self._fsync = f"fsync={'on' if durable else 'off'}"
         place = programs()
         assert place is not None, _MISSING
@@ -105,7 +105,7 @@ class Postgres:
         assert done.returncode == 0, f"{program} failed: {done.stderr.decode(errors='replace')[-2000:]}"
 
     def start(self) -> None:
-        """Return when it takes connections."""
+        """Start the server and wait until it accepts connections."""
         with (self.folder / "log").open("ab") as log:
             self.process = subprocess.Popen(
                 [
@@ -125,23 +125,23 @@ class Postgres:
         raise AssertionError((self.folder / "log").read_text()[-2000:])
 
     def stop(self, how: signal.Signals = signal.SIGINT) -> None:
-        """SIGINT: a fast shutdown; SIGQUIT: as after a crash."""
+        """Stop the server. SIGINT is a fast shutdown, and SIGQUIT simulates a crash."""
         if self.process is not None and self.process.poll() is None:
             self.process.send_signal(how)
             self.process.wait(30)
 
     def restart(self, how: signal.Signals = signal.SIGINT) -> None:
-        """Every connection is lost."""
+        """Restart the server, which drops every connection."""
         self.stop(how)
         self.start()
 
     def url(self, database: str = "postgres", **more: str) -> str:
-        """A connection_url."""
+        """Return a connection_url for the database."""
         options = {"sslmode": "verify-full", "sslrootcert": str(self.folder / "server.crt"), **more}
         query = "&".join(f"{name}={value}" for name, value in options.items())
         return f"postgres://holdfast:{PASSWORD}@127.0.0.1:{self.port}/{database}?{query}"
 
     def close(self) -> None:
-        """End it and remove everything."""
+        """Stop the server and remove its files."""
         self.stop()
         shutil.rmtree(self.folder, ignore_errors=True)

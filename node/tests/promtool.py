@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Prometheus's own judge of rules and of scraped text, and what the files in monitoring/ ask for."""
+"""Helpers to run promtool and to read the rules and queries in monitoring/."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ ALERTS = MONITORING / "alerts.yml"
 
 
 def promtool(*arguments: str | Path, text: str = "") -> subprocess.CompletedProcess[str]:
-    """Run it; the test is skipped where it is missing."""
+    """Run promtool, or skip the test if it is not installed."""
     program = shutil.which("promtool")
     if program is None:
         pytest.skip("promtool is missing; it comes with Debian's package prometheus")
@@ -27,17 +27,17 @@ def promtool(*arguments: str | Path, text: str = "") -> subprocess.CompletedProc
 
 
 def rules() -> list[dict[str, Any]]:
-    """The alerts."""
+    """Return the alerting rules."""
     return [rule for group in yaml.safe_load(ALERTS.read_text())["groups"] for rule in group["rules"]]
 
 
 def queries(job: str = "holdfast") -> list[str]:
-    """Those of the dashboard, as Grafana sends them."""
+    """Return the dashboard's queries as Grafana would send them."""
     panels = json.loads((MONITORING / "dashboard.json").read_text())["panels"]
     found = [target["expr"] for panel in panels for target in panel["targets"]]
     return [query.replace("$job", job).replace("$__rate_interval", "1m") for query in found]
 
 
 def selectors(query: str) -> list[str]:
-    """The series that a query names; each has at least the label job."""
+    """Return the series selectors in a query. Each has at least the label `job`."""
     return re.findall(r"\w*\{[^}]*\}", query)

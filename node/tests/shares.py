@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Shares for tests that are none of the cluster's."""
+"""Key shares that do not belong to the cluster under test."""
 
 from __future__ import annotations
 
@@ -7,10 +7,10 @@ from collections.abc import Iterable
 
 
 def strange_share(keys: Iterable[str]) -> str:
-    """A share (66 hex digits) that is well formed and belongs to another key than the shares `keys` (hex).
+    """Return a well-formed share (66 hex digits) of a different key than the hex shares `keys`.
 
-    A share ends in its x byte, which is drawn at random (HashiCorp's shamir package). A fixed text would have the x
-    of a real share now and then, and the server would rightly complain of a duplicate instead of a wrong key.
+    A share ends in a random x byte (HashiCorp's shamir package). A fixed share would sometimes have the same x as a
+    real one, and the server would then report a duplicate instead of a wrong key.
     """
     taken = {key[-2:] for key in keys}
     return "11" * 32 + next(x for x in (f"{n:02x}" for n in range(1, 256)) if x not in taken)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Storage in tests: one that takes its time, what an engine sees of one, and looks at everything in it."""
+"""Storage test doubles that are slow or unreliable, and helpers that read a storage's contents."""
 
 from __future__ import annotations
 
@@ -18,9 +18,9 @@ _KEYRING = Keyring.generate()
 
 
 class Slow:
-    """As `inmem`, but like a database: others run before and after every read and write, now and then for up to 50 ms.
+    """In-memory storage that yields before and after every call, sometimes for up to 50 ms, like a database.
 
-    `failing` is the share of calls that fail, with nothing changed; it may be set at any time.
+    `failing` is the fraction of calls that fail without effect. It may be changed at any time.
     """
 
     storage_type = "inmem"
@@ -30,13 +30,13 @@ class Slow:
     high_availability = membership = snapshots = None
 
     def on_replaced(self, listener: Callable[[], None]) -> None:
-        """Nothing replaces it."""
+        """Ignore the listener: the state is never replaced."""
 
     async def reserve(self, cluster_id: str) -> None:
-        """Nothing is shared."""
+        """Do nothing: the storage is not shared."""
 
     async def give_back(self, cluster_id: str) -> None:
-        """Nothing is shared."""
+        """Do nothing: the storage is not shared."""
 
     def __init__(self, seed: int = 1, failing: float = 0.0) -> None:
         self.failing = failing
@@ -44,10 +44,10 @@ class Slow:
         self._random = Random(seed)
 
     async def start(self) -> None:
-        """There is nothing to open."""
+        """Do nothing: there is nothing to open."""
 
     async def stop(self) -> None:
-        """There is nothing to close."""
+        """Do nothing: there is nothing to close."""
 
     async def _pass(self, *, fail: bool = True) -> None:
         chance = self._random.random()
@@ -87,7 +87,7 @@ class Slow:
 
 
 class SlowTable:
-    """A `storage.database.Table` in one map: its calls overtake each other, and fail at random with nothing changed."""
+    """An in-memory `storage.database.Table` whose calls complete out of order and randomly fail without effect."""
 
     longest_key = 32_768
     owned = True
@@ -99,16 +99,16 @@ class SlowTable:
         self.failing = failing
 
     async def open(self) -> None:
-        """There is nothing to open."""
+        """Do nothing: there is nothing to open."""
 
     async def close(self) -> None:
-        """There is nothing to close."""
+        """Do nothing: there is nothing to close."""
 
     def on_replaced(self, listener: Callable[[], None]) -> None:
-        """Nothing replaces it."""
+        """Ignore the listener: the state is never replaced."""
 
     async def room(self) -> float:
-        """There is no limit."""
+        """Report unlimited free space."""
         return math.inf
 
     async def confirm(self) -> None:
@@ -157,24 +157,24 @@ class Readable(Protocol):
 
 
 def view_of(storage: Storage) -> View:
-    """All of a storage, as an engine sees its mount; every view has the same keys."""
+    """Return a view of the whole storage, as an engine sees its mount. All such views use the same encryption keys."""
     barrier = Barrier(storage)
     barrier.open(_KEYRING)
     return barrier.view("")
 
 
 async def keys_of(storage: Readable, prefix: str = "") -> list[str]:
-    """Every key that starts with `prefix`."""
+    """Return every key that starts with `prefix`."""
     return [key async for page in storage.scan(prefix) for key in page]
 
 
 async def value_of(storage: Readable, key: str) -> bytes:
-    """The value at `key`, which must be there."""
+    """Return the value at `key`, which must exist."""
     item = await storage.get(key)
     assert item is not None, f"there is nothing at {key}"
     return item.value
 
 
 async def values_of(storage: Readable, prefix: str = "") -> dict[str, bytes]:
-    """Every value below `prefix` by its key."""
+    """Return all keys under `prefix` with their values."""
     return {key: await value_of(storage, key) for key in await keys_of(storage, prefix)}

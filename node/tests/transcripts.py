@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Answers recorded from a real OpenBao 2.6.2, and how ours are compared with them: same keys, same values, same error texts."""
+"""Responses recorded from OpenBao 2.6.2, and helpers that compare keys, values and error messages with ours."""
 
 from __future__ import annotations
 
@@ -15,9 +15,9 @@ TRANSCRIPTS: list[dict[str, Any]] = json.loads(
     (Path(__file__).parent / "fixtures" / "transcripts.json").read_text(encoding="utf-8")
 )
 WRONG_SHARE = "11" * 33
-# Keys that our answers have beside OpenBao's.
+# Keys that our responses have in addition to OpenBao's.
 OURS = {"build_date", "removed_from_cluster", "sealed"}
-# Values that are the server's own: only their type is compared.
+# Server-specific values, of which only the type is compared.
 FREE = frozenset((
     "accessor", "uuid", "nonce", "version", "commit_date", "storage_type", "server_time_utc", "cluster_name",
     "cluster_id", "request_id", "created_time", "updated_time", "deletion_time", "creation_time", "modified", "id",
@@ -27,7 +27,7 @@ FREE = frozenset((
 
 
 def differences(ours: Any, theirs: Any, path: str = "", free: frozenset[str] = FREE) -> list[str]:
-    """Where our body is not like the recorded one; of what is `free` only the type is compared."""
+    """Return the differences between our body and the recorded one. For keys in `free`, only the type is compared."""
     name = path.rsplit(".", 1)[-1]
     if isinstance(theirs, dict):
         if not isinstance(ours, dict):
@@ -52,7 +52,7 @@ Call = Callable[[str, str, Any, str], Awaitable[tuple[int, Any]]]
 
 
 class Replay:
-    """Plays records of one server in order, with this run's shares and tokens; `call` returns status and body."""
+    """A replay of one server's records using this run's unseal keys and tokens. `call` returns status and body."""
 
     def __init__(self, call: Call, keys: Sequence[str] = (), root: str = "", free: frozenset[str] = FREE) -> None:
         self.call = call
@@ -78,7 +78,7 @@ class Replay:
         return "s.unknownunknownunknownunk" if record["note"] == "bad token" else self.root
 
     async def play(self, record: dict[str, Any]) -> list[str]:
-        """Where our answer is not the recorded one."""
+        """Send the recorded request and return the differences from the recorded response."""
         request, response = record["request"], record["response"]
         status, body = await self.call(
             request["method"], request["path"], self._fill(request["body"]), self._token(record)
@@ -95,7 +95,7 @@ class Replay:
 
 
 def records(*scenarios: str, server: str = "raft1") -> list[dict[str, Any]]:
-    """What one server was asked in `scenarios`."""
+    """Return the records of one server in `scenarios`."""
     return [
         record
         for record in TRANSCRIPTS

@@ -1,9 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Whole clusters under faults: real processes, TLS and disks, concurrent clients, and a judge.
+"""Fault-injection tests on whole clusters, with real processes, TLS, disks and concurrent clients.
 
-What the clients saw goes through the linearizability checker (tests/linearizability); what was acknowledged must be on
+The clients' history is checked for linearizability (tests/linearizability), and every acknowledged write must be on
 every server's disk.
-The ordinary run has a short round of each; `HOLDFAST_FAULTS=long` has them all, for minutes. A run prints its seed:
-`HOLDFAST_FAULTS_SEED=<n>` repeats the choices (the interleaving of processes cannot be repeated). A failure keeps the history
-(history.jsonl) and the servers' logs below pytest's tmp_path.
+
+A normal run has a short round of each test. `HOLDFAST_FAULTS=long` runs them all for minutes. Each run prints its seed,
+and `HOLDFAST_FAULTS_SEED=<n>` repeats its random choices, though not the interleaving of processes. After a failure,
+history.jsonl and the server logs remain under pytest's tmp_path.
 """

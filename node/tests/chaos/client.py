@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Clients that use kv version 1 and 2 all at once, through any server, and note what they asked and were told, and when."""
+"""Concurrent kv version 1 and 2 clients that use any server and record each request, response and time."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ LEDGER = "plain/ledger"
 
 
 class History:
-    """All that was seen, by all clients. `acknowledged`: names that were written once each, below LEDGER, and taken."""
+    """The operations of all clients. `acknowledged` lists the write-once keys under LEDGER whose write succeeded."""
 
     def __init__(self) -> None:
         self.operations: list[Operation] = []
@@ -52,13 +52,13 @@ class History:
 
     @property
     def unknown(self) -> int:
-        """Operations whose outcome is unknown."""
+        """Return the number of operations whose outcome is unknown."""
         with self._lock:
             return sum(o.returned is None for o in self.operations)
 
 
 class Connection:
-    """HTTP of one client. Its sockets are its own: they belong to the network of the thread that opened them."""
+    """One client's HTTP connections. Sockets belong to the network namespace of the thread that opened them."""
 
     def __init__(self, cluster: LocalCluster) -> None:
         trust: dict[str, Any] = {"ca_certs": str(cluster.tls[0])} if cluster.tls else {}
@@ -68,9 +68,9 @@ class Connection:
     def request(
         self, server: Server, method: str, path: str, body: Any = None, timeout: float = TIMEOUT, here: bool = False
     ) -> Answer | None:
-        """The answer; status 0 when there was none after the request was sent; None when it was surely never sent.
+        """Send a request. Return the response, status 0 if it was sent but not answered, or None if it was never sent.
 
-        `here`: the server may not ask another one to answer. It answers 307 when it would have to.
+        `here` disables forwarding, so the server responds with 307 if it cannot serve the request itself.
         """
         try:
             answer = self._pool.request(
@@ -96,12 +96,12 @@ class Connection:
 
 
 def uncertain(answer: Answer) -> bool:
-    """Whether a write may have been done. Every other failure promises that nothing was changed: the judge takes its word."""
+    """Return whether a failed write may have taken effect. The checker trusts that any other failure changed nothing."""
     return answer.status == 0 or (answer.status >= 500 and b"outcome" in answer.body)
 
 
 class Client(threading.Thread):
-    """One client. Its choices come from `random` alone."""
+    """A client thread whose choices depend only on `random`."""
 
     def __init__(
         self, name: str, cluster: LocalCluster, history: History, random: Random, keys: int, enter: Enter
@@ -118,7 +118,7 @@ class Client(threading.Thread):
         self.timeout = TIMEOUT
 
     def close(self) -> None:
-        """Its connections."""
+        """Close the client's connections."""
         self.connection.close()
 
     def run(self) -> None:
@@ -131,7 +131,7 @@ class Client(threading.Thread):
             self.error = error
 
     def once(self) -> None:
-        """One operation on one server."""
+        """Perform one operation on one server."""
         server = self._choose()
         self._count += 1
         value = f"{self.name}.{self._count}"
@@ -147,7 +147,7 @@ class Client(threading.Thread):
             self.versioned(server, key, kind, value)
 
     def _choose(self) -> Server:
-        """Any server, but most of the time none that did not answer a moment ago."""
+        """Pick a random server, usually avoiding those that recently failed to respond."""
         now = time.monotonic()
         servers = list(self._cluster.servers.values())
         well = [s for s in servers if self._avoid.get(s.node_id, 0.0) < now]
@@ -171,7 +171,7 @@ class Client(threading.Thread):
     def _call(
         self, server: Server, key: str, kind: str, argument: Any, path: str, body: Any, told: Callable[[Answer], Any]
     ) -> None:
-        """Ask and note. `told` gives the result of an answer; it raises LookupError when there is none: nothing was done."""
+        """Send a request and record it. `told` extracts the result, or raises LookupError if the request had no effect."""
         method = {READ: "GET", DELETE: "DELETE"}.get(kind, "POST")
         invoked = time.monotonic()
         answer = self._request(server, method, path, body, here=kind == READ and self._random.random() < 0.7)
@@ -186,12 +186,12 @@ class Client(threading.Thread):
             self._history.add(Operation(self.name, key, kind, argument, told(answer), invoked, returned))
 
     def look(self, server: Server, number: int) -> None:
-        """Read one key; `number` says which."""
+        """Read the key selected by `number`."""
         key = self._keys[number % len(self._keys)]
         (self.plain if key.startswith("1/") else self.versioned)(server, key, READ, "")
 
     def plain(self, server: Server, key: str, kind: str, value: str) -> None:
-        """kv version 1: a Register."""
+        """Perform a kv version 1 operation, modelled as a `Register`."""
 
         def told(answer: Answer) -> Any:
             if kind == READ and answer.status == 404:
@@ -205,7 +205,7 @@ class Client(threading.Thread):
         self._call(server, key, kind, argument, f"{MOUNTS['1']}/{key[2:]}", body, told)
 
     def versioned(self, server: Server, key: str, kind: str, value: str) -> None:
-        """kv version 2: Versioned."""
+        """Perform a kv version 2 operation, modelled as `Versioned`."""
         expected = max(0, self._versions.get(key, 0) - (self._random.random() < 0.1))
 
         def told(answer: Answer) -> Any:
@@ -233,7 +233,7 @@ class Client(threading.Thread):
 
 
 class Load:
-    """Some clients; `with Load(…) as load:` they work, afterwards they are gone."""
+    """A group of clients that run for the duration of a `with` block."""
 
     def __init__(
         self, cluster: LocalCluster, seed: int, clients: int = 6, keys: int = 3, enter: Enter = contextlib.nullcontext
@@ -273,7 +273,7 @@ class Load:
             time.sleep(0.02)
 
     def read_everything(self) -> None:
-        """One more client reads each key through each server, as part of the history."""
+        """Read every key through every server, and add the reads to the history."""
         for client in self._clients:
             assert not client.is_alive()
             if client.error is not None:
@@ -286,14 +286,14 @@ class Load:
             last.close()
 
     def client(self, name: str, timeout: float = TIMEOUT) -> Client:
-        """One more client that works only when it is told to."""
+        """Return an extra client that the test drives by hand."""
         client = Client(name, self.cluster, self.history, Random(0), self._keys, self.enter)
         client.timeout = timeout
         return client
 
 
 def keep(history: History, folder: Path) -> Path:
-    """Write the history to a file, for whoever wants to look at a failure."""
+    """Write the history to a file for debugging, and return the path."""
     path = folder / "history.jsonl"
     dump(path, list(history.operations))
     return path

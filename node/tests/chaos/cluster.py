@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Clusters for the fault tests, and what is done to them."""
+"""Clusters for the fault tests, and functions that inject faults."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ from tests.integration.harness import LocalCluster, Server, wait_for
 
 
 def certificate(folder: Path, addresses: list[str]) -> tuple[Path, Path]:
-    """Certificate and key of the API at these addresses, self-signed, valid for a month before and after now."""
+    """Write a self-signed API certificate and key for these addresses, valid for a month before and after now."""
     key = ec.generate_private_key(ec.SECP256R1())
     name = x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, "api")])
     now = datetime.now(UTC)
@@ -50,21 +50,21 @@ def certificate(folder: Path, addresses: list[str]) -> tuple[Path, Path]:
 
 
 def mount_both(cluster: LocalCluster) -> None:
-    """kv version 1 and 2."""
+    """Mount kv version 1 and version 2."""
     for version, path in MOUNTS.items():
         answer = cluster.leader().post(f"sys/mounts/{path}", {"type": "kv", "options": {"version": version}})
         assert answer.status == 204, answer.body
 
 
 def configure(server: Server, options: dict[str, Any]) -> None:
-    """Set options of storage "raft" of a server that does not run yet."""
+    """Set options of storage "raft" on a server that has not started yet."""
     config = json.loads(server.config.read_text())
     config["storage"]["raft"] |= options
     server.config.write_text(json.dumps(config))
 
 
 class FaultCluster(LocalCluster):
-    """Servers with a shim each, when there is a library of it."""
+    """A cluster in which each server gets a fault-injection shim, if the library is available."""
 
     def __init__(
         self,
@@ -103,7 +103,7 @@ class FaultCluster(LocalCluster):
 
 
 def kill(*servers: Server) -> None:
-    """kill -9, all at the same moment."""
+    """Send SIGKILL to all the servers at once."""
     for server in servers:
         server.signal(signal.SIGKILL)
         TOTALS.faults += 1
@@ -113,7 +113,7 @@ def kill(*servers: Server) -> None:
 
 
 def restart(cluster: LocalCluster, *servers: Server) -> None:
-    """Start what is down, then unseal it."""
+    """Start the servers that are down, then unseal them."""
     for server in servers:
         server.start()
     for server in servers:
@@ -121,18 +121,18 @@ def restart(cluster: LocalCluster, *servers: Server) -> None:
 
 
 def pause(server: Server) -> None:
-    """SIGSTOP."""
+    """Pause the server with SIGSTOP."""
     server.signal(signal.SIGSTOP)
     TOTALS.faults += 1
 
 
 def resume(server: Server) -> None:
-    """SIGCONT."""
+    """Resume the server with SIGCONT."""
     server.signal(signal.SIGCONT)
 
 
 def another_leads(cluster: LocalCluster, old: Server) -> Server:
-    """Wait until one that is not `old` leads."""
+    """Wait for a leader other than `old` and return it."""
 
     def find() -> Server | None:
         others = [s for s in cluster.running() if s is not old]
@@ -143,14 +143,15 @@ def another_leads(cluster: LocalCluster, old: Server) -> Server:
 
 
 def sleep_and_answer(load: Load, old: Server, asleep: Callable[[], None] = lambda: None) -> None:
-    """The leader sleeps; others write. Reads that reach it meanwhile are the first thing it sees when it wakes.
+    """Pause the leader while others write, queue reads for it, and resume it.
 
-    It believes for a moment that it still leads; the reads are part of the history. `asleep` is done as soon as it sleeps.
+    It briefly believes that it still leads, and the reads become part of the history. `asleep` is called right after
+    the pause.
     """
     readers = [load.client(f"patient{n}", timeout=20.0) for n in range(6)]
     with load.enter():
         for number, reader in enumerate(readers):
-            reader.look(old, number)  # the connection is there before it sleeps
+            reader.look(old, number)  # connect before the pause
         pause(old)
         asleep()
         another_leads(load.cluster, old)
@@ -162,7 +163,7 @@ def sleep_and_answer(load: Load, old: Server, asleep: Callable[[], None] = lambd
                     readers[number].look(old, number)
 
             waiting = [pool.submit(read, number) for number in range(len(readers))]
-            time.sleep(0.1)  # they are sent, to a process that does not run
+            time.sleep(0.1)  # let the reads reach the paused process
             resume(old)
             for future in waiting:
                 future.result()
@@ -171,7 +172,7 @@ def sleep_and_answer(load: Load, old: Server, asleep: Callable[[], None] = lambd
 
 
 def term(cluster: LocalCluster) -> int:
-    """The highest term of the last entries of all servers."""
+    """Return the highest term among the servers' last log entries."""
     servers = wait_for(
         lambda: cluster.leader().get("sys/storage/raft/autopilot/state", timeout=5.0).data.get("servers"),
         "autopilot knows the servers",

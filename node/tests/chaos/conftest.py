@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Clusters with TLS and a shim in every process; the seed of the run; long tests only when asked for."""
+"""Fixtures for the fault tests: clusters with TLS and shims, the random seed, and the selection of long tests."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ HERE = Path(__file__).parent
 
 
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
-    """Without HOLDFAST_FAULTS=long the long tests are left out."""
+    """Deselect the long tests unless HOLDFAST_FAULTS=long."""
     if LONG:
         return
     left_out = [i for i in items if i.path.is_relative_to(HERE) and i.get_closest_marker("long")]
@@ -37,14 +37,14 @@ def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter) -> None:
 
 @pytest.fixture
 def seed(request: pytest.FixtureRequest) -> int:
-    """The seed of this test; printed, so that it is in the report of a failure."""
+    """Return this test's seed, and print it so that it appears in a failure report."""
     print(f"HOLDFAST_FAULTS_SEED={SEED} {'HOLDFAST_FAULTS=long ' if LONG else ''}{request.node.nodeid}")
     return SEED
 
 
 @pytest.fixture
 def rounds() -> Callable[[int, int], int]:
-    """How often: (in the ordinary run, in the long one)."""
+    """Return a function that picks the number of rounds for a normal or a long run."""
     return lambda ordinary, long: long if LONG else ordinary
 
 
@@ -58,7 +58,7 @@ def shim_library(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 @pytest.fixture
 def make_cluster(tmp_path: Path) -> Iterator[Callable[..., FaultCluster]]:
-    """Builds clusters with both mounts; every process is gone afterwards."""
+    """Yield a factory for clusters with both kv mounts, and stop all their processes afterwards."""
     made: list[FaultCluster] = []
 
     def build_one(count: int, library: Path | None = None, **more: Any) -> FaultCluster:

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Was all that the clients saw what one copy of the data would have shown them, and is it all on every disk?"""
+"""Final checks of a fault test: the history is linearizable, and every acknowledged write is on every disk."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from tests.linearizability import Model, Register, Versioned, check
 
 @dataclass(slots=True)
 class Totals:
-    """What a run has tried, for its last lines."""
+    """Counts for the summary at the end of a run."""
 
     operations: int = 0
     unknown: int = 0
@@ -38,7 +38,7 @@ TOTALS = Totals()
 
 
 def linearizable(history: History, folder: Path) -> None:
-    """Raises AssertionError with the counterexample."""
+    """Raise AssertionError with a counterexample if the history is not linearizable."""
     path = keep(history, folder)
     models: dict[str, Model] = {"1/": Register(), "2/": Versioned()}
     for prefix, model in models.items():
@@ -52,7 +52,7 @@ def linearizable(history: History, folder: Path) -> None:
 
 
 def present(cluster: LocalCluster, server: Server, names: list[str]) -> None:
-    """Every acknowledged name is readable through this server."""
+    """Assert that every acknowledged key is readable through this server."""
 
     def read(part: list[str]) -> list[str]:
         connection = Connection(cluster)
@@ -72,7 +72,7 @@ def present(cluster: LocalCluster, server: Server, names: list[str]) -> None:
 
 
 def lead(cluster: LocalCluster, server: Server) -> None:
-    """Have this one of three servers lead: its leader steps down while the third is asleep."""
+    """Make this one of three servers the leader, by having the leader step down while the third is paused."""
 
     def leads() -> bool:
         leader = cluster.leader(30.0)
@@ -93,7 +93,7 @@ def lead(cluster: LocalCluster, server: Server) -> None:
 
 
 def _same_disks(cluster: LocalCluster) -> None:
-    """Stop all; every disk holds the whole log of the leader, and the same state."""
+    """Stop all servers and assert that every disk holds the leader's whole log and the same state."""
 
     def level() -> bool:
         state = cluster.leader().get("sys/storage/raft/autopilot/state", timeout=5.0).data
@@ -113,9 +113,9 @@ def _same_disks(cluster: LocalCluster) -> None:
 
 
 def settle(load: Load, folder: Path, *, lead_each: bool = False) -> None:
-    """The end of every test, when the load is over and the faults are gone: judge everything.
+    """Run all final checks, after the load has stopped and the faults are repaired.
 
-    `lead_each`: every acknowledged write is read from each server while it leads.
+    With `lead_each`, every acknowledged write is also read from each server while it is the leader.
     """
     cluster, history = load.cluster, load.history
     wait_for(lambda: cluster.leader(40.0), "there is a leader", 60)

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Servers in network namespaces, for tests of partitions. Needs root and iproute2.
+"""Servers in network namespaces, for partition tests. Needs root and iproute2.
 
-Each server has a namespace, joined by a bridge in another one, where the clients are. The addresses exist in these namespaces only.
-A cut is a blackhole route.
+Each server has its own namespace. A bridge in a further namespace connects them and hosts the clients. The addresses
+exist only in these namespaces. A link is cut with a blackhole route.
 """
 
 from __future__ import annotations
@@ -29,7 +29,7 @@ def ip(*arguments: str, namespace: str = "") -> None:
 
 @contextlib.contextmanager
 def inside(namespace: str) -> Iterator[None]:
-    """This thread's sockets, and the processes it starts, belong to the namespace."""
+    """Move this thread into the namespace, so that its new sockets and child processes belong to it."""
     libc = ctypes.CDLL(None, use_errno=True)
     with open("/proc/thread-self/ns/net", "rb") as home, open(f"/var/run/netns/{namespace}", "rb") as target:
         if libc.setns(target.fileno(), CLONE_NEWNET):
@@ -42,7 +42,7 @@ def inside(namespace: str) -> Iterator[None]:
 
 
 class Network:
-    """A bridge and one namespace per server; `close` removes everything whatever happened."""
+    """A bridge and one namespace per server. `close` removes them all, even after a failure."""
 
     def __init__(self, count: int) -> None:
         self.hub = f"hf{os.getpid()}hub"
@@ -70,7 +70,7 @@ class Network:
             subprocess.run(["ip", "netns", "del", name], capture_output=True)
 
     def cut(self, source: str, target: str) -> None:
-        """Nothing from `source` reaches `target` any more."""
+        """Drop all traffic from `source` to `target`."""
         ip("route", "add", "blackhole", f"{self.addresses[target]}/32", namespace=self.names[source])
 
     def heal(self) -> None:

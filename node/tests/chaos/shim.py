@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Compiles shim.c and speaks to it: one `Shim` is one process's disk and clocks."""
+"""Builds and controls shim.c, which injects disk and clock faults into one process."""
 
 from __future__ import annotations
 
@@ -27,11 +27,11 @@ _FIELDS = (
 
 
 class NoCompiler(Exception):
-    """The shim cannot be made here."""
+    """The shim cannot be compiled on this machine."""
 
 
 def build(folder: Path) -> Path:
-    """The library, made in `folder`. Raises NoCompiler with the reason."""
+    """Compile the library in `folder` and return its path. Raise NoCompiler if that fails."""
     compiler = shutil.which("cc")
     if compiler is None:
         raise NoCompiler("there is no C compiler (cc) to make the fault library with: install gcc")
@@ -44,7 +44,7 @@ def build(folder: Path) -> Path:
 
 
 class Shim:
-    """The control file of one process. `below` is the directory whose disk is bad."""
+    """The control file of one process. Disk faults apply to files under `below`."""
 
     def __init__(self, library: Path, control: Path, below: Path) -> None:
         self._library, self._control, self._below = library, control, below
@@ -53,7 +53,7 @@ class Shim:
             self._memory = mmap.mmap(file.fileno(), 0)
 
     def environment(self) -> dict[str, str]:
-        """What the process must be started with."""
+        """Return the environment variables that the process needs."""
         return {
             "LD_PRELOAD": str(self._library),
             "FAULTS_CONTROL": str(self._control),
@@ -65,28 +65,28 @@ class Shim:
             struct.pack_into("<q", self._memory, 8 * _FIELDS.index(name), value)
 
     def get(self, name: str) -> int:
-        """A field of the control structure."""
+        """Return a field of the control structure."""
         value: int = struct.unpack_from("<q", self._memory, 8 * _FIELDS.index(name))[0]
         return value
 
     def slow(self, seconds: float) -> None:
-        """Every sync takes this much longer."""
+        """Delay every sync by `seconds`."""
         self._set(delay_us=int(seconds * 1e6))
 
     def fail(self, calls: int = SYNC, error: int = errno.EIO, times: int = 1) -> None:
-        """The next `times` calls of these kinds fail (FOREVER: all of them)."""
+        """Make the next `times` calls of these kinds fail, or all of them with FOREVER."""
         self._set(failures=0)
         self._set(error=error, calls=calls, seen_failures=0, seen_after=0)
         self._set(failures=times)
 
     def jump(self, seconds: float) -> None:
-        """The wall clock is this much ahead of the true time (or behind, when negative)."""
+        """Offset the wall clock from the true time by `seconds`, which may be negative."""
         self._set(offset_ns=int(seconds * 1e9))
 
     def rate(self, percent: float) -> None:
-        """The monotonic clocks have been running this much faster since the process began. Set it before the start."""
+        """Make the monotonic clocks run `percent` faster. Call this before the process starts."""
         self._set(rate_ppm=int(percent * 10_000))
 
     def well(self) -> None:
-        """Disk and wall clock are as they should be."""
+        """Clear all disk faults and the wall-clock offset."""
         self._set(delay_us=0, error=0, calls=0, failures=0, offset_ns=0)

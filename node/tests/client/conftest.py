@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Real server processes for real clients."""
+"""Fixtures that run real server processes for real clients."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ SOURCE = Path(__file__).parents[2] / "src"
 
 
 def environment(**more: str) -> dict[str, str]:
-    """The environment without anybody's BAO_* and VAULT_* settings."""
+    """Return the environment without inherited BAO_* and VAULT_* variables."""
     kept = {name: value for name, value in os.environ.items() if not name.startswith(("BAO_", "VAULT_"))}
     return kept | {"PYTHONPATH": str(SOURCE)} | more
 
@@ -39,7 +39,7 @@ class Server:
         return self.log.read_text(encoding="utf-8")
 
     def wait_for(self, pattern: str, seconds: float = 60.0) -> re.Match[str]:
-        """The first match of `pattern` in the output."""
+        """Wait for `pattern` to appear in the output and return the first match."""
         deadline = time.monotonic() + seconds
         while time.monotonic() < deadline:
             if found := re.search(pattern, self.text()):
@@ -50,7 +50,7 @@ class Server:
         raise AssertionError(f"{pattern!r} never appeared; output:\n{self.text()}")
 
     def stop(self) -> int:
-        """SIGTERM, and the exit status."""
+        """Send SIGTERM and return the exit status."""
         if self.process.poll() is None:
             self.process.send_signal(signal.SIGTERM)
         return self.process.wait(15)
@@ -98,7 +98,7 @@ def start(tmp_path: Path, text: str, *arguments: str) -> Server:
 
 @pytest.fixture
 def start_server(tmp_path: Path) -> Iterator[Callable[..., Server]]:
-    """`start_server(configuration text, *arguments)`; stopped at the end."""
+    """Yield `start_server(configuration text, *arguments)`, and stop its servers afterwards."""
     running: list[Server] = []
 
     def begin(text: str, *arguments: str) -> Server:
@@ -114,7 +114,7 @@ def start_server(tmp_path: Path) -> Iterator[Callable[..., Server]]:
 
 @pytest.fixture
 def server(start_server: Callable[..., Server]) -> Server:
-    """An uninitialised server in memory."""
+    """Return an uninitialised server with in-memory storage."""
     return start_server(
         'storage "inmem" {}\nlistener "tcp" {\n  address = "127.0.0.1:0"\n  tls_disable = true\n}\n'
         'api_addr = "http://127.0.0.1:1"\n'
@@ -123,25 +123,25 @@ def server(start_server: Callable[..., Server]) -> Server:
 
 @pytest.fixture
 def cli(server: Server) -> Cli:
-    """The command line, with BAO_ADDR set to `server`."""
+    """Return a CLI with BAO_ADDR set to `server`."""
     return Cli(environment(BAO_ADDR=server.address, HOME="/nonexistent"))
 
 
 @pytest.fixture(scope="module")
 def three(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
-    """The cluster of the tests of one file, as the last of them has left it."""
+    """Yield a cluster shared by the tests of one file, in the state that the previous test left."""
     with filled(tmp_path_factory.mktemp("cluster")) as found:
         yield found
 
 
 @pytest.fixture
 def cluster(three: Cluster) -> Cluster:
-    """The same when all its servers serve."""
+    """Return the shared cluster once all its servers are serving again."""
     three.mend()
     return three
 
 
 @pytest.fixture(params=WAYS)
 def way(three: Cluster, request: pytest.FixtureRequest) -> Way:
-    """The test runs once for each."""
+    """Run the test once for each scenario in WAYS."""
     return Way.to(three, request.param)

@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Three real servers, and the ways by which a client has to get its answers from them.
+"""A cluster of three real servers, and the scenarios in which clients are tested against it.
 
-With CLIENTS_SERVER, the program of an OpenBao, the servers are that one's: a test that fails there expects the wrong thing.
+Set CLIENTS_SERVER to an OpenBao binary to run the tests against OpenBao. A test that fails there has a wrong
+expectation.
 """
 
 from __future__ import annotations
@@ -27,7 +28,7 @@ T = TypeVar("T")
 
 OTHER = os.environ.get("CLIENTS_SERVER", "")
 WAYS = ("leader", "standby", "failover", "restart")
-# What OpenBao answers to a request that has lost its leader, or a race; holdfast has to say what has happened.
+# OpenBao's statuses for a request that lost its leader or a race. holdfast must report what happened instead.
 VAGUE = {307, 500} if OTHER else set()
 SECRET = {"password": "planted"}  # at secret/app, which the policy app may read
 POLICY = 'path "secret/data/app" { capabilities = ["read"] }'
@@ -35,7 +36,7 @@ _FAST = {"performance_multiplier": "1", "autopilot_reconcile_interval": "1s", "a
 
 
 class Cluster(LocalCluster):
-    """Its servers have `settings` in their configuration too."""
+    """A cluster whose servers have additional `settings` in their configuration."""
 
     def __init__(self, folder: Path, settings: dict[str, Any]) -> None:
         super().__init__(folder)
@@ -49,7 +50,7 @@ class Cluster(LocalCluster):
             server.program, server.environment = [OTHER], {"HOME": str(server.folder)}
             server.data.mkdir()
             config["storage"]["raft"] |= _FAST
-            config["disable_standby_reads"] = True  # they may be seconds old
+            config["disable_standby_reads"] = True  # OpenBao's standby reads may be seconds old
         server.config.write_text(json.dumps(config))
         server.start()
         return server
@@ -59,7 +60,7 @@ class Cluster(LocalCluster):
         return [server for server in self.running() if server is not leader]
 
     def serving(self) -> None:
-        """Wait until every server that runs knows the leader and answers by it."""
+        """Wait until every running server knows the leader and serves requests through it."""
         for server in self.running():
             self._serving(server)
 
@@ -82,13 +83,13 @@ class Cluster(LocalCluster):
         self.serving()
 
     def root(self, server: Server | None = None) -> Any:
-        """hvac with the root token."""
+        """Return an hvac client with the root token."""
         return client(server or self.leader(), self.token)
 
 
 @contextmanager
 def filled(folder: Path, **settings: Any) -> Iterator[Cluster]:
-    """A cluster with approle, userpass, SECRET and POLICY; no process is left afterwards."""
+    """Yield a cluster with approle, userpass, SECRET and POLICY, and stop its processes afterwards."""
     cluster = Cluster(folder, settings)
     try:
         cluster.build().mount()
@@ -104,7 +105,7 @@ def filled(folder: Path, **settings: Any) -> Iterator[Cluster]:
 
 @dataclass(frozen=True, slots=True)
 class Way:
-    """One of WAYS. A test prepares at `first`, and finds it all again at the server that `then` returns."""
+    """One scenario from WAYS. A test sets up on `first` and checks the result on the server that `then` returns."""
 
     name: str
     cluster: Cluster
@@ -116,7 +117,11 @@ class Way:
         return cls(name, cluster, cluster.standbys()[0] if name == "standby" else cluster.leader())
 
     def then(self) -> Server:
-        """The leader; the other standby; a standby after the leader was killed; the leader after all were started again."""
+        """Return the server on which to continue.
+
+        Depending on the scenario, it is the leader, the other standby, a standby after the leader was killed, or the
+        leader after a full restart.
+        """
         if self.name == "failover":
             self.first.kill()
             self.cluster.serving()
@@ -136,7 +141,7 @@ class _From(HTTPAdapter):
 
 
 def client(server: Server, token: str = "", source: str = "127.0.0.1") -> Any:
-    """hvac with this token or none, from the address `source`. It follows no redirect: the server itself has to answer."""
+    """Return an hvac client that connects from `source`. It follows no redirects, so the server itself must respond."""
     session = requests.Session()
     session.trust_env = False
     session.mount("http://", _From(source))
@@ -144,17 +149,17 @@ def client(server: Server, token: str = "", source: str = "127.0.0.1") -> Any:
 
 
 def secret_of(user: Any) -> Any:
-    """What a client reads where SECRET is."""
+    """Read the secret at the path of SECRET with this client."""
     return user.secrets.kv.v2.read_secret_version("app", raise_on_deleted_version=True)["data"]["data"]
 
 
 def fresh() -> str:
-    """A name that no other test has."""
+    """Return a unique name."""
     return f"n{uuid.uuid4().hex[:10]}"
 
 
 def role(root: Any, **settings: Any) -> tuple[str, dict[str, str]]:
-    """The name of a new role of AppRole with the policy app, and what logs in with it."""
+    """Create an AppRole role with the policy app. Return its name and login credentials."""
     name, approle = fresh(), root.auth.approle
     approle.create_or_update_approle(name, **{"token_policies": ["app"], **settings})
     role_id = approle.read_role_id(name)["data"]["role_id"]
@@ -162,14 +167,14 @@ def role(root: Any, **settings: Any) -> tuple[str, dict[str, str]]:
 
 
 def user(root: Any, **settings: Any) -> dict[str, str]:
-    """What logs in as a new user of userpass with the policy app."""
+    """Create a userpass user with the policy app. Return its login credentials."""
     login = {"username": fresh(), "password": "cörrect horse"}
     root.auth.userpass.create_or_update_user(**login, **{"policies": ["app"], **settings})
     return login
 
 
 def together(calls: Sequence[Callable[[], T]]) -> list[T]:
-    """What each returns, when all begin at the same moment."""
+    """Start all calls at the same moment and return their results."""
     start = Barrier(len(calls))
 
     def run(call: Callable[[], T]) -> T:

@@ -1,2 +1,2 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The tables of docs/compatibility.md that are not written by hand; `make tables` writes them."""
+"""The generator for the tables in docs/compatibility.md. Run it with `make tables`."""

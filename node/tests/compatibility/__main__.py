@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""`python -m tests.compatibility` writes the tables; with BAO_BIN, the program of an OpenBao, it asks that one first."""
+"""`python -m tests.compatibility` writes the tables.
+
+If BAO_BIN names an OpenBao binary, its responses are recorded first.
+"""
 
 from __future__ import annotations
 
@@ -12,12 +15,12 @@ from tests.compatibility import page
 from tests.compatibility.answers import ask
 from tests.integration.harness import Server
 
-# OpenBao does not make its data directory, which is beside the configuration.
+# OpenBao does not create its data directory, so create it next to the configuration.
 _OPENBAO = 'config="${2#-config=}"; mkdir -p "${config%config.json}data"; exec "$BAO_BIN" "$@"'
 
 
 def main() -> None:
-    """Run the servers, in a directory that is removed."""
+    """Run the servers in a temporary directory and write the tables."""
     own = Server.program
     with tempfile.TemporaryDirectory() as folder:
         if os.environ.get("BAO_BIN"):

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What every kind of server answers to the requests of a cluster's life, asked of real processes.
+"""A survey of how real servers in each role respond to cluster management requests.
 
-The same run asks an OpenBao when `Server.program` is one.
+The same code surveys OpenBao if `Server.program` points to it.
 """
 
 from __future__ import annotations
@@ -21,14 +21,14 @@ from tests.integration.sharing import Group
 from tests.postgres import Postgres
 
 RAFT = "sys/storage/raft/"
-Answers = dict[str, dict[str, tuple[int, str]]]  # request, kind of server: status and error
+Answers = dict[str, dict[str, tuple[int, str]]]  # request -> kind of server -> (status, error)
 
 
 class Kinds:
-    """A cluster with two servers that take turns in leading, n1 and n2, and `others` of other kinds.
+    """A cluster in which n1 and n2 alternate as leader, and `others` have other roles.
 
-    `subject` is promoted and demoted, by default the standby; `pause` is the time in seconds that a change may take after
-    its answer.
+    `subject`: the server to promote and demote, by default the standby.
+    `pause`: the seconds that a change may take after its response.
     """
 
     def __init__(
@@ -50,7 +50,7 @@ class Kinds:
         return {"leader": self.cluster.leader(), "standby": self.standby(), **self.others}
 
     def suffrage(self, change: str) -> dict[str, str]:
-        """Promote or demote the subject, if it is not so already; the body for doing it again."""
+        """Promote or demote the subject if necessary, and return the request body for repeating that."""
         body = {"server_id": (self._subject or self.standby()).node_id}
 
         def done() -> bool:
@@ -61,7 +61,7 @@ class Kinds:
         return body
 
     def settle(self) -> None:
-        """Bring every server back to its kind after a request that may have changed it."""
+        """Restore every server's role after a request that may have changed it."""
         time.sleep(self._pause)
         for name, server in self.cluster.servers.items():
             if name in ("n1", "n2", "non-voter") and server.get("sys/seal-status").json["sealed"]:
@@ -84,7 +84,9 @@ class Kinds:
         return found
 
     def _answer(self, call: Call, kind: str) -> Answer:
-        """Asked again when leadership moved meanwhile, unless the request was to move it: that answer says nothing of the kind."""
+        """Send the request, and repeat it if leadership moved unexpectedly, because the server's role is then
+        uncertain.
+        """
         while True:
             leader = self.cluster.leader()
             body = call.body(self) if callable(call.body) else call.body
@@ -94,7 +96,7 @@ class Kinds:
 
 
 def error_of(answer: Answer) -> str:
-    """The first sentence of an error, without its frame."""
+    """Return the first sentence of an error without the surrounding boilerplate."""
     if answer.status < 400 or not answer.body.startswith(b"{"):
         return ""
     body, _ = json.JSONDecoder().raw_decode(answer.body.decode())  # OpenBao may send two documents in one body
@@ -104,7 +106,7 @@ def error_of(answer: Answer) -> str:
 
 @dataclass(frozen=True)
 class Call:
-    """One request; `body` is JSON, or made of what there is. `changes`: it may change the kind of a server."""
+    """One request. `body` is JSON or a function that builds it. `changes` means that it may change a server's role."""
 
     method: str
     path: str
@@ -157,7 +159,7 @@ CALLS = (
 
 
 def with_raft(cluster: LocalCluster, pause: float = 0) -> Kinds:
-    """Raft as storage, and every kind of server."""
+    """Build a cluster with Raft storage and a server in every role."""
     cluster.build(2)
     others = {kind: cluster.add(kind) for kind in ("non-voter", "sealed", "removed")}
     leader = cluster.leader()
@@ -166,7 +168,7 @@ def with_raft(cluster: LocalCluster, pause: float = 0) -> Kinds:
         cluster.wait_voters(voters)
     for change, server_id in (("remove-peer", "removed"), ("demote", "non-voter")):
         assert cluster.leader().post(RAFT + change, {"server_id": server_id}).status == 204
-    if not pause:  # OpenBao never tells it
+    if not pause:  # OpenBao never notifies the server
         wait_for(lambda: others["removed"].get("sys/health").status == 530, "the removed server knows it")
     others["sealed"].kill()
     others["sealed"].start()
@@ -179,7 +181,7 @@ _TABLE = {"postgresql": {"table": "answers"}}
 
 
 def with_ha_storage(group: Group, pause: float = 0) -> Kinds:
-    """Raft beside PostgreSQL."""
+    """Build a cluster with PostgreSQL storage and Raft as ha_storage."""
     group.first()
     group.grow("n2")
     group.wait_voters(2)
@@ -187,7 +189,7 @@ def with_ha_storage(group: Group, pause: float = 0) -> Kinds:
 
 
 def ask(folder: Path, pause: float = 0) -> Answers:
-    """Every request to every kind of server."""
+    """Send every request to every kind of server and return the responses."""
     found: Answers = {call.name: {} for call in CALLS}
     with (
         closing(Postgres()) as postgres,

@@ -19,7 +19,7 @@ from tests.compatibility.answers import Answers
 
 PAGE = Path(__file__).parents[3] / "docs" / "compatibility.md"
 OPENBAO = Path(__file__).parents[1] / "fixtures" / "openbao-answers.json"
-# What these two kinds answer to whatever they cannot do; the text before the table says it.
+# The errors that sealed and removed servers return for most requests. The text above the table explains them.
 _USUAL = ("Vault is sealed", "this server has been removed from its cluster")
 
 
@@ -29,7 +29,7 @@ def _table(head: Iterable[str], rows: Iterable[Iterable[str]]) -> str:
 
 
 def routes() -> str:
-    """The route table, and behind it the routes of each kind of mount, below its usual path."""
+    """Return the route table, followed by the routes of each mount type under its usual path."""
     kinds: dict[str, type[BackendType]] = {f"auth/{name}/": kind for name, kind in AUTH.items()}
     kinds |= {"cubbyhole/": Cubbyhole, "kv-v1/": Kv1, "kv-v2/": Kv2}
     rows = [_cells(route) for route in router().routes]
@@ -72,7 +72,7 @@ def _cells(route: Route) -> list[str]:
 
 
 def answers(ours: Answers, theirs: Answers) -> str:
-    """Statuses of holdfast for each kind of server; those of OpenBao in brackets where they differ."""
+    """Return the table of statuses for each kind of server, with OpenBao's in brackets where they differ."""
     kinds = list(next(iter(ours.values())))
     rows = []
     for request, found in ours.items():
@@ -89,7 +89,7 @@ def answers(ours: Answers, theirs: Answers) -> str:
 
 
 def recorded() -> Answers:
-    """What OpenBao 2.6.2 answered."""
+    """Return the responses recorded from OpenBao 2.6.2."""
     found: Answers = json.loads(OPENBAO.read_text(encoding="utf-8"))
     return found
 
@@ -104,11 +104,11 @@ def _parts(name: str) -> tuple[str, str, str]:
 
 
 def read(name: str) -> str:
-    """The table as it stands on the page."""
+    """Return the table that is currently on the page."""
     return _parts(name)[1]
 
 
 def write(name: str, table: str) -> None:
-    """Replace it."""
+    """Replace the table on the page."""
     before, _, after = _parts(name)
     PAGE.write_text(before + table + after, encoding="utf-8")

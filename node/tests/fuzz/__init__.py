@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What strangers may send: fuzzers for every parser, and floods on real clusters. `make attack` runs both for long.
+"""Tests with untrusted input: fuzzers for every parser and floods against real clusters.
 
-A target is a file in targets/ with `one(data)`, which fails when a promise of a parser is broken. Its seeds and all findings are in
-corpus/<target>/, which every run of the tests replays.
+`make attack` runs both at length.
+
+A target is a file in targets/ whose `one(data)` fails if a parser breaks its contract. Its seeds and findings are in
+corpus/<target>/, which every test run replays.
 """

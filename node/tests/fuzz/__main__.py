@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""`python -m tests.fuzz SECONDS [TARGET…]`: each target (all of them) for that long, one after the other."""
+"""`python -m tests.fuzz SECONDS [TARGET…]` fuzzes each target in turn (all by default) for that long."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from tests.fuzz.fuzz import CORPUS, TARGETS
 
 
 def main(seconds: str, *targets: str) -> int:
-    """0 when nothing was found."""
+    """Fuzz the targets and return 0 if nothing was found."""
     failed = []
     for target in targets or TARGETS:
         print(f"{target}: {seconds} s", flush=True)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The table of floods, after the tests."""
+"""Prints the table of flood results after the tests."""
 
 from __future__ import annotations
 

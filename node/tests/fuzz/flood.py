@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""`python -m tests.fuzz.flood KIND TOKEN API:CLUSTER…`: attacks the servers at these ports of this host until SIGTERM.
+"""`python -m tests.fuzz.flood KIND TOKEN API:CLUSTER…` floods the servers on these local ports until SIGTERM.
 
-It prints "begun" when it has reached every server, and runs at nice 19 from then on. At its end it prints the number of connections.
+It prints "begun" once it has reached every server, and then runs at nice 19. On exit it prints the number of
+connections.
 """
 
 from __future__ import annotations
@@ -24,7 +25,7 @@ from holdfast.snapshot.archive import ArchiveWriter, Meta
 from holdfast.state.records import encode_entry
 
 MIB = 1 << 20
-DOCUMENTS = [  # each of a little less than what a body without a token may have
+DOCUMENTS = [  # each just under the size limit for unauthenticated bodies
     b'{"key":' + b"[" * 1_000_000,
     b'{"key":' + b"[" * 90 + b"]" * 90 + b"}" + b" " * 900_000,
     json.dumps({f"k{number}": 0 for number in range(80_000)}).encode(),
@@ -55,7 +56,7 @@ class Target:
         self.opened = 0
 
     async def connect(self, buffer: int = 0) -> tuple[asyncio.StreamReader, asyncio.StreamWriter]:
-        """A connection to the API; `buffer`: bytes that the kernel may receive before they are read, 0 for many."""
+        """Connect to the API. `buffer` is the size of the kernel's receive buffer, or 0 for the default."""
         raw = socket.socket()
         if buffer:
             raw.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, buffer)
@@ -78,7 +79,7 @@ def _head(path: str, size: int, *more: str) -> bytes:
 
 
 async def heads(target: Target) -> None:
-    """A head that goes on for ever, a line now and then (slow loris)."""
+    """Send headers slowly and without end (slowloris)."""
     reader, writer = await target.connect()
     writer.write(b"GET /v1/sys/health HTTP/1.1\r\nHost: t\r\n")
     while not reader.at_eof():
@@ -90,7 +91,7 @@ async def heads(target: Target) -> None:
 
 
 async def bodies(target: Target) -> None:
-    """Nearly all of the largest body that is taken without a token, then nothing."""
+    """Send almost all of the largest body allowed without a token, then stall."""
     reader, writer = await target.connect()
     writer.write(_head(OPEN[next(target.turns) % len(OPEN)], MIB) + b" " * (MIB - 1))
     await reader.read()
@@ -98,7 +99,7 @@ async def bodies(target: Target) -> None:
 
 
 async def documents(target: Target) -> None:
-    """The JSON that costs most, without a token."""
+    """Send the JSON that is most expensive to parse, without a token."""
     reader, writer = await target.connect()
     turn = next(target.turns)
     document = DOCUMENTS[turn % len(DOCUMENTS)]
@@ -108,7 +109,7 @@ async def documents(target: Target) -> None:
 
 
 async def idle(target: Target) -> None:
-    """A connection that says nothing, on either port."""
+    """Open a connection to either port and send nothing."""
     port = (target.api, target.cluster)[next(target.turns) % 2]
     reader, writer = await asyncio.open_connection("127.0.0.1", port)
     target.opened += 1
@@ -118,7 +119,7 @@ async def idle(target: Target) -> None:
 
 
 async def requests(target: Target) -> None:
-    """Many small requests at once: wrong tokens, wrong shares, no HTTP."""
+    """Send many small requests at once: invalid tokens, invalid unseal keys and malformed HTTP."""
     reader, writer = await target.connect()
     wrong = b"GET /v1/secret/a HTTP/1.1\r\nHost: t\r\nX-Vault-Token: s.%d\r\n\r\n" % next(target.turns)
     writer.write(wrong * 50 + _head("sys/unseal", 13) + b'{"key":"0000"' + b"nonsense\r\n\r\n")
@@ -127,7 +128,7 @@ async def requests(target: Target) -> None:
 
 
 async def answers(target: Target, pause: float = 0.2) -> None:
-    """Asks and asks, and reads no answer."""
+    """Keep sending requests without reading the responses."""
     _, writer = await target.connect(4096)
     while True:
         writer.write(b"GET /v1/sys/health HTTP/1.1\r\nHost: t\r\n\r\n" * 200)
@@ -136,12 +137,12 @@ async def answers(target: Target, pause: float = 0.2) -> None:
 
 
 async def questions(target: Target) -> None:
-    """The same from many clients, without a pause."""
+    """Do the same as `answers`, without pausing."""
     await answers(target, 0)
 
 
 async def handshakes(target: Target) -> None:
-    """One connection after the other, each with a handshake and one request."""
+    """Open a new connection with a handshake for each request."""
     reader, writer = await target.connect()
     writer.write(b"GET /v1/sys/health HTTP/1.1\r\nHost: t\r\nConnection: close\r\n\r\n")
     await reader.read()
@@ -150,7 +151,7 @@ async def handshakes(target: Target) -> None:
 
 @cache
 def _bomb() -> bytes:
-    """A snapshot that says it has 8 GiB and ends after 128 MiB; it has a thousandth of that."""
+    """Return a highly compressed snapshot that claims to hold 8 GiB and ends after 128 MiB."""
     packer = zlib.compressobj(1, zlib.DEFLATED, 31)
     tar = zlib.decompressobj(31).decompress(ArchiveWriter(Meta(1, 1, 1 << 33), 0).start())
     return (
@@ -161,7 +162,7 @@ def _bomb() -> bytes:
 
 
 async def bombs(target: Target) -> None:
-    """A small archive that unpacks to a large one, with a good token."""
+    """Upload a decompression bomb with a valid token."""
     bomb = _bomb()
     reader, writer = await target.connect()
     writer.write(
@@ -172,7 +173,7 @@ async def bombs(target: Target) -> None:
     writer.close()
 
 
-# How many of each strike a server at a time.
+# Each kind of flood, and how many instances run against a server at once.
 KINDS: dict[str, tuple[Callable[[Target], Awaitable[None]], int]] = {
     "heads": (heads, 150),
     "bodies": (bodies, 100),
@@ -187,7 +188,7 @@ KINDS: dict[str, tuple[Callable[[Target], Awaitable[None]], int]] = {
 
 
 async def main(kind: str, token: str, *servers: str) -> None:
-    """The command."""
+    """Run the flood."""
     strike, at_once = KINDS[kind]
 
     async def strike_on(target: Target) -> None:
@@ -200,9 +201,9 @@ async def main(kind: str, token: str, *servers: str) -> None:
 
     def end(*_: object) -> None:
         print(sum(target.opened for target in targets), flush=True)
-        os._exit(0)  # thousands of connections need no farewell
+        os._exit(0)  # skip closing thousands of connections
 
-    signal.signal(signal.SIGTERM, end)  # not the loop's, which has much to do
+    signal.signal(signal.SIGTERM, end)  # bypass the busy event loop's signal handling
     tasks = [asyncio.create_task(strike_on(target)) for _ in range(at_once) for target in targets]
     while not all(target.opened for target in targets):
         await asyncio.sleep(0.01)

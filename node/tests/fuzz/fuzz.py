@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""`python -m tests.fuzz.fuzz TARGET SECONDS`: new inputs for one target, guided by coverage (atheris).
+"""`python -m tests.fuzz.fuzz TARGET SECONDS` runs coverage-guided fuzzing (atheris) on one target.
 
-The input that breaks a promise stays in the target's corpus. What only reaches new code stays in .state/attack/, for the next run.
+A failing input is saved in the target's corpus. Inputs that only reach new code are kept in .state/attack/ for the next
+run.
 """
 
 from __future__ import annotations
@@ -22,8 +23,8 @@ CORPUS = HERE / "corpus"
 FOUND = HERE.parents[2] / ".state" / "attack"
 TARGETS = sorted(path.stem for path in (HERE / "targets").glob("[a-z]*.py"))
 LONGEST = 8192  # bytes of an input
-SHORT = 60  # seconds; a run that is shorter has no time to read what others have found
-PARSERS = [  # what guides: the rest would cost seconds at every start
+SHORT = 60  # seconds; shorter runs have no time to load the inputs of earlier runs
+PARSERS = [  # instrumented modules; the rest would add seconds to every start
     *(
         f"holdfast.{room}"
         for room in ("cluster.ca", "config", "consensus", "hcl", "http", "logical", "snapshot", "state")
@@ -34,12 +35,12 @@ WITHOUT_GUIDE = "atheris is not there for this Python or machine: inputs are cha
 
 
 def seeds(target: str) -> list[Path]:
-    """The files of a corpus."""
+    """Return the files in the target's corpus."""
     return sorted((CORPUS / target).iterdir())
 
 
 def guided(target: str, seconds: float) -> None:
-    """Never returns: libFuzzer ends the process, with 0 when nothing was found. Raises ImportError without atheris."""
+    """Fuzz with atheris, or raise ImportError. libFuzzer exits the process, with status 0 if nothing was found."""
     import atheris
 
     with atheris.instrument_imports(include=PARSERS):
@@ -50,7 +51,7 @@ def guided(target: str, seconds: float) -> None:
         f"-artifact_prefix={CORPUS / target}/",
     ]
     if seconds < SHORT:
-        options.append("-seed=1")  # the same inputs for the same code: what fails is due to a change
+        options.append("-seed=1")  # deterministic inputs, so a new failure is due to a code change
         options.append(f"-seed_inputs={','.join(map(str, seeds(target)))}")
     else:
         found = FOUND / target
@@ -62,7 +63,7 @@ def guided(target: str, seconds: float) -> None:
 
 
 def _changed(rng: random.Random, data: bytes, other: bytes) -> bytes:
-    """A few changes of the usual kinds."""
+    """Return `data` with a few random mutations."""
     for _ in range(rng.randint(1, 4)):
         start = rng.randint(0, len(data))
         end = min(len(data), start + rng.choice((0, 1, 1, 2, 4, 16, 100)))
@@ -75,7 +76,7 @@ def _changed(rng: random.Random, data: bytes, other: bytes) -> bytes:
 
 
 def unguided(target: str, seconds: float) -> None:
-    """The same without atheris."""
+    """Fuzz with random mutations, without atheris."""
     one: Callable[[bytes], None] = timed(importlib.import_module(f"tests.fuzz.targets.{target}").one)
     limit_memory()
     rng, known = random.Random(1), [path.read_bytes() for path in seeds(target)]
@@ -90,7 +91,7 @@ def unguided(target: str, seconds: float) -> None:
 
 
 def main(target: str, seconds: str) -> None:
-    """The command."""
+    """Fuzz one target."""
     setup_logging("error", "json")  # refusals are expected
     try:
         guided(target, float(seconds))

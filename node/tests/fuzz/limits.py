@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What one input may cost, in processor time and memory."""
+"""CPU time and memory limits for fuzzing."""
 
 from __future__ import annotations
 
@@ -14,11 +14,11 @@ MEMORY = 512 * 1024 * 1024  # bytes for all that a run keeps
 
 
 class TooSlow(BaseException):
-    """Not an Exception, so that no parser takes it for a fault of its input."""
+    """An input exceeded its CPU limit. This is a BaseException so that parsers cannot mistake it for invalid input."""
 
 
 def timed(one: Callable[[bytes], None], seconds: float = CPU) -> Callable[[bytes], None]:
-    """`one`, which ends with TooSlow after `seconds` of this process's processor time."""
+    """Wrap `one` so that it raises TooSlow after `seconds` of CPU time."""
 
     def expired(*_: Any) -> None:
         raise TooSlow(f"one input has taken {seconds} s of processor time")
@@ -35,7 +35,7 @@ def timed(one: Callable[[bytes], None], seconds: float = CPU) -> Callable[[bytes
 
 
 def limit_memory() -> None:
-    """From now on this process gets MEMORY bytes more, then MemoryError."""
+    """Limit this process to MEMORY more bytes, beyond which allocations raise MemoryError."""
     status = Path("/proc/self/status").read_text(encoding="ascii")
     used = int(status.partition("VmData:")[2].split()[0]) * 1024
     resource.setrlimit(resource.RLIMIT_DATA, (used + MEMORY, resource.getrlimit(resource.RLIMIT_DATA)[1]))

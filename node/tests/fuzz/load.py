@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What honest clients see meanwhile: writes that are read back, health of every server, and the memory that the servers take."""
+"""Legitimate clients that run during a flood. They verify writes and measure each server's health latency and memory."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ class Writer:
         self.wrong: list[str] = []
 
     def step(self) -> None:
-        """One write and one read."""
+        """Write once and read the value back."""
         one, other = (self.servers[(self.tried + turn) % len(self.servers)] for turn in (0, 1))
         self.tried += 1
         if one.post(f"load/{self.key}", {"n": self.tried, "v": VALUE}, timeout=10.0).status == 204:
@@ -35,7 +35,7 @@ class Writer:
         self.check(other)
 
     def check(self, server: Server) -> bool:
-        """Whether the server has answered; what it says must not be older than what was acknowledged."""
+        """Return whether the server responded, and assert that its value is not older than the last acknowledged one."""
         answer = server.get(f"load/{self.key}", timeout=10.0)
         found = answer.data.get("n") if answer.status == 200 else 0 if answer.status == 404 else None
         if found is not None and not self.acknowledged <= found <= self.tried:
@@ -45,8 +45,7 @@ class Writer:
 
 @dataclass
 class Seen:
-    """Of one server: seconds that each answer to sys/health took, the same without those in which other programs had the
-    processor that the server was waiting for, calls without an answer, and the most memory (MiB)."""
+    """Measurements of one server: sys/health latency with and without CPU wait time, unanswered calls, and peak MiB."""
 
     answers: list[float] = field(default_factory=list)
     own: list[float] = field(default_factory=list)
@@ -59,7 +58,7 @@ class Seen:
 
 
 def _health(server: Server) -> float:
-    """Seconds until a new client has its answer. Raises OSError."""
+    """Return the seconds that a new client waits for sys/health. Raise OSError on failure."""
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
     start = time.monotonic()
@@ -81,7 +80,7 @@ def _memory(server: Server) -> float:
 
 
 def _waited(server: Server) -> float:
-    """Seconds that the server's event loop was ready to run and another program ran."""
+    """Return the seconds that the server's event loop has spent waiting for a CPU."""
     assert server.process is not None
     pid = server.process.pid
     return int(Path(f"/proc/{pid}/task/{pid}/schedstat").read_text(encoding="ascii").split()[1]) / 1e9
@@ -105,7 +104,7 @@ def _write(writer: Writer, ended: threading.Event) -> None:
 
 @contextlib.contextmanager
 def clients(writers: list[Writer], servers: list[Server]) -> Iterator[dict[str, Seen]]:
-    """They work as long as the block does; health is asked of `servers`, by node_id."""
+    """Run the writers and poll the health of `servers` during the block. Yield the measurements by node_id."""
     ended, seen = threading.Event(), {server.node_id: Seen() for server in servers}
     threads = [threading.Thread(target=_write, args=(writer, ended)) for writer in writers]
     threads += [threading.Thread(target=_watch, args=(server, seen[server.node_id], ended)) for server in servers]

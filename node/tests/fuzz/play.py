@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Connections without a network: a protocol gets bytes in pieces, and whatever goes wrong in the event loop is an error here."""
+"""Fake connections that feed a protocol bytes in pieces. Any exception in the event loop is raised to the caller."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ _loop = asyncio.new_event_loop()
 
 
 def play(work: Coroutine[Any, Any, T]) -> T:
-    """The result of `work`. Raises what a callback or a task has let go."""
+    """Run `work` and return its result. Re-raise any unhandled exception from a callback or task."""
     lost: list[dict[str, Any]] = []
     _loop.set_exception_handler(lambda _, context: lost.append(context))
     result = _loop.run_until_complete(work)
@@ -22,13 +22,13 @@ def play(work: Coroutine[Any, Any, T]) -> T:
 
 
 def pieces(data: bytes, size: bytes) -> Iterator[bytes]:
-    """`data` cut into pieces of as many bytes as `size` says, 1 to 64."""
+    """Split `data` into pieces of 1 to 64 bytes, as chosen by `size`."""
     step = 1 + (size[0] % 64 if size else 0)
     return (data[start : start + step] for start in range(0, len(data), step))
 
 
 async def settle() -> None:
-    """Let everything run that waits for nothing but its turn."""
+    """Yield to the event loop until all ready tasks have run."""
     for _ in range(TURNS):
         await asyncio.sleep(0)
         if not _loop._ready:  # type: ignore[attr-defined]
@@ -36,7 +36,7 @@ async def settle() -> None:
 
 
 class Wire(asyncio.Transport):
-    """One end of a connection that never was; `sent` is what the protocol has written."""
+    """A fake transport. `sent` holds the bytes that the protocol has written."""
 
     def __init__(self, extra: dict[str, Any]) -> None:
         super().__init__(extra)
@@ -75,7 +75,7 @@ class Wire(asyncio.Transport):
         return 0
 
     def set_write_buffer_limits(self, high: int | None = None, low: int | None = None) -> None:
-        """Nothing waits here."""
+        """Do nothing: writes are not buffered."""
 
     def is_closing(self) -> bool:
         return self._closing

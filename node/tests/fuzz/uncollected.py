@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""`python -m tests.fuzz.uncollected server …`: holdfast without its garbage collector.
+"""`python -m tests.fuzz.uncollected server …` runs holdfast with the garbage collector disabled.
 
-What only the collector could free stays, and SIGRTMIN writes it into the file that FOUND names: a line for each kind of object, with
-how many there are and how many bytes they hold.
+On SIGRTMIN, it writes the objects that only the collector could free to the file named by FOUND. Each line gives a
+type, its count and its size in bytes.
 """
 
 from __future__ import annotations

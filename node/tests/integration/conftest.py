@@ -14,22 +14,22 @@ from holdfast.eventloop import watchdog
 from tests.integration.harness import LocalCluster, held
 from tests.postgres import Postgres, programs
 
-# Milliseconds of processor time that a step of a server's event loop may take. The aim is 20, and HOLDFAST_STEP_LIMIT=20 tries it;
-# where others use the same processors a step takes up to two and a half times as long.
+# CPU milliseconds allowed for one step of a server's event loop. The goal is 20 (try HOLDFAST_STEP_LIMIT=20), but steps
+# take up to 2.5 times as long on shared CPUs.
 STEP_LIMIT = os.environ.get(watchdog.VARIABLE, "50")
 
 
-HELD: Counter[str] = Counter()  # by place, in all tests of this process
+HELD: Counter[str] = Counter()  # long steps by function, across all tests in this process
 
 
 def _place(line: str) -> str:
-    """The innermost function that a line about a long step names."""
+    """Return the innermost function in a log line about a long step."""
     return line.partition('stack="')[2].partition(" <")[0]
 
 
 @pytest.fixture(scope="session", autouse=True)
 def watched() -> Iterator[None]:
-    """Every server watches its event loop."""
+    """Enable the event loop watchdog in every server."""
     with pytest.MonkeyPatch.context() as patch:
         patch.setenv(watchdog.VARIABLE, STEP_LIMIT)
         yield
@@ -37,10 +37,10 @@ def watched() -> Iterator[None]:
 
 @pytest.fixture(autouse=True)
 def never_held(tmp_path: Path) -> Iterator[None]:
-    """No request may hold a server's event loop: all its other clients would wait.
+    """Fail if a request blocks a server's event loop, which would stall all other clients.
 
-    A virtual machine can lose a tenth of a second anywhere (a statvfs took 99 ms of processor time). The same place twice is ours.
-    It asks for `tmp_path` so that the logs in there are read before they are removed.
+    A virtual machine can lose 100 ms anywhere, so only a second stall in the same function counts. The fixture depends
+    on `tmp_path` so that it reads the logs before they are removed.
     """
     yield
     found = held()
@@ -50,7 +50,7 @@ def never_held(tmp_path: Path) -> Iterator[None]:
 
 @pytest.fixture(scope="module")
 def postgres() -> Iterator[Postgres]:
-    """A database server for the tests of one file."""
+    """Yield a database server shared by the tests of one file."""
     if programs() is None:
         pytest.skip(Postgres.missing)
     found = Postgres()
@@ -60,7 +60,7 @@ def postgres() -> Iterator[Postgres]:
 
 @pytest.fixture
 def make_cluster(tmp_path: Path) -> Iterator[Callable[[int], LocalCluster]]:
-    """Builds clusters; every process is gone afterwards."""
+    """Yield a factory for clusters, and stop all their processes afterwards."""
     made: list[LocalCluster] = []
 
     def build(count: int = 3) -> LocalCluster:

@@ -14,7 +14,7 @@ _pack = Hello.pack
 
 
 def pack(self: Hello) -> bytes:
-    """The hello ends with the number of the process."""
+    """Pack the hello in the earlier format, which ends with the process number."""
     earlier: bytes = msgpack.packb(msgpack.unpackb(_pack(self))[:8])
     return earlier
 

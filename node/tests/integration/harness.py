@@ -34,7 +34,7 @@ def wait_for(condition: Callable[[], Any], what: str, timeout: float = 60.0) -> 
 
 
 class Answer:
-    """Status, headers and body of an answer; status 0 when there was none."""
+    """The status, headers and body of a response. The status is 0 if there was no response."""
 
     def __init__(self, status: int, body: bytes, headers: dict[str, str] | None = None) -> None:
         self.status = status
@@ -50,11 +50,11 @@ class Answer:
         return self.json.get("data") or {}
 
 
-LOGS: dict[Path, int] = {}  # of all servers that were started, and how much of them `held` has read
+LOGS: dict[Path, int] = {}  # each started server's log, and how much of it `held` has read
 
 
 def held() -> list[str]:
-    """What servers have said since the last call of steps that held their event loop (eventloop/watchdog.py)."""
+    """Return the log lines since the last call that report a blocked event loop (eventloop/watchdog.py)."""
     found = []
     for log, start in list(LOGS.items()):
         if not log.exists():
@@ -176,7 +176,7 @@ class Server:
 
 
 class LocalCluster:
-    """Servers that form one cluster; shares and root token are kept here."""
+    """A cluster of local servers, with its unseal keys and root token."""
 
     def __init__(self, folder: Path, tls: tuple[Path, Path] | None = None) -> None:
         self.folder = folder

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""`python -m tests.integration.next_version`: holdfast as a later version might be, with a format of its own (docs/decisions/0014).
+"""`python -m tests.integration.next_version` simulates a later holdfast with a newer format (docs/decisions/0014).
 
-It sends a frame, a message and fields that today's version does not know, and stores further fields of tokens. What today's version
-could not start with, a new kind of journal record, it writes only when the upgrade is finished.
+It sends a frame, a message and fields unknown to the current version, and stores extra token fields. It writes a new
+type of write-ahead log record, which the current version cannot read, only after the upgrade is finished.
 """
 
 from __future__ import annotations
@@ -13,7 +13,7 @@ import msgpack
 
 from holdfast.consensus import types as t
 
-t.FORMAT += 1  # before anything else takes it from there
+t.FORMAT += 1  # before other modules import it
 
 from holdfast.auth.token.entry import TokenEntry  # noqa: E402
 from holdfast.consensus.raft.raft import Raft  # noqa: E402
@@ -27,13 +27,13 @@ _to_bytes, _apply, _raise_commit = TokenEntry.to_bytes, replay._apply, Raft.rais
 
 
 def encode(message: t.Message) -> bytes:
-    """Every message has one more field."""
+    """Encode the message with an extra field."""
     packed: bytes = msgpack.packb([*msgpack.unpackb(_encode(message)), {"next": 1}])
     return packed
 
 
 def say_links(self: transport.Transport) -> None:
-    """A frame and a message that are new, once a second."""
+    """Also send a new type of frame and of message, once a second."""
     _say_links(self)
     for connections in self._connections.values():
         connections[0].send(FRAME, b"next")
@@ -41,13 +41,13 @@ def say_links(self: transport.Transport) -> None:
 
 
 def to_bytes(self: TokenEntry) -> bytes:
-    """Tokens have one more field."""
+    """Serialise the token with an extra field."""
     self.more.setdefault("next", ["field"])
     return _to_bytes(self)
 
 
 def apply(result: Any, kind: int, payload: memoryview) -> None:
-    """It can read its own record."""
+    """Apply a record, including the new type."""
     if kind == RECORD:
         assert bytes(payload) == b"next"
     else:
@@ -55,7 +55,7 @@ def apply(result: Any, kind: int, payload: memoryview) -> None:
 
 
 def raise_commit(self: Raft, index: int) -> None:
-    """A new record for each change of the commit index, from when the upgrade is finished."""
+    """Write a record of the new type whenever the commit index changes, once the upgrade is finished."""
     _raise_commit(self, index)
     if self.history.at(index)[1].format >= t.FORMAT:
         self.log.wal.append(RECORD, b"next")

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Servers whose values are in one storage, and what their clients see while leaders are paused."""
+"""Helpers for servers that share one storage backend, including a linearizability check with paused leaders."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ _NAMES = ("k0", "k1", "k2")
 
 
 class Group(LocalCluster):
-    """`storage`: the block that all have; `ha_storage`: Raft elects, else the storage does."""
+    """Servers that share the `storage` block. With `ha_storage`, Raft elects the leader; otherwise the storage does."""
 
     def __init__(
         self,
@@ -65,7 +65,7 @@ class Group(LocalCluster):
         return server
 
     def ask(self, server: Server, method: str, path: str, body: Any = None, timeout: float = 15) -> Answer:
-        """What a client gets that follows a redirect, once as Go's does."""
+        """Send a request and follow at most one redirect, as the Go client does."""
         answer = server.request(method, path, body, timeout=timeout)
         if answer.status != 307:
             return answer
@@ -74,13 +74,13 @@ class Group(LocalCluster):
 
 
 def enter(server: Server) -> None:
-    """Join, as soon as the leader has left its address in the storage."""
+    """Join the cluster once the leader has published its address in the storage."""
     wait_for(lambda: server.post("sys/storage/raft/join").json == {"joined": True}, f"{server.node_id} has joined")
 
 
 @contextlib.contextmanager
 def without_ha_storage(server: Server) -> Iterator[None]:
-    """The server runs with its configuration less ha_storage; then it is stopped, and has all of it again."""
+    """Run the server without its ha_storage block, then stop it and restore its configuration."""
     server.stop()
     config = server.config.read_text()
     server.config.write_text(json.dumps({k: v for k, v in json.loads(config).items() if k != "ha_storage"}))
@@ -93,7 +93,7 @@ def without_ha_storage(server: Server) -> Iterator[None]:
 
 
 def filled_by_one(group: Group) -> Server:
-    """A server whose values were written without ha_storage; it runs with it now, unsealed, in no cluster."""
+    """Return a server whose data was written without ha_storage. It now runs with it, unsealed but in no cluster."""
     alone = group.server("n1")
     with without_ha_storage(alone):
         answer = alone.post("sys/init", {"secret_shares": 3, "secret_threshold": group.threshold})
@@ -108,7 +108,9 @@ def filled_by_one(group: Group) -> Server:
 
 
 def judge_pauses(group: Group, rounds: int = 3) -> None:
-    """SIGSTOP for longer than an election with requests in flight, then SIGCONT: every history is that of one copy."""
+    """Pause the leader for longer than an election with requests in flight, and assert that the history is
+    linearizable.
+    """
     history: list[Operation] = []
     ended = threading.Event()
     servers = list(group.servers.values())
@@ -151,14 +153,14 @@ def judge_pauses(group: Group, rounds: int = 3) -> None:
 
 
 def _operation(group: Group, server: Server, number: int, count: int) -> Operation | None:
-    """One write or read; None when nothing was done."""
+    """Perform one write or read and return it, or None if it had no effect."""
     key, value = _NAMES[count % 3], f"{number}.{count}"
     invoked = time.monotonic()
     if count % 2 == number % 2:
         answer = group.ask(server, "POST", f"secret/data/{key}", {"data": {"v": value}})
         if answer.status in (307, 503, 507):
             return None
-        if answer.status != 200:  # nobody can tell
+        if answer.status != 200:  # the outcome is unknown
             return Operation(f"{number}.{count}", key, "write", value, None, invoked, None)
         return Operation(str(number), key, "write", value, answer.data["version"], invoked, time.monotonic())
     answer = group.ask(server, "GET", f"secret/data/{key}")

@@ -1,7 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A linearizability checker for histories of operations on keys: `check(Register(), history)` is None when all is well.
+"""A linearizability checker for operations on keys.
 
-operations.py says what is recorded, models.py what the keys are, checker.py and search.py how an order is looked for.
+`check(Register(), history)` returns None if the history is linearizable.
+
+operations.py defines the history, models.py the behaviour of a key, and checker.py and search.py the search for an
+order.
 """
 
 from tests.linearizability.checker import Counterexample, check

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The definition of linearizability, word for word: every order of every choice of operations is tried. For a few operations only."""
+"""A brute-force linearizability check that tries every order of every subset. It suits only very short histories."""
 
 from __future__ import annotations
 
@@ -12,7 +12,9 @@ from tests.linearizability.operations import Operation
 
 
 def linearizable(model: Model, operations: Sequence[Operation]) -> bool:
-    """Whether some order of all finished operations and some of the unknown ones keeps real time and gives the results."""
+    """Return whether some order of all finished and some unknown operations respects real time and explains the
+    results.
+    """
     finished = [o for o in operations if o.returned is not None]
     unknown = [o for o in operations if o.returned is None]
     return any(

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Checks a history key by key (linearizability is local) and shows the shortest beginning that cannot be explained."""
+"""Checks a history key by key (linearizability is local) and reports the shortest non-linearizable prefix."""
 
 from __future__ import annotations
 
@@ -16,9 +16,9 @@ _SHOWN = 40
 
 @dataclass(frozen=True, slots=True)
 class Counterexample:
-    """A key that no single copy can explain, and its history up to the first return that cannot be explained.
+    """A non-linearizable key, and its history up to the first return that cannot be explained.
 
-    In `operations`, what had not returned by then has an unknown outcome; the last one in time to return is `last`.
+    Operations that had not returned by then have an unknown outcome. `last` is the last operation to return.
     """
 
     key: str
@@ -35,9 +35,9 @@ class Counterexample:
 
 
 def check(model: Model, history: Iterable[Operation], limit: int = LIMIT) -> Counterexample | None:
-    """None when every key's operations are linearizable, else the first key's counterexample. Raises Undecided, ValueError.
+    """Return a counterexample for the first non-linearizable key, or None. May raise Undecided or ValueError.
 
-    `limit` bounds the steps of one search; too many concurrent operations without distinct values may need very many.
+    `limit` bounds the steps of one search. Many concurrent operations without distinct values can need very many steps.
     """
     keys: dict[str, list[Operation]] = {}
     for operation in history:
@@ -52,13 +52,13 @@ def check(model: Model, history: Iterable[Operation], limit: int = LIMIT) -> Cou
 
 
 def _until(operations: list[Operation], end: float) -> list[Operation]:
-    """What an observer had seen by `end`: what returned later has an unknown outcome. Explicable as long as the whole is."""
+    """Return the history as seen at `end`, with later returns unknown. It is linearizable if the whole history is."""
     begun = [o for o in operations if o.invoked <= end]
     return [replace(o, returned=None) if o.returned is not None and o.returned > end else o for o in begun]
 
 
 def _shortest(model: Model, key: str, operations: list[Operation], limit: int) -> Counterexample:
-    """By bisection: once a beginning cannot be explained, no longer one can."""
+    """Find the shortest non-linearizable prefix by bisection. Every longer prefix is non-linearizable too."""
     ends = sorted({o.returned for o in operations if o.returned is not None})
     low, high = 0, len(ends) - 1  # the beginning up to ends[high] is known to be bad
     while low < high:

@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Histories of a real object: clients overlap, each call takes effect once at a random moment inside, some never hear of it."""
+"""Generators of linearizable histories.
+
+Clients overlap, each call takes effect at a random moment, and some responses are lost.
+"""
 
 from __future__ import annotations
 
@@ -12,7 +15,11 @@ from tests.linearizability.operations import CAS, DELETE, READ, WRITE, Operation
 
 @dataclass(frozen=True, slots=True)
 class Shape:
-    """How a history looks. `values`: distinct values to write, 0 for a fresh one each time; `lost`: share of lost answers."""
+    """The parameters of a history.
+
+    `values`: the number of distinct values to write, or 0 for a new one each time.
+    `lost`: the fraction of responses that are lost.
+    """
 
     clients: int = 4
     operations: int = 40
@@ -22,7 +29,7 @@ class Shape:
 
 
 def register(random: Random, shape: Shape, key: str = "k") -> list[Operation]:
-    """A history for `Register`."""
+    """Generate a history for `Register`."""
 
     def act(kind: str, argument: Any) -> Any:
         before = cell[0]
@@ -41,7 +48,7 @@ def register(random: Random, shape: Shape, key: str = "k") -> list[Operation]:
 
 
 def versioned(random: Random, shape: Shape, key: str = "k") -> list[Operation]:
-    """A history for `Versioned`."""
+    """Generate a history for `Versioned`."""
 
     def act(kind: str, argument: Any) -> Any:
         version, _ = cell[0]
@@ -60,7 +67,7 @@ def versioned(random: Random, shape: Shape, key: str = "k") -> list[Operation]:
 
 
 def revisions(random: Random, shape: Shape, key: str = "k") -> list[Operation]:
-    """A history for `Revisions`; other keys take revisions too."""
+    """Generate a history for `Revisions`, in which other keys also consume revisions."""
 
     def act(kind: str, argument: Any) -> Any:
         if kind == READ:
@@ -79,7 +86,7 @@ def revisions(random: Random, shape: Shape, key: str = "k") -> list[Operation]:
 def _run(random: Random, shape: Shape, key: str, act: Any, expect: Any) -> list[Operation]:
     history: list[Operation] = []
     now, made = 0.0, 0
-    # Each client: (when its next moment comes, what it is: idle, called or done, its operation)
+    # For each client: (time of its next event, phase: idle, called or done, its operation)
     clients: list[tuple[float, str, Operation | None]] = [(random.random(), "idle", None)] * shape.clients
     while len(history) < shape.operations:
         number = min(range(shape.clients), key=lambda n: clients[n][0])
@@ -109,6 +116,6 @@ def _run(random: Random, shape: Shape, key: str, act: Any, expect: Any) -> list[
             history.append(replace(operation, returned=now))
             operation, phase = None, "idle"
         clients[number] = (now + random.random(), phase, operation)
-    # What others had under way, and may have done, is a lost answer too.
+    # Operations still in flight may have taken effect, so they count as lost responses.
     history += [o for _, phase, o in clients[: shape.clients] if o is not None and phase != "idle"]
     return history

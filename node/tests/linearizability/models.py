@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What one key is: the sequential object that a history is compared with.
+"""Sequential models of a single key, against which a history is checked.
 
-A model must have `initial` and `step`. The other methods are knowledge that lets the search give up early; each may be left
-as it is here. They must be true of the model, or the search would refuse good histories.
+A model must define `initial` and `step`. The other methods are optional hints that prune the search. They must be true
+of the model, or the search will reject valid histories.
 """
 
 from __future__ import annotations
@@ -22,42 +22,44 @@ class Model:
     initial: Any
 
     def step(self, state: Any, operation: Operation) -> Any | None:
-        """The state after `operation`; None when it cannot have had its result in `state`.
+        """Return the state after `operation`, or None if its result is impossible in `state`.
 
-        With an unknown outcome (`returned` is None) the result is not looked at: the state if it does take effect.
+        If the outcome is unknown (`returned` is None), ignore the result and assume that the operation takes effect.
         """
         raise ValueError(f"{type(self).__name__} does not know {operation.kind}")
 
     def passive(self, operation: Operation) -> bool:
-        """True when it only looks: a step that leaves the state as it was has no effect on any other operation."""
+        """Return whether the operation only observes, so that a step which leaves the state unchanged affects no other."""
         return False
 
     def view(self, state: Any) -> Hashable:
-        """The part of the state that `needs` and `makes` speak of."""
+        """Return the part of the state that `needs` and `makes` refer to."""
         return None
 
     def needs(self, operation: Operation) -> Hashable:
-        """The one view in which the operation is possible; None when that cannot be told."""
+        """Return the only view in which the operation is possible, or None if that is not known."""
         return None
 
     def makes(self, operation: Operation) -> Hashable:
-        """The view that the operation leads to; None when it leads to none that was there before."""
+        """Return the view that the operation produces, or None if it cannot produce one that existed before."""
         return None
 
     def blind(self, operation: Operation) -> bool:
-        """True when it is possible in every state and the state after it does not hang on the one before."""
+        """Return whether the operation is always possible and its resulting state is independent of the previous one."""
         return False
 
     def excludes(self, operation: Operation) -> bool:
-        """True when it is possible in all views but some: then `blind` operations can matter without being seen."""
+        """Return whether the operation is possible in all but some views, so that unobserved `blind` operations can
+        matter.
+        """
         return False
 
     def rank(self, operation: Operation) -> float | None:
-        """Operations with a rank happen in its order, none between two of the same being left out; None: any time."""
+        """Return the operation's rank, or None if it may happen at any time. Ranked operations happen in rank order."""
         return None
 
     def simplify(self, operations: Sequence[Operation]) -> list[Operation]:
-        """The same history with fewer differences, where they cannot matter."""
+        """Return an equivalent history with irrelevant differences removed."""
         return list(operations)
 
 
@@ -113,7 +115,7 @@ class Register(Model):
         return operation.kind in (WRITE, DELETE)
 
     def simplify(self, operations: Sequence[Operation]) -> list[Operation]:
-        """Values that no read returned and no cas expected are all one."""
+        """Merge all values that no read returned and no cas expected."""
         seen = {o.result for o in operations if o.kind == READ}
         return _fold(operations, seen | {o.argument[0] for o in operations if o.kind == CAS})
 
@@ -168,13 +170,13 @@ class Versioned(Model):
         return result - 1 if operation.kind == WRITE and operation.returned is not None else None
 
     def rank(self, operation: Operation) -> float | None:
-        """Versions come in order."""
+        """Rank writes by the version that they created."""
         if operation.returned is None or operation.kind not in (WRITE, CAS) or operation.result is None:
             return None
         return float(operation.result)
 
     def simplify(self, operations: Sequence[Operation]) -> list[Operation]:
-        """Values that no read returned are all one."""
+        """Merge all values that no read returned."""
         return _fold(operations, {o.result[1] for o in operations if o.kind == READ})
 
 
@@ -215,7 +217,7 @@ class Revisions(Model):
         return 0 if state[2] is None else int(state[0])
 
     def _found(self, state: Any, revision: int) -> Any | None:
-        """The state, once it is known to have this revision."""
+        """Return the state narrowed to this revision."""
         lowest, highest, value = state
         if value is None:
             return state if revision == 0 else None
@@ -246,18 +248,18 @@ class Revisions(Model):
         return None
 
     def rank(self, operation: Operation) -> float | None:
-        """Revisions come in order."""
+        """Rank writes by the revision that they received."""
         if operation.returned is None or operation.kind == READ or operation.result is None:
             return None
         return float(operation.result)
 
     def simplify(self, operations: Sequence[Operation]) -> list[Operation]:
-        """Values that no read returned are all one."""
+        """Merge all values that no read returned."""
         return _fold(operations, {o.result[1] for o in operations if o.kind == READ})
 
 
 def _fold(operations: Sequence[Operation], seen: set[Hashable]) -> list[Operation]:
-    """Write UNREAD for every value but those in `seen`, and None."""
+    """Replace every written value with UNREAD, except None and those in `seen`."""
     simple = []
     for operation in operations:
         argument: Any = operation.argument

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What clients did and saw, as a list of operations that can be kept in a file (one JSON object a line)."""
+"""The operations that make up a history, and their file format (one JSON object per line)."""
 
 from __future__ import annotations
 
@@ -14,11 +14,11 @@ READ, WRITE, CAS, DELETE = "read", "write", "cas", "delete"
 
 @dataclass(frozen=True, slots=True)
 class Operation:
-    """One call of one client. What has definitely not taken effect and has shown nothing is left out of a history.
+    """One call by one client. Calls that definitely had no effect and observed nothing are omitted from a history.
 
-    `argument` and `result` mean what the model says (models.py); both are hashable. `invoked` and `returned` are seconds on one
-    clock for all clients; `returned` is None when the outcome is unknown: the operation may take effect at any time after
-    `invoked`, or never, and its `result` says nothing.
+    The model defines `argument` and `result` (models.py); both are hashable. `invoked` and `returned` are seconds on a
+    clock shared by all clients. If `returned` is None, the outcome is unknown: the operation may take effect at any
+    time after `invoked`, or never, and `result` is meaningless.
     """
 
     process: str

@@ -1,10 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Looks for an order of one key's operations in which each had the result it had (Wing & Gong 1993, Lowe 2017).
+"""The search for an order of one key's operations that explains their results (Wing & Gong 1993, Lowe 2017).
 
-Depth first: of the operations that nothing unplaced precedes, place one, and so on; back when none fits. Lowe: never look twice at
-the same set of placed operations with the same state. Ours, each proved where it is used: operations that only look are placed
-at once, equal ones in the order of their deadlines, finished writes that nobody can miss for good, and what is placed of
-operations with unknown outcomes is compared as a set: the fewer, the better.
+The search is depth-first: it places an operation that no unplaced one precedes, and backtracks when none fits.
+Following Lowe, it never revisits the same set of placed operations with the same state. Further optimisations are
+justified where they are used:
+
+- Read-only operations are placed at once.
+- Equivalent operations are placed in the order of their deadlines.
+- A finished write is placed permanently once no other operation can depend on its position.
+- Placed operations with unknown outcomes are compared as sets, and a subset is better.
 """
 
 from __future__ import annotations
@@ -19,7 +23,7 @@ from tests.linearizability.operations import Operation
 
 
 class Undecided(Exception):
-    """The limit of steps is used up."""
+    """The search reached its step limit."""
 
 
 @dataclass(slots=True)
@@ -35,7 +39,7 @@ class _Frame:
 
 @dataclass(slots=True)
 class _Facts:
-    """What the model says of the operations, worked out once; by number of the operation."""
+    """The model's hints for each operation, computed once and indexed by operation number."""
 
     needs: list[Hashable]
     makes: list[Hashable]
@@ -50,7 +54,7 @@ class Search:
     def __init__(self, model: Model, operations: Sequence[Operation], limit: int) -> None:
         self._model = model
         self._left = limit
-        # A look with an unknown outcome says nothing and does nothing.
+        # A read-only operation with an unknown outcome carries no information.
         kept = [o for o in operations if o.returned is not None or not model.passive(o)]
         self._operations = sorted(model.simplify(kept), key=lambda o: o.invoked)
         self._facts = self._learn()
@@ -84,9 +88,9 @@ class Search:
         return facts
 
     def _link(self) -> None:
-        """Invocations (number i) and returns (number i + count) as a linked list in the order of time, -1 at both ends.
+        """Link invocations (node i) and returns (node i + count) in time order, with -1 at both ends.
 
-        What happens at the same moment overlaps: invocations come first.
+        Simultaneous events count as overlapping, so invocations come first.
         """
         count = len(self._operations)
         events = [(o.invoked, 0, i) for i, o in enumerate(self._operations)]
@@ -104,13 +108,13 @@ class Search:
         self._next[self._previous[node]] = self._previous[self._next[node]] = node
 
     def _candidates(self, state: Any, rank: int) -> list[tuple[int, Any]]:
-        """Operations that can be next, with the state after them, the most promising last."""
+        """Return the operations that can come next and their resulting states, with the most promising last."""
         facts, operations, model = self._facts, self._operations, self._model
         count = len(operations)
         found: dict[int, tuple[float, int, Any]] = {}
         node = self._next[-1]
         view = model.view(state)
-        # What is still needed of this view must come before it is left for good.
+        # Operations that need this view must be placed before it is left permanently.
         stays = self._needed[view] > 0
         while 0 <= node < count:
             own = self._rank_of.get(node)
@@ -126,7 +130,8 @@ class Search:
                         leaves = self._needed[view] > alone and not self._makers[view]
                     if not leaves:
                         end = float("inf") if operation.returned is None else operation.returned
-                        # Of two that do the same, the one whose time ends first: the two can be exchanged in any order.
+                        # Of two equivalent operations, keep the one that returns first. They are interchangeable in any
+                        # order.
                         known = found.get(facts.kinds[node])
                         if known is None or end < known[0]:
                             found[facts.kinds[node]] = (end, node, after)
@@ -177,7 +182,7 @@ class Search:
                 return
 
     def run(self) -> bool:
-        """True when there is an order. Raises Undecided."""
+        """Return whether a valid order exists. Raise Undecided at the step limit."""
         model, facts = self._model, self._facts
         state, rank, placed = model.initial, 0, 0
         seen: dict[tuple[int, Any], list[int]] = {}
@@ -211,7 +216,7 @@ class Search:
 
 
 def _new(seen: dict[tuple[int, Any], list[int]], key: tuple[int, Any], unknown: int) -> bool:
-    """Note a configuration; False when one as good was seen: the same, with no more of the unknown operations used up."""
+    """Record a search state. Return False if it was already seen with a subset of these unknown operations placed."""
     known = seen.get(key)
     if known is None:
         seen[key] = [unknown]

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Three processes of the Raft layer alone on loopback (see server.py): start, kill, command, collect what they acknowledge."""
+"""A cluster of three Raft-only processes on loopback (see server.py) that collects the writes they acknowledge."""
 
 from __future__ import annotations
 
@@ -55,7 +55,7 @@ class Server:
     def _read(self, process: subprocess.Popen[bytes], answers: queue.Queue[Any]) -> None:
         assert process.stdout is not None
         for line in process.stdout:
-            if not line.endswith(b"\n"):  # cut off by a kill: nobody was told
+            if not line.endswith(b"\n"):  # cut off by a kill, so it does not count as acknowledged
                 break
             said = json.loads(line)
             if "acked" in said:
@@ -85,11 +85,11 @@ class Server:
         return self._next(timeout)
 
     def answer(self, timeout: float = 120.0) -> Any:
-        """The answer to an earlier `send`."""
+        """Return the response to an earlier `send`."""
         return self._next(timeout)
 
     def kill(self) -> None:
-        """kill -9; returns when everything it said has been read."""
+        """Send SIGKILL and wait until all the process's output has been read."""
         if self.process is not None:
             self.process.kill()
             self.process.wait()
@@ -128,7 +128,7 @@ class Cluster:
 
     @property
     def total(self) -> int:
-        """How many writes were acknowledged."""
+        """Return the number of acknowledged writes."""
         with self._lock:
             return sum(self.acked.values())
 
@@ -137,7 +137,7 @@ class Cluster:
             server.start()
 
     def leader(self, timeout: float = 30.0) -> Server:
-        """The server that leads now."""
+        """Wait for a leader and return it."""
         deadline = time.monotonic() + timeout
         while time.monotonic() < deadline:
             leading = []
@@ -163,7 +163,7 @@ class Cluster:
         raise AssertionError("the servers do not agree")
 
     def lost(self, size: int) -> list[str]:
-        """What was acknowledged and is not there, on any server; one sentence for each."""
+        """Return a message for each acknowledged write that is missing on any server."""
         problems = []
         for server in self.servers.values():
             found = server.ask("verify", timeout=600.0, size=size)

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""`python -m tests.raft.kills [WRITES] [SEED]`: acknowledged writes under repeated kill -9; then all are looked for on every server.
+"""`python -m tests.raft.kills [WRITES] [SEED]` writes under repeated kill -9, then checks every server for lost writes.
 
-Every writer writes new keys; what it was told is acknowledged is counted outside of the servers. Victims: mostly the leader, a
-follower, now and then all at once, or a leader that is stopped for a while (SIGSTOP).
+Each writer writes new keys, and acknowledgements are counted outside the servers. A fault usually kills the leader. It
+may also kill a follower or all servers, or pause the leader with SIGSTOP.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ from tests.raft.cluster import Cluster, Server
 
 @dataclass
 class Outcome:
-    """What a run did. `lost` has a sentence for every promise that was broken."""
+    """The result of a run. `lost` has a message for each violation."""
 
     acknowledged: int
     kills: int
@@ -31,12 +31,12 @@ class Outcome:
 
 
 def run(folder: Path, writes: int, seed: int, size: int = 256, writers: int = 256) -> Outcome:
-    """Run until `writes` are acknowledged and at least five misfortunes have happened."""
+    """Run until `writes` writes are acknowledged and at least five faults have been injected."""
     rng = random.Random(seed)
     cluster = Cluster(folder)
     kills = pauses = 0
     started = time.monotonic()
-    every = max(1, min(6_000, writes // 10))  # acknowledged writes between two misfortunes
+    every = max(1, min(6_000, writes // 10))  # acknowledged writes between two faults
     try:
         cluster.start()
         for server in cluster.servers.values():
@@ -88,7 +88,7 @@ def _wait(cluster: Cluster, goal: int) -> None:
 
 
 def main() -> int:
-    """1 when anything that was acknowledged is gone."""
+    """Return 1 if an acknowledged write was lost."""
     writes = int(sys.argv[1]) if len(sys.argv) > 1 else 1_000_000
     seed = int(sys.argv[2]) if len(sys.argv) > 2 else random.SystemRandom().randrange(1 << 31)
     print(f"{writes} writes, seed {seed}", flush=True)

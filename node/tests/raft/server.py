@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
-"""One server of the Raft layer alone (a `Replica`: mTLS, journal with fdatasync; no HTTP, no barrier), told what to do on stdin.
+"""A Raft-only server controlled through stdin: a `Replica` with mTLS and a synced log, but no HTTP or barrier.
 
-`python -m tests.raft.server FOLDER NODE_ID HOST:PORT`. Commands and answers are JSON, one a line; `Server` in cluster.py is the
-other end. Writers are coroutines in the leader's own process, each with one proposal under way: what is measured is Raft.
+Run it as `python -m tests.raft.server FOLDER NODE_ID HOST:PORT`. Commands and responses are JSON lines, and `Server` in
+cluster.py is the other end. Writers are coroutines in the leader's process with one pending proposal each, so only Raft
+is measured.
 """
 
 from __future__ import annotations
@@ -25,17 +26,17 @@ from holdfast.consensus.replica.replica import Addresses, Replica
 from holdfast.consensus.transport.accept import listening
 from holdfast.consensus.types import ConsensusError, Timing
 
-_REPORT = 0.01  # seconds between lines that say what was acknowledged
+_REPORT = 0.01  # seconds between reports of acknowledged writes
 
 
 def value_of(key: str, size: int) -> bytes:
-    """The value that belongs to `key`: recomputed when the state is checked."""
+    """Derive the value for `key`, so that it can be recomputed when the state is checked."""
     digest = hashlib.sha256(key.encode()).digest()
     return (digest * (size // 32 + 1))[:size]
 
 
 def say(**fields: Any) -> None:
-    """One line to whoever started this process."""
+    """Write one JSON line to the parent process."""
     os.write(1, json.dumps(fields).encode() + b"\n")
 
 
@@ -72,7 +73,7 @@ class Bench:
     # --- measuring ---
 
     async def load(self, writers: int, size: int, seconds: float) -> dict[str, Any]:
-        """Closed loop for a while: rate and latencies in ms."""
+        """Run a closed-loop load for `seconds`. Return the rate and the latencies in ms."""
         value = os.urandom(size)
         latencies: list[float] = []
         end = time.monotonic() + seconds
@@ -98,7 +99,7 @@ class Bench:
         return {"rate": len(latencies) / took, "p50": at(0.5), "p99": at(0.99), "cpu": used / len(latencies)}
 
     async def probe(self, seconds: float) -> dict[str, Any]:
-        """Try until a write is acknowledged here or elsewhere; when (CLOCK_MONOTONIC, the same in every process)."""
+        """Retry until a write is acknowledged here or elsewhere. Return the time on the system-wide CLOCK_MONOTONIC."""
         end = time.monotonic() + seconds
         state = self.replica.machine.state
         before = state.revision("probe")
@@ -117,7 +118,7 @@ class Bench:
     # --- writing for ever, and checking ---
 
     def drive(self, writers: int, size: int) -> dict[str, Any]:
-        """Write new keys whenever this server leads; every acknowledgement is told."""
+        """Write new keys whenever this server leads, and report every acknowledgement."""
         self.size = size
         self.driving = asyncio.create_task(self._drive(writers))
         return {}
@@ -164,7 +165,7 @@ class Bench:
         return {}
 
     def verify(self, size: int) -> dict[str, Any]:
-        """How many keys of each writer are there without a gap, with the right value; and how many keys are wrong."""
+        """Return each writer's number of consecutive correct keys, and the number of wrong keys."""
         found: dict[str, set[int]] = defaultdict(set)
         wrong = 0
         state = self.replica.machine.state
@@ -214,7 +215,7 @@ async def serve(folder: Path, node_id: str, address: str) -> None:
 
 
 def main() -> None:
-    """Command line: folder, node_id, address."""
+    """Run the server with the folder, node_id and address from the command line."""
     folder, node_id, address = sys.argv[1:4]
     uvloop.run(serve(Path(folder), node_id, address))
 

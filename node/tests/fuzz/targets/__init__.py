@@ -1,2 +1,2 @@
 # SPDX-License-Identifier: Apache-2.0
-"""One file a parser; `one(data)` must return for every input."""
+"""Fuzz targets, one file per parser. `one(data)` must return for every input."""

@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Snapshot archives: whole, a tar without its gzip, or only a state; read in one piece and in small ones, and by Python's tarfile."""
+"""Fuzz target for snapshot archives, uncompressed tars and bare states, read whole, in pieces, and with Python's
+tarfile.
+"""
 
 from __future__ import annotations
 
@@ -54,6 +56,6 @@ def one(data: bytes) -> None:
 
 
 def _one_record(data: bytes) -> None:
-    """The short way for the usual record and the long one say the same."""
+    """Assert that the fast path and the general record parser agree."""
     usual = records._usual(data, 0, len(data))
     assert usual is None or usual == records._decode(data)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Certificate requests of joining servers, and node_ids: a certificate for exactly that key and name, or a CertificateError."""
+"""Fuzz target for CSRs and node_ids. The result is a certificate for exactly that key and name, or a CertificateError."""
 
 from __future__ import annotations
 

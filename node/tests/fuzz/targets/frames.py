@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The cluster port behind TLS: in whatever pieces a member's frames come, they are the same good messages, or end the connection."""
+"""Fuzz target for the cluster port.
+
+However frames are split, they give the same valid messages or close the connection.
+"""
 
 from __future__ import annotations
 

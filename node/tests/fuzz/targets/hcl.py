@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Configuration files: any text is a configuration or a ConfigError, and what was read and is written again reads the same."""
+"""Fuzz target for configuration files. Any text parses or raises ConfigError, and parsed values survive a round trip."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from holdfast.hcl.syntax import HclError, Object, parse
 
 
 def written(value: Any) -> str:
-    """HCL of what `parse` has returned."""
+    """Serialise a result of `parse` back to HCL."""
     if isinstance(value, Object):
         return (
             "{" + "\n".join(f"{' '.join(map(_quoted, keys))} {_assigned(keys, item)}" for keys, item, _ in value) + "}"

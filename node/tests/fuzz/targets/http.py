@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Heads and bodies on a client's connection: the same requests reach the core in whatever pieces they come."""
+"""Fuzz target for HTTP. The same requests reach the core however the bytes are split."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ CLIENT = {"peername": ("127.0.0.1", 1), "sockname": ("127.0.0.1", 2)}
 
 
 class _Log(logging.Logger):
-    """Keeps what it is told."""
+    """A logger that records its messages."""
 
     def __init__(self) -> None:
         super().__init__("fuzz", logging.ERROR)
@@ -33,7 +33,7 @@ class _Log(logging.Logger):
 
 
 async def _asked(parts: Iterable[bytes]) -> list[Any]:
-    """What has reached the core."""
+    """Feed the pieces to a connection and return the requests that reached the core."""
     core, log = FakeCore(), _Log()
     app = Application(Context(FakePipeline(core), logger=log))
     made = protocol_class(Listener(), app)
@@ -49,5 +49,5 @@ async def _asked(parts: Iterable[bytes]) -> list[Any]:
 def one(data: bytes) -> None:
     size, stream = data[:1], data[1:]
     whole, cut = play(_asked([stream])), play(_asked(pieces(stream, size)))
-    both = min(len(whole), len(cut))  # what came before a fault may have been answered before it was seen
+    both = min(len(whole), len(cut))  # requests before a malformed one may be answered before the error is seen
     assert whole[:both] == cut[:both]

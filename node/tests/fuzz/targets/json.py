@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Bodies of requests: the decoder in steps and the one in C agree, the quick look agrees with the count, values come back."""
+"""Fuzz target for JSON bodies.
+
+The incremental and C decoders agree, as do the quick and exact checks. Values round-trip.
+"""
 
 from __future__ import annotations
 

@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Policies: any text is a policy or a PolicySyntaxError; one that can be read judges every path, and what it denies stays denied."""
+"""Fuzz target for policies.
+
+Any text parses or raises PolicySyntaxError. A policy can evaluate any path, and its denials hold.
+"""
 
 from __future__ import annotations
 

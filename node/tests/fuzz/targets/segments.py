@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Journal segments: after whatever stands there a server starts or says JournalError, and a second start finds the same."""
+"""Fuzz target for write-ahead log segments. Recovery succeeds or raises WalError, and a second recovery finds the same."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ HEAD = writer.record(1, writer.HEAD, writer.Head("cl", "n1").pack(1))
 
 
 def _records(data: bytes) -> bytes:
-    """Records with good sums: a byte for the kind, two for the length, the payload."""
+    """Build records with valid checksums from `data`, read as a type byte, two length bytes and a payload."""
     found = []
     while len(data) > 2:
         size = int.from_bytes(data[1:3], "big")
