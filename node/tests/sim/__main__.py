@@ -12,7 +12,7 @@ from tests.sim.scenario import run
 
 
 def main() -> int:
-    """Run the seeds; 1 when any failed."""
+    """Run the seeds and return 1 if any failed."""
     logging.disable()  # what the servers report is part of the run
     first = int(sys.argv[1])
     last = int(sys.argv[2]) if len(sys.argv) > 2 else first

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Clients and misfortune, at random."""
+"""Random client requests and faults for the simulator."""
 
 from __future__ import annotations
 
@@ -19,11 +19,11 @@ _NOT_REPEATED = (
     writer.ENTRY,
     writer.CUT,
     writer.RESET,
-)  # the head of the next segment says again what all others do
+)  # the next segment's header repeats what the other record types hold
 
 
 class Chaos:
-    """Random events in a world. `jumps`: clocks may jump (never with lease reads, which trust them)."""
+    """A source of random events. `jumps` allows clock jumps, which must not be combined with lease reads."""
 
     def __init__(self, world: World, rng: random.Random, jumps: bool) -> None:
         self.world = world
@@ -32,12 +32,12 @@ class Chaos:
         self.operator = Operator(world, rng)
         self.spares = [f"n{i}" for i in range(7, 12)]
         self.flapping = rng.random() < 0.2
-        self.trouble = rng.choice([0.02, 0.05, 0.10])  # faults an event: a cluster that is always down proves little
+        self.trouble = rng.choice([0.02, 0.05, 0.10])  # faults per event; a cluster that is always down proves little
         self.upgrades = rng.random() < 0.3
         world.on_stopped = self.restart_later
 
     def event(self) -> None:
-        """Something happens."""
+        """Trigger one random event."""
         rng = self.rng
         for _ in range(rng.randint(0, 6)):
             self.client()
@@ -59,7 +59,7 @@ class Chaos:
                     self.world.note(node)
 
     def client(self) -> None:
-        """One client asks one server."""
+        """Send one client request to one server."""
         world, rng = self.world, self.rng
         node = world.leader() if rng.random() < 0.8 else rng.choice(list(world.nodes.values()))
         if node is None or not node.up:
@@ -72,13 +72,13 @@ class Chaos:
             world.write(node, key, rng.choice([10, 10, 200, 1500]), check)
 
     def read_everywhere(self) -> None:
-        """Every server is asked: neither an old leader nor who follows it may answer."""
+        """Read from every server. A deposed leader and its followers must not respond."""
         for node in list(self.world.nodes.values()):
             if node.up and not node.paused:
                 self.world.read(node, self.rng.choice(KEYS))
 
     def strike_leader(self) -> None:
-        """The leader is cut off, or dies, in the middle of a write and a configuration change."""
+        """Isolate or kill the leader in the middle of a write and a configuration change."""
         world, rng = self.world, self.rng
         leader = world.leader()
         if leader is None:
@@ -98,7 +98,7 @@ class Chaos:
             self.restart_later(leader, 1.5)
 
     def fault(self) -> None:
-        """Something breaks."""
+        """Inject one random fault."""
         world, rng = self.world, self.rng
         node = rng.choice(list(world.nodes.values()))
         kind = rng.random()
@@ -136,7 +136,7 @@ class Chaos:
             node.run(node.raft.request_snapshot)
 
     def disk_fault(self) -> None:
-        """The disk of one server fails, fills up, or rots; or a server loses everything."""
+        """Make one server's disk fail, fill up or become corrupt, or wipe the server."""
         rng = self.rng
         node = rng.choice(list(self.world.nodes.values()))
         kind = rng.random()
@@ -153,10 +153,12 @@ class Chaos:
             self.lose(node)
 
     def _may_lose(self, node: Node) -> bool:
-        """True when a minority of the voters, and no other server, is being rebuilt.
+        """Return whether this server may lose its data: only a minority of voters, and no other server, may be
+        rebuilding.
 
-        Nobody is lost for good while a change is under way, be it in a tail that will be cut: the majorities of old and new need
-        different servers, and a newer entry that only a learner holds can keep the rest from electing anybody (seed 17906).
+        No data is lost while a configuration change is pending, even in a log tail that will be truncated. The old and
+        new quorums need different servers, and a newer entry held only by a learner can block every election (seed
+        17906).
         """
         nodes = [n.raft for n in self.world.nodes.values()]
         index, latest = max(nodes, key=lambda raft: raft.commit).history.at(max(raft.commit for raft in nodes))
@@ -164,9 +166,9 @@ class Chaos:
         return not self.operator.busy and settled and latest.member(node.id) is not None and len(latest.voters) >= 3
 
     def rot(self, node: Node) -> None:
-        """A byte of the journal of a stopped server changes, or its last segment is cut off or gone.
+        """Corrupt a byte in a stopped server's write-ahead log, or truncate or delete its last segment.
 
-        The server must refuse to start, and is rebuilt.
+        The server must refuse to start, and is then rebuilt.
         """
         if not self._may_lose(node):
             return
@@ -175,7 +177,7 @@ class Chaos:
         replay.recover(disk, 1 << 16, NEWER)  # settles the tail: what is read below is what the next start reads
         names = [n for n in disk.list() if n.startswith("wal-")]
         kind = rng.random()
-        repeated = False  # what is damaged stands in the head of the next segment too
+        repeated = False  # whether the next segment's header repeats the damaged record
         if kind < 0.6:
             name = rng.choice(names)
             node.rotten.add(name)
@@ -198,12 +200,12 @@ class Chaos:
         self.operator.rejoin(node)
 
     def lose(self, node: Node) -> None:
-        """A server is wiped, at a time when nobody is ready for it, and joins again."""
+        """Wipe a server without warning and let it join again."""
         if self._may_lose(node):
             self.operator.rejoin(node)
 
     def restart_later(self, node: Node, limit: float = 2.0) -> None:
-        """Whatever happened to it, it is up again soon: with or without a power cycle."""
+        """Schedule a restart of the server, with or without a power cycle."""
         self.world.at(self.world.now + self.rng.uniform(0.05, limit), lambda: self._restart(node))
 
     def _restart(self, node: Node) -> None:
@@ -215,7 +217,7 @@ class Chaos:
             node.start()
 
     def reconnect(self, node: Node) -> None:
-        """All connections of a server break and come back."""
+        """Break and re-establish all connections of a server."""
         for peer, other in list(self.world.nodes.items()):
             if peer != node.id and node.up and other.up:
                 node.run(lambda peer=peer: node.raft.disconnected(peer))  # type: ignore[misc]
@@ -233,7 +235,7 @@ class Chaos:
         world.at(world.now + rng.uniform(0.1, 3.0), lambda: world.cuts.difference_update(new))
 
     def membership(self) -> None:
-        """The operator changes the configuration, or moves leadership."""
+        """Change the configuration or transfer leadership, as an operator would."""
         world, rng = self.world, self.rng
         leader = world.leader()
         if leader is None:
@@ -267,7 +269,7 @@ class Chaos:
             self.operator.transfer(leader)
 
     def heal(self) -> None:
-        """Faults stop; whoever is down is started, whoever is damaged is rebuilt by the operator."""
+        """Stop all faults, start the servers that are down, and rebuild the damaged ones."""
         world = self.world
         world.cuts.clear()
         world.drops.clear()

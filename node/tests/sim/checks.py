@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What must hold over all servers at all times, and the history of what clients asked and were told."""
+"""Cluster-wide safety invariants, and the history of client operations."""
 
 from __future__ import annotations
 
@@ -19,10 +19,12 @@ WRITE, CAS, READ = "write", "cas", "read"
 
 @dataclass(slots=True)
 class Operation:
-    """One call of a client on one key. `invoked` and `returned` count events: who returned before another was invoked, came first.
+    """One client call on one key.
 
-    `ok`: True, it took effect and the client knows (a check-and-set that found another value: `found` False); False: it surely
-    did not; None: nobody knows. `value` is what it writes, or what a read found; 0 is "no value".
+    `invoked`, `returned`: event counters that order the operations.
+    `ok`: True if it took effect, False if it definitely did not, None if unknown.
+    `found`: False if a check-and-set found a different value.
+    `value`: the value written or read; 0 means no value.
     """
 
     kind: str
@@ -53,21 +55,22 @@ class Checks:
         self.history: list[Operation] = []
         self.events = 0
         self.facts = Facts()
-        self.broken = ""  # a server takes what `applied` raises for its machine's failure, and stops
+        # recorded here because a server treats an exception from `applied` as its own failure and stops
+        self.broken = ""
 
     def tick(self) -> int:
-        """The next moment."""
+        """Advance the event counter and return it."""
         self.events += 1
         return self.events
 
     def invoke(self, kind: str, key: str, value: int = 0, expected: int | None = None) -> Operation:
-        """A client asks."""
+        """Record the start of a client operation."""
         operation = Operation(kind, key, value, self.tick(), expected)
         self.history.append(operation)
         return operation
 
     def answer(self, operation: Operation, ok: bool | None) -> None:
-        """A client is told."""
+        """Record the outcome of a client operation."""
         operation.returned, operation.ok = self.tick(), ok
         if ok is False and operation.kind != READ and operation.value:
             self.facts.refused.add(operation.value)
@@ -75,14 +78,14 @@ class Checks:
                 raise Violation(f"a client is told that write {operation.value} failed, which took effect")
 
     def effect(self, number: int) -> None:
-        """A write changes the state of a server."""
+        """Record that a write changed a server's state."""
         self.facts.effective.add(number)
         if number in self.facts.refused:
             self.broken = f"a client was told that write {number} failed, and it takes effect"
             raise Violation(self.broken)
 
     def leader(self, term: int, node: Node) -> None:
-        """A server leads: it is the only one of its term, and has every committed entry."""
+        """Check that a new leader is the only one of its term and has every committed entry."""
         other = self.leaders.setdefault(term, node.id)
         if other != node.id:
             raise Violation(f"election safety: {other} and {node.id} lead term {term}")
@@ -97,20 +100,20 @@ class Checks:
                 raise Violation(f"leader completeness: {node.id} leads term {term} with another entry {index}")
 
     def appended(self, node: Node, before: int, entry: Entry) -> None:
-        """A server appends an entry after one of term `before`: entries of one index and term are one, and so is all before them."""
+        """Check log matching: entries with the same index and term have the same command and previous term (`before`)."""
         known = self.logged.setdefault((entry.index, entry.term), (before, entry.command))
         if known != (before, entry.command):
             raise Violation(f"log matching: {node.id} appends another entry {entry.index} of term {entry.term}")
 
     def cut(self, node: Node, index: int) -> None:
-        """A server is about to cut its log from `index` on: nothing of that may be committed."""
+        """Check that truncating the log from `index` removes no committed entry."""
         log = node.raft.log
         for entry in log[index - log.first :]:
             if self.committed.get(entry.index) == (entry.term, entry.command):
                 raise Violation(f"{node.id} cuts committed entry {entry.index}")
 
     def applied(self, node: Node, entry: Entry) -> None:
-        """A server applies an entry: it is the same everywhere."""
+        """Check that every server applies the same entry at this index."""
         known = self.committed.setdefault(entry.index, (entry.term, entry.command))
         self.committed_in[entry.index] = min(node.raft.current_term, self.committed_in.get(entry.index, 1 << 62))
         self.last_committed = max(self.last_committed, entry.index)
@@ -119,7 +122,7 @@ class Checks:
             raise Violation(self.broken)
 
     def acknowledged(self, index: int, command: bytes) -> None:
-        """A client was told that its write is safe."""
+        """Record that a write was acknowledged to a client."""
         self.acked[index] = command
         self.max_acked = max(self.max_acked, index)
         if index in self.committed and self.committed[index][1] != command:

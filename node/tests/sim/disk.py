@@ -1,10 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A disk that forgets: what was not synced may be lost, torn or kept when the power goes.
+"""A simulated disk on which unsynced data may be lost, torn or kept at a power loss.
 
-It also fails: a write or a creation beyond `capacity` is refused (ENOSPC), with `copies` also a write over what is allocated, as
-where the file system copies on write; and a call may fail with EIO. After a failed fdatasync
-any part of what was written since the last good one may have reached the disk, the page cache still shows all of it, and a
-later fdatasync succeeds without writing it (Linux marks the dirty pages clean). A process that dies leaves the page cache alone.
+Writing or creating beyond `capacity` fails with ENOSPC. With `copies` (copy-on-write), so does overwriting allocated
+space. Any call may fail with EIO. After a failed fdatasync, any part of the unsynced data may be on disk, the page
+cache still shows all of it, and a later fdatasync succeeds without writing it, because Linux marks the pages clean. The
+page cache survives the death of a process.
 """
 
 from __future__ import annotations
@@ -30,14 +30,14 @@ class _File:
 
 
 class _Move(NamedTuple):
-    """A change of names: `old` goes, and what it named (`file` if that is given) is `new` from then on."""
+    """A directory change that removes `old` and gives its file (or `file`, if set) the name `new`."""
 
     old: str | None
     new: str | None
     file: _File | None = None
 
     def apply(self, names: dict[str, _File]) -> None:
-        """Make it in `names`."""
+        """Apply the change to `names`."""
         file = self.file if self.old is None else names.pop(self.old, None)
         if self.new is not None and file is not None:
             names[self.new] = file
@@ -79,7 +79,7 @@ class SimDisk:
         return OSError(number, os.strerror(number))
 
     def _broken(self) -> bool:
-        """True when this call is the one that fails."""
+        """Return whether this call is the one that fails."""
         if self.error_after is None:
             return False
         self.error_after -= 1
@@ -120,7 +120,7 @@ class SimDisk:
     def write(self, name: str, offset: int, data: bytes) -> None:
         self._call()
         file = self._names[name]
-        # What is allocated takes data on a full disk too, also when the power has brought removed files back.
+        # Allocated space is writable on a full disk, even if a power loss has brought deleted files back.
         room = max(0, self.free()) + (0 if self.copies else max(0, len(file.data) - offset))
         failure = errno.EIO if self._broken() else errno.ENOSPC if len(data) > room else None
         if failure is not None:  # a part of it may be written
@@ -167,22 +167,22 @@ class SimDisk:
         file.durable[offset] ^= 0x5A
 
     def cut(self, name: str, size: int) -> None:
-        """Only the first `size` durable bytes are left."""
+        """Truncate the file to its first `size` durable bytes."""
         file = self._names[name]
         del file.data[size:], file.durable[size:]
 
     @property
     def unsettled(self) -> bool:
-        """Whether a power cut now could tear more than a plain flush: names, or the first flush of a segment."""
+        """Return whether a directory change or a segment's first flush is unsynced, so a power cut could tear it."""
         return bool(self._moves) or any(len(f.writes) > 1 for name, f in self._names.items() if name.startswith("wal-"))
 
     def volatile(self, name: str) -> bool:
-        """Whether the power could take a part of this file, or its name."""
+        """Return whether a power cut could lose part of this file or its name."""
         file = self._names.get(name)
         return file is None or self._durable_names.get(name) is not file or file.data != file.durable
 
     def copy(self, rng: random.Random) -> SimDisk:
-        """The same disk once more, page cache and all; no errors are planned for it."""
+        """Return a copy of the disk, including its page cache but without scheduled errors."""
         disk, made = SimDisk(rng, self.capacity), dict[int, _File]()
 
         def again(file: _File) -> _File:
@@ -197,7 +197,7 @@ class SimDisk:
         return disk
 
     def _settle(self, file: _File) -> None:
-        """Some of the dirty sectors reach the disk, the others never will."""
+        """Write a random subset of the dirty sectors to the disk and discard the rest."""
         for offset, written in file.writes:
             if self._rng.random() < 0.4:
                 continue
@@ -207,7 +207,9 @@ class SimDisk:
         file.writes = []
 
     def power_loss(self) -> None:
-        """Settle on what a real disk could hold now: a prefix of the renames, any part of the unsynced writes."""
+        """Keep what a real disk could hold after a power cut: a prefix of the renames and any part of the unsynced
+        writes.
+        """
         self.crash_after = self.error_after = None
         names = dict(self._durable_names)
         for move in self._moves[: self._rng.randint(0, len(self._moves))]:

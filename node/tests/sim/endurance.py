@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Faults that never end: one server of a minority stays broken, and the others must serve clients all the same."""
+"""Permanent faults: one server stays broken, and the majority must keep serving clients."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ _PATIENCE = 15.0  # seconds: a leader with a full disk tries to hand over every 
 
 
 def full(node: Node) -> None:
-    """Its disk takes nothing any more."""
+    """Fill the server's disk."""
     node.disk.capacity = node.disk.capacity - node.disk.free() + 100
 
 
@@ -37,7 +37,7 @@ BROKEN: tuple[Callable[[Node], None], ...] = (full, full, _dead, _away, _sealed)
 
 
 def endure(world: World, chaos: Chaos, rng: random.Random) -> None:
-    """Break one voter for good, and see that clients are served; then it is repaired. Raises Violation."""
+    """Break one voter, check that clients are still served, and then repair it. Raise Violation otherwise."""
     node = rng.choice(list(world.nodes.values()))
     if not node.up or not chaos._may_lose(node):
         return
@@ -48,7 +48,7 @@ def endure(world: World, chaos: Chaos, rng: random.Random) -> None:
         leader = world.leader()
         if leader is not None:
             chaos.operator.transfer(leader)
-    if rng.random() < 0.3:  # long enough for autopilot to take it for dead
+    if rng.random() < 0.3:  # long enough for autopilot to consider it dead
         world.run(world.now + 4.0)
     world.on_stopped = chaos.restart_later
     node.disk.capacity = UNLIMITED

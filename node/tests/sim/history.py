@@ -15,7 +15,7 @@ from tests.sim.checks import Violation
 
 
 def check(history: Sequence[checks.Operation]) -> None:
-    """Raises Violation when no order of the operations explains what clients were told."""
+    """Raise Violation if the history is not linearizable."""
     operations = [o for number, one in enumerate(history) if (o := _translate(number, one)) is not None]
     found = linearizability.check(linearizability.Register(0), operations)
     if found is not None:

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""One simulated server: the real `Raft`, journal and recovery on a simulated clock, disk and state machine."""
+"""One simulated server: the real `Raft`, write-ahead log and recovery on a simulated clock, disk and state machine."""
 
 from __future__ import annotations
 
@@ -37,8 +37,8 @@ if TYPE_CHECKING:
     from tests.sim.world import World
 
 SEGMENT = 8 * 1024  # so small that segments are begun, dropped and used again all the time
-RESERVE = 1000  # bytes of a disk that entries leave alone
-KEPT = 3000  # bytes that clients leave for deletions
+RESERVE = 1000  # disk bytes that log entries may not use
+KEPT = 3000  # disk bytes reserved for deletions
 NOTE = 5  # a kind of entry that only the simulated newer version knows
 NEWER = FORMAT + 1  # ... and the format that brings it
 
@@ -51,14 +51,14 @@ class NewerRaft(Raft):
 
 
 class SimMachine:
-    """A dictionary from keys to the numbers of the writes that made them, with the slow work done after a simulated while."""
+    """A state machine that maps each key to the number of its last write. Slow work completes after a simulated delay."""
 
     def __init__(self, node: Node) -> None:
         self.node = node
         self.state: dict[str, int] = {}
 
     def apply(self, index: int, term: int, payload: bytes) -> object:
-        """(index, True), or (index, False) for a check-and-set that found another value."""
+        """Apply a write. Return (index, True), or (index, False) if a check-and-set found a different value."""
         key, value, expected, _ = msgpack.unpackb(payload)
         if expected is not None and self.state.get(key, 0) != expected:
             return index, False
@@ -70,7 +70,7 @@ class SimMachine:
         self.node.later(self.node.rng.uniform(0.001, self.node.world.slowest), action)
 
     def write(self, prefix: str, state: dict[str, int]) -> tuple[str, int, str]:
-        """A durable state file: (name, bytes, sha256). Raises OSError, leaving nothing."""
+        """Write a durable state file and return (name, size, sha256). On OSError, no file is left."""
         data = msgpack.packb(sorted(state.items()))
         sha = hashlib.sha256(data).hexdigest()
         name = f"{prefix}-{sha[:16]}.state"
@@ -100,7 +100,7 @@ class SimMachine:
         self._later(save)
 
     def load(self, name: str, sha: str) -> dict[str, int]:
-        """The state in a file. Raises JournalError when the disk has damaged it."""
+        """Return the state in a file. Raise WalError if the file is damaged."""
         data = self.node.disk.read(name)
         if hashlib.sha256(data).hexdigest() != sha:
             if name in self.node.rotten:
@@ -124,7 +124,7 @@ class SimMachine:
 
 
 class Node:
-    """One server: survives crashes by its disk only."""
+    """A simulated server. Only its disk survives a crash."""
 
     def __init__(self, world: World, node_id: str) -> None:
         self.world = world
@@ -138,7 +138,7 @@ class Node:
         self.rotten: set[str] = set()  # files that this test has damaged
         self.newer = False  # runs the next version
         self.generation = 0
-        self.life = 1  # wiped servers begin another one
+        self.life = 1  # incarnation number, incremented by each wipe
         self.rate = 1.0
         self.offset = 0.0
         self.raft: Any = None
@@ -157,12 +157,12 @@ class Node:
         return self.world.now * self.rate + self.offset
 
     def bootstrap(self, configuration: Configuration | None, cluster_id: str) -> None:
-        """A new journal, of a founder (`configuration`) or of a joiner."""
+        """Create a new write-ahead log, for a founding server (with `configuration`) or a joining one."""
         first = [Entry(bytes([MEMBERSHIP]) + configuration.pack(), 2, 1)] if configuration else []
         writer.create(self.disk, cluster_id, self.id, SEGMENT, first, 1 if first else 0)
 
     def wipe(self) -> None:
-        """A new disk: the server's next life knows nothing."""
+        """Replace the disk with an empty one and start a new incarnation."""
         assert not self.up
         self.life += 1
         self.disk = SimDisk(random.Random(self.rng.random()))
@@ -171,7 +171,7 @@ class Node:
         self.bootstrap(None, "cluster")
 
     def start(self) -> None:
-        """Recover and run. A journal that refuses (JournalError) is allowed only when this test has damaged the disk."""
+        """Recover and run. A WalError is allowed only if this test has damaged the disk."""
         try:
             self._start()
         except WalError as error:
@@ -223,7 +223,7 @@ class Node:
         self._tick(self.generation)
 
     def _watch(self, raft: Any, log: Any) -> None:
-        """Have the checks see every entry that is appended, cut or applied (`_Watch.apply` shows them what clients wrote)."""
+        """Report every appended, truncated or applied entry to the checks. `_Watch.apply` reports client writes."""
         checks = self.world.checks
         add, cut, applied = log.add, log.deleteEntriesFrom, raft._applied_entry
 
@@ -243,7 +243,7 @@ class Node:
         log.add, log.deleteEntriesFrom, raft._applied_entry = watched_add, watched_cut, watched_applied
 
     def has_space(self, size: int) -> bool:
-        """As `DiskSpace.last`: the disk is asked twice a second, what is granted in between is taken off."""
+        """Mimic `DiskSpace.last`: poll the disk twice a second and subtract what was granted in between."""
         if self.disk.capacity > 1 << 30:
             return True
         if self.clock() - self._room_at > 0.5:
@@ -258,7 +258,7 @@ class Node:
         return True
 
     def connected(self, peer: str) -> None:
-        """`peer` has connected: it is told if it was removed, as `Transport` does."""
+        """Tell a newly connected `peer` if it was removed, as `Transport` does."""
 
         def tell() -> None:
             removal = self.raft.removal_of(peer)
@@ -268,26 +268,26 @@ class Node:
         self.run(tell)
 
     def roomy(self) -> bool:
-        """As `DiskSpace.roomy`: clients may write, and something is left."""
+        """Mimic `DiskSpace.roomy`: return whether clients may write with space to spare."""
         return self.has_space(0) and (self.disk.capacity > 1 << 30 or self._room_left > KEPT)
 
     def _tick(self, generation: int) -> None:
         if self.generation == generation and self.up:
             self.run(_nothing)
-            # As the driver does. For a server that only waits for its election timeout, half the steps find the same.
+            # Step as the driver does. A server that only waits for its election timeout needs half as many steps.
             waits = self.raft.leadership is None and self.raft.election.deadline - self.clock() > 0.025
             pause = 0.02 if waits else 0.01
             self.world.at(self.world.now + pause, lambda: self._tick(generation))
 
     def later(self, delay: float, action: Callable[[], None]) -> None:
-        """Do something on this server's event loop after a while, unless it stops before."""
+        """Run `action` on this server's event loop after `delay`, unless the server stops first."""
         generation = self.generation
         self.world.at(
             self.world.now + delay, lambda: self.run(action) if self.up and self.generation == generation else None
         )
 
     def run(self, action: Callable[[], None], message: bool = False) -> None:
-        """Do something on this server's event loop, then step and flush."""
+        """Run `action` on this server's event loop, then step and flush."""
         if not self.up:
             return
         if self.paused:
@@ -317,7 +317,7 @@ class Node:
             self.world.on_stopped(self)
 
     def _flushed(self, batch: writer.Batch) -> None:
-        """What Driver does in the journal's thread and after it."""
+        """Write the batch and report completion, as `Driver` does."""
         try:
             if not self.raft.log.wal.try_write(batch):
                 self.later(0.1, lambda: self._flushed(batch))
@@ -334,7 +334,10 @@ class Node:
         self.raft.log.wal.prepare()
 
     def kill(self, interrupted: bool = False) -> None:
-        """The process dies, possibly in the middle of a flush; what it wrote stays in the page cache. `interrupted`: it just was."""
+        """Kill the process, possibly during a flush. Its writes stay in the page cache.
+
+        `interrupted` means that a flush was just interrupted.
+        """
         if not self.up:
             return
         self.up = False
@@ -347,24 +350,24 @@ class Node:
         self.disk.crash_after = None
 
     def crash(self, interrupted: bool = False) -> None:
-        """Power loss: a flush under way reaches the disk in part, and what was not synced may be gone."""
+        """Cut the power. A running flush is partly written, and unsynced data may be lost."""
         self.kill(interrupted)
         self.disk.power_loss()
 
     def resume(self) -> None:
-        """A paused server wakes up, to everything that came meanwhile."""
+        """Resume a paused server and deliver everything that arrived meanwhile."""
         self.paused = False
         backlog, self._backlog = self._backlog, []
         for message, action in backlog:
             self.run(action, message)
 
     def sleep_through(self) -> None:
-        """The connections of a paused server broke: what came meanwhile is lost."""
+        """Drop the messages queued for a paused server, as if its connections had broken."""
         self._backlog = [item for item in self._backlog if not item[0]]
 
 
 def _nothing() -> None:
-    """Only a step."""
+    """Do nothing, so that `run` only steps the server."""
 
 
 class _Port:
@@ -404,7 +407,7 @@ class _Watch:
             raise Violation(f"{node.id} takes itself for removed, and is a member")
 
     def fatal(self, reason: str) -> None:
-        """Only what the disk did may stop a server."""
+        """Check that the server is stopping because of a disk fault, the only permitted reason."""
         node = self.node
         if node.disk.errors == node._errors and not any(name in reason for name in node.rotten):
             raise Violation(node.world.checks.broken or f"{node.id} stops: {reason}")

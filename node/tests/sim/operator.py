@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What an operator and autopilot do in the simulated world: jobs of several steps, each tried again until it is done.
+"""A simulated operator that runs multi-step jobs and retries each step until it succeeds.
 
-As in production, a configuration change is asked of the leader; what concerns the leader itself is done after leadership has
-moved (storage/raft/membership.py); a member added again starts only when its addition is committed.
+As in production, configuration changes go to the leader, and a change to the leader itself waits until leadership has
+moved (storage/raft/membership.py). A re-added member starts only after its addition is committed.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ _AGAIN = 0.2  # seconds between two tries
 
 
 class Operator:
-    """At most one server is being replaced at a time: more could be a majority, and then nothing can be promised."""
+    """The operator. It replaces one server at a time, because losing a majority would void all guarantees."""
 
     def __init__(self, world: World, rng: random.Random) -> None:
         self.world = world
@@ -56,16 +56,16 @@ class Operator:
         return step
 
     def transfer(self, leader: Node) -> None:
-        """Hand leadership to whoever can take it."""
+        """Transfer leadership to any eligible server."""
         leader.run(lambda: leader.raft.leadership and leader.raft.leadership.begin_transfer(None, leader.clock(), 2.0))
 
     def admit(self, member: Member) -> None:
-        """Add a server without a vote; one that has been removed meanwhile joins no more, as long as nobody wipes it."""
+        """Add a non-voter. A server that was removed in the meantime does not join again until it is wiped."""
         change, server = self._change(lambda old: membership.add(old, member)), self.world.nodes[member.node_id]
         self._try(lambda report: report(True) if server.raft.removed else change(report), lambda: None)
 
     def remove(self, node_id: str, then: Callable[[], None] = lambda: None) -> None:
-        """Remove a server, be it the leader; not while another one is being rebuilt, for the two might be a majority."""
+        """Remove a server, even the leader. Avoid doing so during another's rebuild, as the two might be a majority."""
         change, mine = self._change(lambda old: membership.remove(old, node_id), node_id), self.busy
 
         def step(report: Callable[[bool], None]) -> None:
@@ -101,7 +101,7 @@ class Operator:
 
         def joined() -> None:
             leader = self.world.leader()
-            if leader is not None:  # Replica.add does so in the turn in which the change is committed
+            if leader is not None:  # Replica.add does this in the same step that commits the change
                 leader.raft.leadership.restart(node.id, leader.clock())
             node.lost = ""
             node.start()
@@ -121,7 +121,10 @@ class Operator:
             add()
 
     def upgrade(self, node: Node, back_up: Callable[[Node], None]) -> None:
-        """Restart a server with the newer version; when it runs, the configuration says so, and the last one finishes the upgrade."""
+        """Restart a server with the newer version and record that in the configuration.
+
+        The last one finishes the upgrade.
+        """
         if node.newer or not node.up:
             return
         node.kill()

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Autopilot in the simulated world: the real one, of storage/raft and consensus/replica/peer_health.py, on each server's own clock.
+"""The real autopilot (storage/raft and consensus/replica/peer_health.py), run on each simulated server's clock.
 
-What it does is held against what the leader has heard: a server that answers is never removed as dead, and only one that was well
-all the time is made a voter.
+Its actions are checked against what the leader has heard. A responsive server is never removed as dead, and only a
+continuously healthy one is promoted.
 """
 
 from __future__ import annotations
@@ -29,18 +29,18 @@ _LOST, _STABLE = 0.3, 1.0  # seconds, of AutopilotConfig
 
 
 class Pilot:
-    """Tends a world from now on. It removes nobody while the operator rebuilds a server: the two might be a majority."""
+    """Runs autopilot in a world. It removes no server during a rebuild, because the two might be a majority."""
 
     def __init__(self, world: World, operator: Operator, dead: float = DEAD) -> None:
-        """`dead`: seconds of silence after which a server is taken for dead."""
+        """Start autopilot. A server is considered dead after `dead` seconds of silence."""
         self.world = world
         self._dead = dead
         self.operator = operator
         self.removed = self.promoted = 0
         self._leading: Any = None
         self._autopilot: Autopilot
-        self._since = 0.0  # when it began, on the leader that it tends
-        self._sick: dict[str, float] = {}  # server -> when it was last seen not to be well
+        self._since = 0.0  # when autopilot started on the current leader
+        self._sick: dict[str, float] = {}  # server -> when it was last seen unhealthy
         self._round()
 
     def _round(self) -> None:
@@ -72,7 +72,7 @@ class Pilot:
                 self._sick[peer] = now
 
     def _replica(self, node: Node) -> SimpleNamespace:
-        """What Autopilot needs of `Replica`."""
+        """Return a stand-in with the parts of `Replica` that Autopilot uses."""
         configuration = node.raft.history.latest
         own = configuration.member(node.id)
         hello = SimpleNamespace(node_id=node.id, format=own.format if own else 0)
@@ -119,7 +119,7 @@ class Pilot:
 
 
 def _finish(work: Any) -> None:
-    """Run a coroutine that waits for nothing."""
+    """Run a coroutine that never suspends."""
     try:
         work.send(None)
     except StopIteration:

@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What one server has promised, held against what its disk would still say if the power went now.
+"""Checks that everything a server claims would survive a power cut at that moment.
 
-A model of the journal follows every flush. No message, no commit and no file may promise more than it says, and now and then, in the
-middle of any disk call, a copy of the disk loses its power and is recovered: it must say what the model says, or that and a part
-of the flush under way. The run itself goes on.
+A model of the write-ahead log follows every flush. No message, commit or file may claim more than the model holds. At
+random disk calls, a copy of the disk loses power and is recovered. The result must match the model, plus at most a part
+of the running flush. The run itself continues.
 """
 
 from __future__ import annotations
@@ -29,11 +29,11 @@ _SEGMENT, _ANY_FORMAT = 1 << 13, 1 << 30
 _OFTEN, _SELDOM = (
     0.08,
     0.004,
-)  # share of disk calls at which the power of a copy goes: around changes of names, and else
+)  # fraction of disk calls at which a copy loses power: near directory changes, and elsewhere
 
 
 class Journal:
-    """What a journal says after some records."""
+    """A model of the write-ahead log's contents."""
 
     def __init__(self) -> None:
         self.entries: dict[int, tuple[int, int]] = {}  # index to (term, CRC of the command)
@@ -47,7 +47,7 @@ class Journal:
 
     @staticmethod
     def of(recovered: t.Recovered) -> Journal:
-        """What recovery has read."""
+        """Build a model from the result of recovery."""
         said = Journal()
         said.entries = {e.index: (e.term, zlib.crc32(e.command)) for e in recovered.entries[1:]}
         said.last, said.last_term = recovered.entries[-1].index, recovered.entries[-1].term
@@ -59,14 +59,14 @@ class Journal:
         return said
 
     def copy(self) -> Journal:
-        """An independent copy."""
+        """Return an independent copy."""
         other = Journal()
         other.__dict__.update(self.__dict__)
         other.entries = dict(self.entries)
         return other
 
     def add(self, kind: int, payload: bytes) -> None:
-        """One more record."""
+        """Apply one record."""
         if kind == writer.ENTRY:
             self.last, self.last_term = writer.ENTRY_HEAD.unpack_from(payload)
             self.entries[self.last] = (self.last_term, zlib.crc32(memoryview(payload)[writer.ENTRY_HEAD.size :]))
@@ -91,11 +91,11 @@ class Journal:
             self.removed = True
 
     def holds(self, index: int, term: int) -> bool:
-        """Whether the entry is there, or covered by the snapshot."""
+        """Return whether the entry is in the log or covered by the snapshot."""
         return index <= self.snapshot[0] or self.entries.get(index, (-1, 0))[0] == term
 
     def same(self, other: Journal) -> bool:
-        """Whether `other` says the same of everything behind the snapshot, and knows no less to be committed."""
+        """Return whether `other` agrees on everything after the snapshot and has at least the same commit index."""
         mine, theirs = (
             (j.last, j.last_term, j.term, j.voted_for, j.snapshot, j.removed, j.leader_commit) for j in (self, other)
         )
@@ -108,17 +108,17 @@ class Journal:
 
 
 class Promises:
-    """Those of one life of one server."""
+    """The durability checks for one incarnation of one server."""
 
     def __init__(self, node: Node) -> None:
         self.node = node
         self.journal: Journal | None = None  # what is durable; None before the first start
-        self.over = False  # the power is gone: what a process still does is seen by nobody
+        self.over = False  # the power is off, so the process's remaining actions have no effect
         self._rng = random.Random(node.id)
         self._writing: writer.Batch | None = None
 
     def started(self, recovered: t.Recovered) -> None:
-        """The server has read its journal, which is durable from now on."""
+        """Record the recovered log, which is durable from now on."""
         found = Journal.of(recovered)
         self._compare(found, "has lost or found records")
         found.votes = {**(self.journal.votes if self.journal else {}), **found.votes}
@@ -126,7 +126,7 @@ class Promises:
         self.node.disk.before_call = self._look
 
     def watch(self, raft: Any) -> None:
-        """See what is flushed and committed."""
+        """Hook into the server's flushes and commits."""
         write, raise_commit = raft.log.wal.write, raft.raise_commit
 
         def watched_write(batch: writer.Batch) -> None:
@@ -160,7 +160,7 @@ class Promises:
             raise Violation(f"{self.node.id}: a flush has ended, and {', '.join(volatile)} is not durable")
 
     def _committed(self, index: int) -> None:
-        """A leader commits what a majority of the voters has on disk, everybody else what a leader has committed."""
+        """Check that a leader commits only what a quorum has on disk, and a follower only what a leader has committed."""
         if self.over:
             return
         node, raft, facts = self.node, self.node.raft, self.node.world.facts
@@ -178,11 +178,11 @@ class Promises:
             facts.commit(raft.log.get(chosen))
 
     def hold(self, index: int, term: int) -> bool:
-        """Whether the entry is durable here, or was before this server was wiped."""
+        """Return whether the entry is durable here. A wiped server is assumed to have held it."""
         return self.node.life > 1 or (self.journal is not None and self.journal.holds(index, term))
 
     def sent(self, target: str, message: t.Message) -> None:
-        """What a message says to be so must be so, and durable, when it leaves."""
+        """Check that an outgoing message's claims are true and durable."""
         check = _SENT.get(type(message))
         if check is not None and self.journal is not None and not check(self, self.journal, target, message):
             raise Violation(f"{self.node.id} sends {target} what is not so, or not durable: {message}")
@@ -209,7 +209,7 @@ class Promises:
         return not m.granted or said.votes.get(m.term) == target
 
     def _candidate(self, said: Journal, _target: str, m: t.Vote) -> bool:
-        """It was asked to take over, or a majority has agreed to an election of this very term."""
+        """Return whether the candidate was asked to take over or won a pre-vote for this term."""
         node, raft = self.node, self.node.raft
         if said.votes.get(m.term) != node.id:
             return False
@@ -220,7 +220,7 @@ class Promises:
         return m.term != raft.current_term or quorum.reached(asked.voters, backers)
 
     def elected(self) -> None:
-        """This server leads: a majority has voted for it, durably, and nobody else relies on a lease."""
+        """Check that a quorum has durably voted for this new leader and that no other server holds a lease."""
         node, raft, nodes = self.node, self.node.raft, self.node.world.nodes
         voters = raft.history.latest.voters
         given = {v for v in voters if v not in nodes or nodes[v].promises.voted(raft.current_term, node.id)}
@@ -234,11 +234,11 @@ class Promises:
                 raise Violation(f"lease: {node.id} is elected while {other.id} relies on its lease")
 
     def voted(self, term: int, candidate: str) -> bool:
-        """Whether this server's vote is durable, or was before it was wiped."""
+        """Return whether this server's vote is durable. A wiped server is assumed to have voted."""
         return self.node.life > 1 or (self.journal is not None and self.journal.votes.get(term) == candidate)
 
     def _look(self) -> None:
-        """A disk call begins: perhaps a copy of this server ends here, by a kill or a power cut, and is started again twice."""
+        """Before a disk call, sometimes crash a copy of this server by a kill or power cut, and recover it twice."""
         disk = self.node.disk
         several = self._writing is not None and sum(kind == writer.ENTRY for kind, _ in self._writing.records) > 1
         share = _OFTEN if several or disk.unsettled else _SELDOM
@@ -251,7 +251,8 @@ class Promises:
             log, recovered = replay.recover(left, _SEGMENT, _ANY_FORMAT)
             found = self._found(left, recovered)
             self._compare(found, "would lose or find records")
-            # What it has read it acts on: a power cut must not change it. What it writes now ends the journal.
+            # The server acts on what it recovered, so a power cut must not change that. Its next write must end the
+            # log.
             lost = next(
                 (p for k, p in (self._writing.records if self._writing else ()) if k == writer.ENTRY), bytes(40)
             )

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Real file calls, watched: what this process writes, syncs, renames and removes in a directory happens to a `SimDisk` as well.
+"""Mirrors this process's real writes, syncs, renames and removals in a directory onto a `SimDisk`.
 
-So the simulated disk's rules, of what a power cut may take, hold for the code that the simulator leaves out: the Disk port on real
-files, the journal's thread, and the state files that are written past the port. Nothing waits for a real sync.
+This applies the simulated power-loss rules to code that the simulator omits: the Disk port on real files, the
+write-ahead log's thread, and state files written outside the port. Real syncs are skipped.
 """
 
 from __future__ import annotations
@@ -33,7 +33,7 @@ class Recorder:
             patch.setattr(os, name, getattr(self, "_" + name))
 
     def watch(self, folder: Path, disk: SimDisk) -> None:
-        """`disk` is what `folder` holds, from now on."""
+        """Mirror `folder` onto `disk` from now on."""
         self._disks[str(folder)] = disk
 
     def _at(self, path: Any) -> tuple[SimDisk | None, str]:
@@ -90,7 +90,7 @@ class Recorder:
         file.writes.append((offset, data))
 
     def _catch_up(self, file: _File, path: Any) -> None:
-        """What was written by buffered files, past `os`."""
+        """Copy data that buffered files wrote without going through `os`."""
         with open(path, "rb") as real:
             data = real.read()
         if data != file.data:

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""One seed, one run: random faults under load, then calm, then the books are balanced; and a few directed schedules before it."""
+"""The run for one seed: a few directed schedules, then random faults under load, recovery, and the final checks."""
 
 from __future__ import annotations
 
@@ -20,14 +20,14 @@ EACH = 4  # directed schedules a seed
 
 
 def run(seed: int, faults_for: float = 10.0) -> World:
-    """Run one seed: its directed schedules, then its chaos, whose world is returned. Raises Violation when a promise is broken."""
+    """Run a seed's directed schedules and random faults, and return the last world. Raise Violation if a check fails."""
     for number in range(seed * EACH, (seed + 1) * EACH):
         run_schedule(number)
     return run_chaos(seed, faults_for)
 
 
 def run_schedule(number: int) -> World:
-    """One directed schedule with parameters of its own, then calm."""
+    """Run one directed schedule with random parameters, then let the cluster recover."""
     rng = random.Random(number * 104729 + 3)
     world = SCHEDULES[number % len(SCHEDULES)](number, rng)
     Chaos(world, rng, jumps=False).heal()
@@ -36,7 +36,7 @@ def run_schedule(number: int) -> World:
 
 
 def run_chaos(seed: int, faults_for: float) -> World:
-    """Random faults, then calm."""
+    """Inject random faults, then let the cluster recover."""
     rng = random.Random(seed * 7919 + 1)
     lease = rng.random() < 0.3
     timing = replace(TIMING, lease_reads=lease, compact_bytes=rng.choice([6000, 30_000]))
@@ -65,7 +65,7 @@ def run_chaos(seed: int, faults_for: float) -> World:
     chaos.heal()
     if rng.random() < 0.4:
         endure(world, chaos, rng)
-    if rng.random() < 0.4:  # the power goes everywhere: each must remember what it has promised (promises.py)
+    if rng.random() < 0.4:  # power loss on all servers; each must keep its durable state (promises.py)
         for node in world.nodes.values():
             if node.up:
                 node.crash()
@@ -75,7 +75,7 @@ def run_chaos(seed: int, faults_for: float) -> World:
 
 
 def settle(world: World) -> None:
-    """Liveness: within 30 simulated seconds of calm there is a leader and every member has everything. Then the books."""
+    """Check that a leader emerges and all members catch up within 30 fault-free seconds. Then run the final checks."""
     for _ in range(60):
         world.run(world.now + 0.5)
         leader = world.leader()
@@ -85,7 +85,7 @@ def settle(world: World) -> None:
         nodes = [world.nodes[m.node_id] for m in latest.members]
         if not all(n.up and n.raft.applied == leader.raft.log.last and not n.raft._replacing for n in nodes):
             continue
-        if any(n.raft.removed for n in nodes):  # a member that takes itself for none never speaks again
+        if any(n.raft.removed for n in nodes):  # a member that believes it was removed stays silent forever
             continue
         states = {tuple(sorted(n.machine.state.items())) for n in nodes}
         if len(states) != 1:
@@ -124,7 +124,10 @@ def settle(world: World) -> None:
 
 
 def _was_member(node: Node) -> bool:
-    """Whether the log that a server has says so: one that was removed before its own addition reached it cannot know."""
+    """Return whether the server's own log lists it as a member.
+
+    One removed before it received its addition cannot know.
+    """
     latest = node.raft.history.latest
     return latest.member(node.id) is not None or node.id in latest.removed
 

@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What directed schedules are made of: waiting for something, choosing who leads, losing and keeping messages on purpose."""
+"""Building blocks for directed schedules: waiting for conditions, choosing the leader, and dropping or delaying
+messages.
+"""
 
 from __future__ import annotations
 
@@ -30,7 +32,7 @@ class Stage:
 
     @property
     def leader(self) -> Node:
-        """Who leads now; there must be one."""
+        """Return the current leader, which must exist."""
         found = self.world.leader()
         if found is None:
             raise Violation("liveness: nobody leads")
@@ -41,7 +43,7 @@ class Stage:
         return leader is not None and leader.raft.leadership.ready
 
     def agreed(self) -> bool:
-        """Everybody that runs has applied everything."""
+        """Return whether every running server has applied all entries."""
         return self._ready() and all(
             n.raft.applied == self.leader.raft.log.last for n in self.world.nodes.values() if n.up
         )
@@ -51,7 +53,7 @@ class Stage:
         self.world.run(self.world.now + seconds)
 
     def until(self, condition: Callable[[], bool], limit: float = 4.0) -> bool:
-        """Let time pass until `condition()`, `limit` seconds at most; whether it came true."""
+        """Run until `condition()` holds, for at most `limit` seconds. Return whether it became true."""
         end = self.world.now + limit
         while not condition():
             if self.world.now >= end:
@@ -60,41 +62,41 @@ class Stage:
         return True
 
     def leads(self, *names: str) -> Callable[[], bool]:
-        """Whether one of these leads."""
+        """Return a predicate that tests whether one of these servers leads."""
         nodes = [self.world.nodes[n] for n in names]
         return lambda: any(n.up and n.raft.leadership is not None for n in nodes)
 
     def write(self, node: Node, size: int = 10) -> None:
-        """A client writes somewhere."""
+        """Write to a random key on this server."""
         self.world.write(node, self.rng.choice(KEYS), size)
 
     def read(self, node: Node) -> None:
-        """A client reads something."""
+        """Read a random key from this server."""
         if node.up:
             self.world.read(node, self.rng.choice(KEYS))
 
     def acknowledged(self) -> int:
-        """How much clients were told to be safe."""
+        """Return the number of acknowledged writes."""
         return len(self.world.checks.acked)
 
     def others(self, *names: str) -> list[str]:
-        """The other servers, in random order."""
+        """Return the other servers in random order."""
         rest = [n for n in self.names if n not in names]
         self.rng.shuffle(rest)
         return rest
 
     def drop(self, kinds: tuple[type, ...], source: str = "", target: str = "") -> None:
-        """Messages of these kinds are lost from now on, of one server or on one way if named."""
+        """Drop messages of these types from now on, optionally only from `source` or to `target`."""
         self.world.drops.append(lambda s, d, m: isinstance(m, kinds) and source in ("", s) and target in ("", d))
 
     def hold(self, kinds: tuple[type, ...], target: str, sources: set[str]) -> list[tuple[str, str, bytes]]:
-        """Messages of these kinds to `target` are kept from now on; `World.release` delivers them."""
+        """Hold back messages of these types to `target` until `World.release` delivers them."""
         kept: list[tuple[str, str, bytes]] = []
         self.world.holds.append((lambda s, d, m: isinstance(m, kinds) and d == target and s in sources, kept))
         return kept
 
     def hand_over(self, source: Node, target: str) -> bool:
-        """Leadership moves to `target` by transfer."""
+        """Transfer leadership to `target`."""
 
         def ask() -> None:
             if source.raft.leadership is not None and source.raft.leadership.transfer_target is None:

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What is different in every seed: which faults there are and how often, and which servers without a vote.
+"""Per-seed variation of the fault types, their rates, and the non-voters.
 
-All faults at once hide each other (swarm testing, Groce et al. 2012): a leader that is always deposed never shows what it does with a
-full disk.
+Faults mask each other when all are enabled (swarm testing, Groce et al. 2012). For example, a leader that is constantly
+deposed never shows how it handles a full disk.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ _SLOTS = 20
 
 
 def kinds(rng: random.Random) -> Callable[[], float]:
-    """Numbers in [0, 1) as `random()` draws them, but from some parts of it only and from each with a rate of its own."""
+    """Return a function like `random()` that draws from only some ranges of [0, 1), each with its own weight."""
     if rng.random() < 0.3:
         return rng.random
     rates = [rng.random() if rng.random() < 0.5 else 0.0 for _ in range(_SLOTS)]
@@ -27,7 +27,7 @@ def kinds(rng: random.Random) -> Callable[[], float]:
 
 
 def guests(world: World, operator: Operator, rng: random.Random) -> None:
-    """Up to two servers without a vote join at the beginning."""
+    """Add up to two non-voters at the start."""
     for node_id in ("n5", "n6")[: rng.choice([0, 1, 1, 2])]:
         member = Member(node_id, f"{node_id}:1", rng.choice([Role.LEARNER, Role.NON_VOTER]))
         world.add(node_id)

@@ -1,9 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Watches one process of a server from outside, and checks after every step that what it does is covered by what it was told.
+"""An external observer that checks, after every step, that a server's actions are justified by the messages it
+received.
 
-The histories of clients show a mistake only when somebody happens to suffer from it. Here the evidence is collected apart from the
-code that acts on it: a leader needs the votes of a majority of the voters and no others, a read needs their answers to messages that
-were sent after it was asked for, a commit needs their durable copies, a configuration needs its entry in the log.
+Client histories reveal a bug only if a client happens to be affected. The witness collects evidence independently of
+the code under test:
+
+- A leader needs the votes of a majority of the voters; other votes do not count.
+- A read needs their responses to messages sent after the read was requested.
+- A commit needs their durable copies.
+- A configuration needs its entry in the log.
 """
 
 from __future__ import annotations
@@ -23,7 +28,7 @@ _LATE = 0.05  # seconds by which a server may act later than its deadlines say: 
 
 
 class Witness:
-    """Of one process; a restart begins with another one (`promises.py` compares the two)."""
+    """The observer of one process. A restart creates a new one, and `promises.py` checks across restarts."""
 
     def __init__(self, node: Node) -> None:
         self.node = node
@@ -35,8 +40,8 @@ class Witness:
         self._since = 0.0
         self._sent: dict[int, float] = {}  # sequence number -> when the first message with it left
         self.heard: dict[str, float] = {}  # server -> its last answer in this term
-        self.present: dict[str, float] = {}  # the same, without those of its life before it was added again
-        self.full: set[str] = set()  # servers that said last that their disk has no room
+        self.present: dict[str, float] = {}  # the same, excluding responses from before the server was re-added
+        self.full: set[str] = set()  # servers that last reported a full disk
         self._sealed: set[str] = set()  # ... that they may not lead
         self._confirmed: dict[str, float] = {}  # server -> when the newest message that it answered was sent
         self._questions: dict[tuple[str, int], float] = {}  # (server, number) -> since when answers count for it
@@ -54,7 +59,7 @@ class Witness:
         self.told = True  # the layers above have heard that something changed
         self._wrap()
 
-    # --- what it is told and what it says ---
+    # --- incoming and outgoing messages ---
 
     def _wrap(self) -> None:
         raft, log = self.raft, self.raft.log
@@ -130,7 +135,7 @@ class Witness:
         log.add, log.deleteEntriesFrom, log.reset = adding, cutting, resetting
 
     def _call(self, what: str, done: Callable[..., None]) -> Callable[..., None]:
-        """`done`, with a note that somebody waits for it."""
+        """Wrap `done` and record the call as pending until it is invoked."""
         self._calls += 1
         number = self._calls
         self.waiting[number] = what
@@ -144,7 +149,7 @@ class Witness:
         return answered
 
     def sends(self, peer: str, message: t.Message) -> None:
-        """A message leaves."""
+        """Record an outgoing message."""
         raft = self.raft
         if raft.leadership is not self._leading:
             self._begin()
@@ -168,7 +173,7 @@ class Witness:
         if message.term == self.raft.current_term and message.seq in self._sent:
             self.heard[peer] = self.node.clock()
             progress = self.raft.leadership.progress.get(peer)
-            earlier = progress is not None and message.seq < progress.from_seq  # of its life before it was added again
+            earlier = progress is not None and message.seq < progress.from_seq  # from before the peer was re-added
             if not earlier:
                 self.present[peer] = self.node.clock()
             if isinstance(message, t.HeartbeatAck) and not earlier:
@@ -176,15 +181,15 @@ class Witness:
                 (self._sealed.discard if message.eligible else self._sealed.add)(peer)
             self._confirmed[peer] = max(self._sent[message.seq], self._confirmed.get(peer, float("-inf")))
 
-    # --- what it may do because of it ---
+    # --- checks of the server's actions ---
 
     def _check_read(self, asked: float, top: int, lease: float) -> None:
-        """`lease`: how long an answer counted when the read was asked for. It may be of that moment."""
+        """Check that a read may be served. `lease` is how long a response stayed valid when the read was requested."""
         self._check_state(top)
         self._check_majority(asked - lease, set())
 
     def _lease(self) -> float:
-        """How long an answer counts, without a new one, for who asks now."""
+        """Return how long a response stays valid for a read requested now."""
         return 0.0 if self._handed_over else self.raft.timing.lease
 
     def _check_state(self, top: int) -> None:
@@ -192,7 +197,7 @@ class Witness:
             raise Violation(f"stale read: {self.node.id} answers as of {self.raft.applied}, {top} was committed before")
 
     def _check_majority(self, since: float, asker: set[str]) -> None:
-        """`asker`: who asks has confirmed this leader by that."""
+        """Check that a quorum has confirmed this leader since `since`. The request itself counts for `asker`."""
         answered = {peer for peer, sent in self._confirmed.items() if sent >= since} | {self.node.id} | asker
         # Any configuration since then may have been in force when they answered: the next leader needs one of them all the same.
         later = [until for until, _ in self._electorates[1:]] + [float("inf")]
@@ -245,7 +250,7 @@ class Witness:
         self.told = False
 
     def ticked(self) -> None:
-        """Check what depends on time, every 10 ms, on a leader."""
+        """Check a leader's time-dependent invariants. This is called every 10 ms."""
         raft, leading, now = self.raft, self.raft.leadership, self.node.clock()
         voters = raft.history.latest.voters
         limit = raft.timing.quorum + _LATE
@@ -266,7 +271,7 @@ class Witness:
                 raise Violation(f"{self.node.id} takes writes although only {roomy} of {sorted(voters)} have room")
         if self.node.id in voters or raft.history.latest_index > raft.commit:
             self._in_office = now
-        elif now - self._in_office > 3 * raft.timing.quorum + _LATE:  # it may have tried an heir, and then another one
+        elif now - self._in_office > 3 * raft.timing.quorum + _LATE:  # it may have tried two successors in turn
             raise Violation(f"{self.node.id} goes on leading, and has no vote any more")
         target = leading.transfer_target
         if target is not None and (
@@ -275,7 +280,7 @@ class Witness:
             raise Violation(f"liveness: {self.node.id} does not give up handing over to {target}")
 
     def _begin(self) -> None:
-        """Another term, or none: what was heard before counts no more."""
+        """Discard the evidence of the previous term."""
         leading = self._leading = self.raft.leadership
         self._sent, self.heard, self.present, self._confirmed, self._members = {}, {}, {}, {}, {}
         self.full, self._sealed = set(), set()

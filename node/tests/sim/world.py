@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The simulated world: servers, network, time, and what clients do; one seed is one run."""
+"""The simulated world: servers, network, time and clients. A seed fully determines a run."""
 
 from __future__ import annotations
 
@@ -50,7 +50,7 @@ Rule = Callable[[str, str, Message], bool]  # (source, target, message): True wh
 
 
 class World:
-    """Servers, network, time."""
+    """The simulated servers, network and clock."""
 
     def __init__(
         self, seed: int, servers: int = 3, timing: Timing | None = None, patience: tuple[float, ...] = (1.0,)
@@ -75,11 +75,11 @@ class World:
         self.drops: list[Rule] = []  # messages that the network loses
         self.holds: list[tuple[Rule, list[tuple[str, str, bytes]]]] = []  # messages that it keeps for later
         self.on_leader: Callable[[Node], None] = lambda _node: None
-        self.on_stopped: Callable[[Node], None] = lambda _node: None  # it stopped by itself: who restarts it?
+        self.on_stopped: Callable[[Node], None] = lambda _node: None  # called when a server stops by itself
         self.timing = replace(timing or TIMING)
         self._patience = patience  # the performance_multipliers that servers have
         self.removed: set[str] = set()
-        self.backers: dict[tuple[str, int], set[str]] = {}  # (server, term) to who has agreed to its election
+        self.backers: dict[tuple[str, int], set[str]] = {}  # (server, term) -> servers that granted its pre-vote
         self.heirs: set[tuple[str, int]] = set()  # (server, term) of those who were asked to take over
         self.sent = 0
         members = tuple(Member(f"n{i}", f"host{i}:1", Role.VOTER, key=f"n{i}/1", since=1) for i in range(servers))
@@ -88,23 +88,23 @@ class World:
             self.add(member.node_id, self.configuration)
 
     def add(self, node_id: str, configuration: Configuration | None = None) -> Node:
-        """A new server."""
+        """Add a new server."""
         node = self.nodes[node_id] = Node(self, node_id)
         node.bootstrap(configuration, "cluster")
         node.start()
         return node
 
     def timing_of(self, node_id: str) -> Timing:
-        """Each server has its own configuration."""
+        """Return the server's timing settings, which may differ between servers."""
         multiplier = self._patience[int(node_id[1:]) % len(self._patience)]
         return self.timing if multiplier == 1.0 else self.timing.scaled(multiplier)
 
     def at(self, time: float, action: Callable[[], None]) -> None:
-        """Do something at a time."""
+        """Schedule `action` at the simulated `time`."""
         heapq.heappush(self._events, (time, next(self._order), action))
 
     def run(self, until: float) -> None:
-        """Let everything happen that is due by then."""
+        """Run all events that are due by `until`."""
         while self._events and self._events[0][0] <= until:
             time, _, action = heapq.heappop(self._events)
             self.now = max(self.now, time)
@@ -114,7 +114,7 @@ class World:
     # --- the network ---
 
     def send(self, source: str, target: str, message: Message, data: bytes) -> None:
-        """One message leaves."""
+        """Send one message over the simulated network."""
         self.sent += 1
         self.nodes[source].promises.sent(target, message)
         if target not in self.nodes or (source, target) in self.cuts or self.rng.random() < self.loss:
@@ -143,7 +143,7 @@ class World:
             self._keep(source, target, message, data, life)
 
     def _echo(self, target: str, kind: type) -> None:
-        """A message of long ago comes again, of the kind that `target` now waits for."""
+        """Sometimes redeliver an old message of the type that `target` is waiting for."""
         past, share = self._past.get((target, kind)), self.echoes * (1 if kind in FREQUENT else 10)
         if past and self.rng.random() < share:
             source, data, life = self.rng.choice(past)
@@ -161,7 +161,10 @@ class World:
             self.release([(source, target, data)])
 
     def _connected(self, one: Node, other: Node) -> bool:
-        """Whether two servers have a connection, or get one: each looks at the other's certificate then, as the cluster port does."""
+        """Return whether two servers are connected or can connect.
+
+        Each checks the other's certificate, like the cluster port.
+        """
         processes = frozenset((node.id, node.life, node.generation) for node in (one, other))
         if processes not in self._connections and one.up and other.up:
             if not (self._hears(one, other) and self._hears(other, one)):
@@ -170,20 +173,20 @@ class World:
         return True
 
     def _hears(self, node: Node, peer: Node) -> bool:
-        """Whether `node` lets `peer` speak. Who was removed is told so by `Raft.receive`."""
+        """Return whether `node` accepts messages from `peer`. `Raft.receive` notifies removed servers."""
         own = peer.raft.history.latest.member(peer.id)
         key, since = f"{peer.id}/{peer.life}", own.since if own else 0
         return node.raft.removal_of(peer.id) is not None or admission.refusal(node.raft, peer.id, key, since) is None
 
     def release(self, kept: list[tuple[str, str, bytes]]) -> None:
-        """Messages arrive after all, whatever is cut now."""
+        """Deliver held messages, regardless of current partitions."""
         for source, target, data in kept:
             node = self.nodes.get(target)
             if node is not None and node.up:
                 _receive(node, source, data)
 
     def cut(self, one: set[str], other: set[str], back: bool = True) -> None:
-        """Nothing gets from `one` to `other`, nor (`back`) the other way."""
+        """Block messages from `one` to `other` and, if `back`, in the reverse direction."""
         for a in one:
             for b in other - {a}:
                 self.cuts.add((a, b))
@@ -191,24 +194,24 @@ class World:
                     self.cuts.add((b, a))
 
     def join_up(self, names: set[str]) -> None:
-        """These servers reach each other again."""
+        """Restore the links among these servers."""
         self.cuts = {(a, b) for a, b in self.cuts if not (a in names and b in names)}
 
     def isolate(self, names: set[str]) -> None:
-        """Nothing gets in or out of this group."""
+        """Cut this group off from all other servers."""
         self.cut(names, set(self.nodes) - names)
 
     def leader(self) -> Node | None:
-        """The leader of the highest term, among servers that run."""
+        """Return the running leader with the highest term, or None."""
         leaders = [n for n in self.nodes.values() if n.up and not n.paused and n.raft.leadership is not None]
         return max(leaders, key=lambda n: n.raft.current_term, default=None)
 
     # --- what clients do ---
 
     def write(self, node: Node, key: str, value: bytes | int = 10, check: int | None = None) -> int:
-        """A write of these bytes, or of so many, at a server; `check`: only if the key has this value.
+        """Submit a write and return its number, which clients see as the value.
 
-        Its number is what clients see as the value, and is returned.
+        `value` is the padding or its length. If `check` is given, write only if the key has that value.
         """
         padding = self.rng.randbytes(value) if isinstance(value, int) else value
         number = next(self._numbers)
@@ -237,7 +240,7 @@ class World:
         return number
 
     def read(self, node: Node, key: str = "k0") -> None:
-        """A linearizable read at a server."""
+        """Submit a linearizable read to a server."""
         wanted = self.checks.max_acked
         operation = self.checks.invoke(READ, key)
 
@@ -274,7 +277,7 @@ class World:
         change: Callable[[Configuration], Configuration],
         done: Callable[[bool], None] = lambda _ok: None,
     ) -> None:
-        """A configuration change at a server; `done(True)` when it is committed, or was so already."""
+        """Submit a configuration change. Call `done(True)` once it is committed or if it was already in effect."""
 
         def go() -> None:
             try:
@@ -288,7 +291,7 @@ class World:
         node.run(go)
 
     def _dated(self, leader: Node, old: Configuration, new: Configuration) -> Configuration:
-        """`new` with the keys of those who are added, and since when they are members, as `Replica.add` notes it."""
+        """Return `new` with the key and join time of each added member, as `Replica.add` records them."""
 
         def dated(member: Member) -> Member:
             if member.key or member.node_id not in self.nodes:
@@ -300,9 +303,9 @@ class World:
         return replace(new, members=tuple(map(dated, new.members)))
 
     def restore(self, node: Node, together: Callable[[], None] = lambda: None) -> None:
-        """Distribute a restore file; when a majority holds it, log the RESTORE entry (what replica.py does).
+        """Distribute a restore file and log the RESTORE entry once a majority holds it, as replica.py does.
 
-        For clients it is a write to every key. `together()` is called right after the proposal, in the same turn.
+        Clients see this as a write to every key. `together()` is called right after the proposal, in the same step.
         """
         number = next(self._numbers)
         state = {f"r{self.rng.randint(0, 999)}": number for _ in range(self.rng.randint(1, 200))}
@@ -353,5 +356,5 @@ def _receive(node: Node, source: str, data: bytes) -> None:
 
 
 def add_learner(node_id: str, address: str = "", reads: int = FORMAT) -> Callable[[Configuration], Configuration]:
-    """A change that adds a learner."""
+    """Return a configuration change that adds a learner."""
     return lambda old: membership.add(old, Member(node_id, address or f"{node_id}:1", Role.LEARNER, reads))

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Ways to break the code on purpose; the simulator must catch every one. `python -m tests.sim.mutants [NAME…]` prints the table.
+"""Deliberate bugs that the simulator must catch. `python -m tests.sim.mutants [NAME…]` prints the table.
 
-Each mutant patches the running code through a `pytest.MonkeyPatch`. "Caught" means a Violation of a checked promise, a JournalError,
-a needed file gone, or liveness lost; an error of the mutant itself (TypeError and the like) does not count.
+Each mutant patches the running code through a `pytest.MonkeyPatch`. It is caught if it causes a Violation, a WalError,
+the loss of a needed file, or a loss of liveness. An error in the mutant itself, such as a TypeError, does not count.
 """
 
 from tests.sim.mutants import (

@@ -12,7 +12,7 @@ from tests.sim.mutants.registry import Patch
 
 
 def edit(patch: Patch, owner: Any, name: str, old: str, new: str) -> None:
-    """In function `name` of a class or module, `old` becomes `new`. Raises LookupError when `old` is not there exactly once."""
+    """Replace `old` with `new` in the source of `owner.name`. Raise LookupError unless `old` occurs exactly once."""
     plain = inspect.getattr_static(owner, name)
     function: Any = plain.fget if isinstance(plain, property) else getattr(plain, "__func__", plain)
     source = textwrap.dedent(inspect.getsource(function))

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Mutants that take a late message for a current one: of another term, of another file, from before an installation."""
+"""Mutants that mistake a stale message for a current one: from another term, file or snapshot installation."""
 
 from __future__ import annotations
 

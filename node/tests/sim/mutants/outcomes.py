@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Mutants of what callers are told, and of callers that are told nothing."""
+"""Mutants that report a wrong outcome to callers, or none at all."""
 
 from __future__ import annotations
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Mutants that stop a cluster whose faults have ended, or of which one server is broken for ever."""
+"""Mutants that stall a cluster after its faults have ended, or while one server is permanently broken."""
 
 from __future__ import annotations
 

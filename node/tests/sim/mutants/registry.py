@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The list of mutants, and how one is tried."""
+"""The registry of mutants, and the function that runs one."""
 
 from __future__ import annotations
 
@@ -29,9 +29,9 @@ def mutant(fault: str) -> Callable[[Callable[[Patch], None]], Callable[[Patch], 
 
 
 def caught_by(name: str, limit: int) -> tuple[int, str] | None:
-    """(the seed, what was violated), or None when none of the seeds up to `limit` catches the mutant.
+    """Return the seed that catches the mutant and the violation, or None if no seed up to `limit` does.
 
-    The seed that did so last is tried first.
+    The seed that caught it last time is tried first.
     """
     known = json.loads(KNOWN.read_text()).get(name, 1) if KNOWN.exists() else 1
     with pytest.MonkeyPatch.context() as patch:

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Mutants of what only a restart reads, and of configurations across leaders, installations and snapshots."""
+"""Mutants of data that is read only at a restart, and of configurations across leaders, installations and snapshots."""
 
 from __future__ import annotations
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Mutants of what is durable when."""
+"""Mutants of durability and its ordering."""
 
 from __future__ import annotations
 

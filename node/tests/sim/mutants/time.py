@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Mutants of what servers take for granted about time."""
+"""Mutants of timing assumptions."""
 
 from __future__ import annotations
 

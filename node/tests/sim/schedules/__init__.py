@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Directed schedules: histories that random faults hardly ever hit, each with random parameters.
+"""Directed schedules: scenarios that random faults rarely produce, each with random parameters.
 
-Every one is something that servers, a network and clients can really do; none knows whether the code is right. What must hold is
-checked as everywhere (checks.py), and after calm by `settle`.
+Each uses only behaviour that real servers, networks and clients can show, and none depends on the code being correct.
+The usual invariants are checked throughout (checks.py), and `settle` runs the final checks.
 """
 
 from __future__ import annotations

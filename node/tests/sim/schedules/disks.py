@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Power cuts and rotten files."""
+"""Directed schedules with power cuts and corrupt files."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from tests.sim.world import World, add_learner
 
 
 def lonely(seed: int, rng: random.Random) -> World:
-    """One voter and a learner; the power fails again and again just when the voter has begun to lead."""
+    """With one voter and a learner, cut the power repeatedly just after the voter becomes leader."""
     stage = Stage(seed, rng, 1)
     world, only = stage.world, stage.leader
     world.add("n7")
@@ -48,7 +48,7 @@ def lonely(seed: int, rng: random.Random) -> World:
 
 
 def rotten_snapshot(seed: int, rng: random.Random) -> World:
-    """The leader's snapshot has been damaged on its disk, and a server that lags needs it."""
+    """Corrupt the leader's snapshot while a lagging server needs it."""
     stage = Stage(seed, rng, 3)
     world, leader = stage.world, stage.leader
     far = stage.others(leader.id)[0]
@@ -65,7 +65,7 @@ def rotten_snapshot(seed: int, rng: random.Random) -> World:
     leader.disk.rot(snapshot.file, rng.randrange(snapshot.size))
     world.cuts.clear()
     stage.run(rng.uniform(0.1, 2.0))
-    for _ in range(12):  # life goes on, and with it comes the next snapshot
+    for _ in range(12):  # further writes trigger the next snapshot
         if leader.raft.leadership is not None:
             stage.write(leader, 600)
         stage.run(0.1)
@@ -73,7 +73,7 @@ def rotten_snapshot(seed: int, rng: random.Random) -> World:
 
 
 def power_cuts(seed: int, rng: random.Random) -> World:
-    """Slow disks, and the power goes everywhere at once just when a write was acknowledged."""
+    """With slow disks, cut the power on all servers just after a write is acknowledged."""
     stage = Stage(seed, rng, 3)
     world = stage.world
     for _ in range(rng.randint(2, 5)):
@@ -95,7 +95,7 @@ def power_cuts(seed: int, rng: random.Random) -> World:
 
 
 def rotten_journal(seed: int, rng: random.Random) -> World:
-    """The journal of a server is damaged while it is stopped, anywhere. It must not start, and is rebuilt."""
+    """Corrupt a stopped server's write-ahead log at a random place. It must refuse to start, and is rebuilt."""
     stage = Stage(seed, rng, 3)
     chaos = Chaos(stage.world, rng, jumps=False)
     for _ in range(rng.randint(1, 30)):
@@ -107,7 +107,7 @@ def rotten_journal(seed: int, rng: random.Random) -> World:
 
 
 def dropped_file(seed: int, rng: random.Random) -> World:
-    """The only server that may lead has never got the file of a restore, and the others have applied it and dropped it."""
+    """Leave the only eligible leader without a restore file that the others have already applied and deleted."""
     stage = Stage(seed, rng, 3)
     world, old = stage.world, stage.leader
     late = stage.others(old.id)[0]
@@ -135,7 +135,10 @@ def dropped_file(seed: int, rng: random.Random) -> World:
 
 
 def full_leader(seed: int, rng: random.Random) -> World:
-    """The disk of the leader is full for ever: it must make way for a server that can write, and that one must keep those who can."""
+    """Fill the leader's disk permanently.
+
+    It must hand over to a server that can write, which must keep the healthy members.
+    """
     stage = Stage(seed, rng, rng.choice([3, 5]))
     world, small = stage.world, stage.leader
     full(small)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Directed schedules about time and about what comes too late: boots, leases, installations, snapshots of long ago."""
+"""Directed schedules about timing and late arrivals: restarts, leases, installations and old snapshots."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from tests.sim.world import World, add_learner
 
 
 def hasty_boots(seed: int, rng: random.Random) -> World:
-    """One server does not hear the leader; the other one, which does, restarts again and again. That elects nobody else."""
+    """Cut one follower off from the leader and restart the other repeatedly. No new leader may be elected."""
     stage = Stage(seed, rng, 3, lease_reads=rng.random() < 0.5)
     world, leader = stage.world, stage.leader
     near, far = (world.nodes[n] for n in stage.others(leader.id))
@@ -34,7 +34,7 @@ def hasty_boots(seed: int, rng: random.Random) -> World:
 
 
 def loyal_learners(seed: int, rng: random.Random) -> World:
-    """A leader with a lease, and with more patience than the others, is cut off with learners; the voters elect another one."""
+    """Isolate a leader that has a lease and longer timeouts, together with the learners. The voters elect another."""
     stage = Stage(seed, rng, 3, lease_reads=True)
     world = stage.world
     old = world.nodes[stage.others(stage.leader.id)[0]]
@@ -56,7 +56,10 @@ def loyal_learners(seed: int, rng: random.Random) -> World:
 
 
 def newborn_leaders(seed: int, rng: random.Random) -> World:
-    """A leader dies when it has acknowledged a write. Its successors, and who follows them, are read at once, or cut off at once."""
+    """Kill a leader after it acknowledges a write.
+
+    Then read from or isolate its successors and their followers at once.
+    """
     stage = Stage(seed, rng, 3 if seed % 2 else 5, lease_reads=True)
     world, old = stage.world, stage.leader
     for node in world.nodes.values():
@@ -91,7 +94,7 @@ def newborn_leaders(seed: int, rng: random.Random) -> World:
 
 
 def late_files(seed: int, rng: random.Random) -> World:
-    """A server writes a snapshot for long, and is cut off with a tail of its own; it is given a newer one, twice."""
+    """Isolate a server with a divergent log tail while it slowly writes a snapshot. Then send it a newer one, twice."""
     stage = Stage(seed, rng, 3, compact_bytes=3000, keep_bytes=0)
     world, late = stage.world, stage.leader
     if rng.random() < 0.5:
@@ -121,7 +124,7 @@ def late_files(seed: int, rng: random.Random) -> World:
 
 
 def last_words(seed: int, rng: random.Random) -> World:
-    """What a leader says last is lost though no connection breaks (a full send buffer does that), and no client writes after it."""
+    """Drop the leader's last message without breaking a connection, as a full send buffer does. No writes follow."""
     stage = Stage(seed, rng, 3)
     world, leader = stage.world, stage.leader
     entries = rng.random() < 0.5  # the entry itself, or only that it is committed
@@ -139,7 +142,7 @@ def last_words(seed: int, rng: random.Random) -> World:
 
 
 def tired_heir(seed: int, rng: random.Random) -> World:
-    """Leadership is handed to a server that answers and whose disk hangs."""
+    """Transfer leadership to a server that responds but whose disk hangs."""
     stage = Stage(seed, rng, rng.choice([3, 5]))
     leader = stage.leader
     heir = stage.world.nodes[stage.others(leader.id)[0]]
@@ -150,5 +153,5 @@ def tired_heir(seed: int, rng: random.Random) -> World:
         leader.run(lambda: leading.begin_transfer(heir.id, leader.clock(), rng.uniform(0.3, 1.0)))
     stage.run(2.0)
     heir.flush_delay = 0.002
-    stage.until(lambda: heir._batch is None, 60)  # what has begun to hang goes on so
+    stage.until(lambda: heir._batch is None, 60)  # a flush that already hangs keeps hanging
     return stage.world

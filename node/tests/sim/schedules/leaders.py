@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Leaders that are parted from their followers, deposed, elected again, or asleep."""
+"""Directed schedules in which leaders are partitioned, deposed, re-elected or paused."""
 
 from __future__ import annotations
 
@@ -14,7 +14,9 @@ from tests.sim.world import World
 
 
 def figure_8(seed: int, rng: random.Random) -> World:
-    """Raft §5.4.2: an entry of an old term reaches a majority and its leader dies; somebody with a newer last term wins."""
+    """Replay Raft §5.4.2: an old-term entry reaches a majority, its leader dies, and a server with a newer last term
+    wins.
+    """
     stage = Stage(seed, rng, 3)
     world, old = stage.world, stage.leader
     middle, rival = stage.others(old.id)
@@ -50,7 +52,7 @@ def figure_8(seed: int, rng: random.Random) -> World:
 
 
 def re_elected(seed: int, rng: random.Random) -> World:
-    """A leader is deposed, its tail overwritten, and it is elected again while answers of its first term are still under way."""
+    """Depose a leader, overwrite its tail, and re-elect it while responses from its first term are still in flight."""
     stage = Stage(seed, rng, 5)
     world, first = stage.world, stage.leader
     friend, second, third, fourth = stage.others(first.id)
@@ -114,7 +116,7 @@ def re_elected(seed: int, rng: random.Random) -> World:
 
 
 def sleeping_leader(seed: int, rng: random.Random) -> World:
-    """A leader sleeps through its successor's election; answers to what it sent before arrive when it wakes, and it is read."""
+    """Pause a leader during its successor's election. On resuming, it receives old responses and read requests."""
     stage = Stage(seed, rng, 3, lease_reads=rng.random() < 0.4)
     world, old = stage.world, stage.leader
     others = stage.others(old.id)
@@ -143,7 +145,10 @@ def sleeping_leader(seed: int, rng: random.Random) -> World:
 
 
 def restoring_leader(seed: int, rng: random.Random) -> World:
-    """A leader dies after acknowledging a restore and a write behind it; its successor, which must still load the file, is read."""
+    """Kill a leader after it acknowledges a restore and a later write.
+
+    Read from the successor before it loads the file.
+    """
     stage = Stage(seed, rng, 3)
     world, old = stage.world, stage.leader
     heir, other = stage.others(old.id)
@@ -151,7 +156,7 @@ def restoring_leader(seed: int, rng: random.Random) -> World:
     told = stage.acknowledged()
 
     def together() -> None:
-        # The write travels with the restore; that both are committed is never heard of by the heir.
+        # The write travels with the restore, and the successor never learns that they are committed.
         for _ in range(rng.randint(1, 3)):
             stage.write(old)
         world.drops.append(
@@ -175,7 +180,7 @@ def restoring_leader(seed: int, rng: random.Random) -> World:
 
 
 def leases(seed: int, rng: random.Random) -> World:
-    """A leader that reads under a lease hears nothing of later terms; another server campaigns, or is asked to take over."""
+    """Hide later terms from a leader that serves lease reads, while another server campaigns or is asked to take over."""
     stage = Stage(seed, rng, 3, lease_reads=True)
     world, old = stage.world, stage.leader
     _near, far = stage.others(old.id)
@@ -200,7 +205,7 @@ def leases(seed: int, rng: random.Random) -> World:
 
 
 def disruption(seed: int, rng: random.Random) -> World:
-    """A server that does not hear a healthy leader must not depose it: not while it is deaf, and not when it is back."""
+    """Cut a server off from a healthy leader. It must not depose the leader, either then or after reconnecting."""
     stage = Stage(seed, rng, 3)
     world, leader = stage.world, stage.leader
     _near, far = stage.others(leader.id)
@@ -226,7 +231,7 @@ def disruption(seed: int, rng: random.Random) -> World:
 
 
 def overwritten(seed: int, rng: random.Random) -> World:
-    """Behind entries that its successors share, more than one batch, a leader has a tail of its own; it is back after two of them."""
+    """Give a leader a divergent tail after more than a batch of shared entries. It returns two leaders later."""
     stage = Stage(seed, rng, 3)
     world, old = stage.world, stage.leader
     second, third = stage.others(old.id)
@@ -255,7 +260,7 @@ def overwritten(seed: int, rng: random.Random) -> World:
 
 
 def cut_proposal(seed: int, rng: random.Random) -> World:
-    """A proposal is cut from its leader's log by a successor that fails; another server still has it, and wins."""
+    """Have a short-lived successor truncate a proposal from its leader's log. A server that still holds it then wins."""
     stage = Stage(seed, rng, 5)
     world, old = stage.world, stage.leader
     keeper, rival, third, fourth = stage.others(old.id)
@@ -283,7 +288,9 @@ def cut_proposal(seed: int, rng: random.Random) -> World:
 
 
 def outrun(seed: int, rng: random.Random) -> World:
-    """A deposed leader holds proposals that its successors have, and a tail with a change that they lack; they send it a snapshot."""
+    """Send a snapshot to a deposed leader whose log has proposals that its successors share and a change that they
+    lack.
+    """
     stage = Stage(seed, rng, 3, compact_bytes=3000, keep_bytes=rng.choice([0, 500]))
     world, old = stage.world, stage.leader
     others = stage.others(old.id)

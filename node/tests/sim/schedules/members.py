@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Servers that are removed, wiped and added again, and configurations that are cut."""
+"""Directed schedules in which servers are removed, wiped and re-added, and configuration entries are truncated."""
 
 from __future__ import annotations
 
@@ -17,7 +17,9 @@ from tests.sim.world import World, add_learner
 
 
 def second_life(seed: int, rng: random.Random) -> World:
-    """A server is wiped and joins again under its id, without a word to its leader, while answers of its first life straggle."""
+    """Wipe a server and rejoin it under the same ID, unknown to the leader, while its old responses are still in
+    flight.
+    """
     stage = Stage(seed, rng, 3, compact_bytes=rng.choice([6000, 100_000, 100_000]))  # a snapshot heals much
     world, leader = stage.world, stage.leader
     lost = world.nodes[stage.others(leader.id)[0]]
@@ -61,7 +63,10 @@ def second_life(seed: int, rng: random.Random) -> World:
 
 
 def cut_configuration(seed: int, rng: random.Random) -> World:
-    """A removal is cut from its leader's log; elected again, that leader removes another server, and is parted from three of five."""
+    """Truncate a removal from its leader's log.
+
+    Re-elected, it removes another server and is cut off from three of five.
+    """
     stage = Stage(seed, rng, 5)
     world, old = stage.world, stage.leader
     friend, one, two, three = stage.others(old.id)
@@ -87,7 +92,7 @@ def cut_configuration(seed: int, rng: random.Random) -> World:
 
 
 def old_word(seed: int, rng: random.Random) -> World:
-    """A server is removed, wiped and added again; one that missed the addition tells it of the removal."""
+    """Remove, wipe and re-add a server. A peer that missed the addition then sends it a removal notice."""
     stage = Stage(seed, rng, rng.choice([4, 5]))
     world, leader = stage.world, stage.leader
     target, behind = (world.nodes[n] for n in stage.others(leader.id)[:2])
@@ -116,7 +121,7 @@ def old_word(seed: int, rng: random.Random) -> World:
 
 
 def half_heard(seed: int, rng: random.Random) -> World:
-    """As `old_word`, but the server that was added again knows only the beginning of the log when it restarts and is told."""
+    """Run `old_word`, but the re-added server has only the start of the log when it restarts and gets the notice."""
     stage = Stage(seed, rng, rng.choice([4, 5]))
     world, leader = stage.world, stage.leader
     target, behind = (world.nodes[n] for n in stage.others(leader.id)[:2])
@@ -158,7 +163,10 @@ def _demoted(old: Configuration, node_id: str) -> Configuration:
 
 
 def resigning(seed: int, rng: random.Random) -> World:
-    """The leader is cut off when only the server that is to go knows of it. That one can lead, commits it, and must go."""
+    """Isolate the leader when only the server being removed has that change.
+
+    That server may lead, commit it, and must resign.
+    """
     stage = Stage(seed, rng, rng.choice([4, 5]))
     world, old = stage.world, stage.leader
     target = stage.others(old.id)[0]
@@ -178,7 +186,7 @@ def resigning(seed: int, rng: random.Random) -> World:
 
 
 def tended(seed: int, rng: random.Random) -> World:
-    """Autopilot cleans up while a minority of the voters is dead for long; or a majority, before the leader has noticed."""
+    """Run autopilot's cleanup with a minority of voters long dead, or with a majority dead before the leader notices."""
     hasty = rng.random() < 0.4
     stage = Stage(seed, rng, rng.choice([4, 5] if hasty else [3, 4, 5]))
     world = stage.world
@@ -192,7 +200,7 @@ def tended(seed: int, rng: random.Random) -> World:
 
 
 def parted_change(seed: int, rng: random.Random) -> World:
-    """A leader has just begun to change the configuration when it is left with some of the servers, voters or not, and clients."""
+    """Partition a leader, with some servers and clients, just after it starts a configuration change."""
     stage = Stage(seed, rng, rng.choice([2, 3, 4]))
     world, leader = stage.world, stage.leader
     guests = ["n7", "n8"]
