@@ -75,7 +75,7 @@ class Cli:
 
 
 def start(tmp_path: Path, text: str, *arguments: str) -> Server:
-    """Start a server with the configuration `text` ("": only `arguments`) and wait for its banner."""
+    """Start a server with the configuration `text`, or only `arguments` if that is empty, and wait for its banner."""
     config = tmp_path / "server.hcl"
     log = tmp_path / "server.log"
     if text:

@@ -158,7 +158,7 @@ def test_a_restart_of_the_database(postgres: Postgres, start: Start) -> None:
     postgres.stop()
     refused = server.get("secret/data/k")
     assert (refused.status, refused.json["errors"]) == (503, ["the database cannot be reached; try again in a moment"])
-    assert server.get("sys/health", timeout=2).status == 200  # says nothing of storage, and never waits for it
+    assert server.get("sys/health", timeout=2).status == 200  # sys/health does not depend on the storage
     postgres.start()
     wait_for(lambda: server.get("secret/data/k").status == 200, "the database is back")
     assert server.post("secret/data/k", {"data": {"n": 2}}).status == 200

@@ -32,7 +32,7 @@ def test_idle_connections_do_not_stop_a_server(tmp_path: Path) -> None:
                 connection = open_ones.enter_context(socket.create_connection(("127.0.0.1", server.api_port), 10))
                 connection.sendall(b"GET ")
             value = "x" * 900_000
-            for number in range(22):  # more than a segment of the journal
+            for number in range(22):  # more than one write-ahead log segment
                 assert server.post(f"kv1/{number}", {"v": value}).status == 204
             assert server.get("sys/health").status == 200
         assert "the limit" in server.log.read_text()

@@ -503,7 +503,7 @@ def test_sigterm_of_the_leader_hands_over(make_cluster: Make) -> None:
     others = [s for s in cluster.servers.values() if s is not old]
     assert old.stop() == 0
     assert "leadership was not handed over" not in old.log.read_text()
-    # It was handed over before the process ended: nobody has to wait for an election time-out.
+    # Leadership was transferred before the exit, so there is no election timeout to wait for.
     assert wait_for(lambda: any(put(s, "next", "1", timeout=1.0) == 200 for s in others), "writes go on", 3.0)
     before = sum(len(w.acknowledged) for w in writers)
     wait_for(lambda: sum(len(w.acknowledged) for w in writers) > before + 20, "the writers go on")

@@ -351,7 +351,7 @@ def test_leader_address_and_auto_join_together(
     search = {"auto_join": f'provider=listed file="{names}" password=hunter2', "auto_join_scheme": "http"}
     dead = free_ports(1)[0]
 
-    # a stanza whose search finds the leader, later; the secret is nowhere
+    # A stanza whose auto_join finds the leader later. The password must not be disclosed.
     server = prepared(group, "n2", [{**search, "leader_api_addr": f"http://127.0.0.1:{dead}", "auto_join_port": dead}])
     server.environment = package
     server.start()

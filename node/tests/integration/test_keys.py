@@ -196,7 +196,7 @@ def test_a_cluster_killed_during_a_rekey_unseals_with_the_old_or_new_keys(make_c
     assert cluster.keys == new
 
 
-def test_new_unseal_keys_survive_a_crash_right_after_the_response(make_cluster: Make) -> None:
+def test_new_unseal_keys_survive_killing_all_servers_after_the_response(make_cluster: Make) -> None:
     """All servers die at once, and the new keys unseal them."""
     cluster = make_cluster(3)
     for _ in range(3):

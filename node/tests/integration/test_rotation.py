@@ -72,9 +72,9 @@ def test_rotation_waits_for_an_offline_server(make_cluster: Make) -> None:
     state = tls(cluster)
     assert (len(state["authorities"]), state["rotating"]) == (2, True)
     assert away.node_id in state["waiting_for"]
-    cluster.join(cluster.add("n4"), cluster.leader())  # in the middle of it
+    cluster.join(cluster.add("n4"), cluster.leader())  # during the rotation
     leader = cluster.leader()
-    assert leader.post("sys/step-down").status == 204  # another one goes on with it
+    assert leader.post("sys/step-down").status == 204  # the next leader continues the rotation
     away.start()
     cluster.unseal(away)
     wait_for(lambda: not tls(cluster)["rotating"], "the rotation is over")

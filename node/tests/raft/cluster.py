@@ -39,7 +39,7 @@ class Server:
         self.fatal = ""
 
     def start(self) -> None:
-        """Start; returns once it has recovered."""
+        """Start the process and wait until it has recovered."""
         paths = os.pathsep.join([str(SOURCE), str(SOURCE.parent)])
         self._answers = queue.Queue()
         self.process = subprocess.Popen(
@@ -73,14 +73,14 @@ class Server:
         return answer.get("answer", answer)
 
     def send(self, do: str, **fields: Any) -> None:
-        """Give a command without waiting for its answer."""
+        """Send a command without waiting for its response."""
         assert self.process is not None
         assert self.process.stdin is not None
         self.process.stdin.write(json.dumps({"do": do, **fields}).encode() + b"\n")
         self.process.stdin.flush()
 
     def ask(self, do: str, timeout: float = 120.0, **fields: Any) -> Any:
-        """Give a command and return its answer. Raises RuntimeError when the process has ended."""
+        """Send a command and return its response. Raise RuntimeError if the process has exited."""
         self.send(do, **fields)
         return self._next(timeout)
 

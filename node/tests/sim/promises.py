@@ -209,7 +209,7 @@ class Promises:
         return not m.granted or said.votes.get(m.term) == target
 
     def _candidate(self, said: Journal, _target: str, m: t.Vote) -> bool:
-        """Return whether the candidate was asked to take over or won a pre-vote for this term."""
+        """Return whether the candidate durably voted for itself, and was asked to take over or won the pre-vote."""
         node, raft = self.node, self.node.raft
         if said.votes.get(m.term) != node.id:
             return False

@@ -32,7 +32,7 @@ def test_an_uncommitted_change_is_not_reported_as_already_applied() -> None:
 
 
 def test_a_server_that_knows_no_member_grants_no_vote() -> None:
-    """It may be a wiped server that voted or acknowledged entries earlier."""
+    """The server may have voted or acknowledged entries before it was wiped."""
     stage = Stage(2, random.Random(2), 3)
     blank = stage.world.add("n7")
     stage.run(1.0)
@@ -75,7 +75,7 @@ def test_a_server_that_is_added_again_does_not_stop_at_the_entry_that_removed_it
     assert not stage.world.nodes[target].raft.removed
 
 
-def test_a_readded_server_ignores_a_stale_removal_notice() -> None:
+def test_a_re_added_server_ignores_a_stale_removal_notice() -> None:
     stage = Stage(5, random.Random(5), 4)
     target = _removed_and_added_again(stage, lambda: None)
     node = stage.world.nodes[target]
@@ -213,7 +213,7 @@ def test_servers_that_consider_each_other_removed_do_not_exchange_notices_foreve
     assert world.sent - before < 200  # what a leader sends in that time, and what it is answered
 
 
-def test_a_readded_server_remembers_its_membership_across_a_restart() -> None:
+def test_a_re_added_server_remembers_its_membership_across_a_restart() -> None:
     """Its log ends before its removal, but a leader has reported a later commit index (seed 52412)."""
     stage = Stage(18, random.Random(18), 4, keep_bytes=0)
     world, leader = stage.world, stage.leader
@@ -324,7 +324,7 @@ def test_leaders_rejected_by_one_server_do_not_trade_leadership_rapidly(seed: in
     assert stage.leader.raft.current_term - term <= 1 + (world.now - since) / world.timing.quorum
 
 
-def test_a_readded_server_does_not_lead_based_on_its_former_voter_role() -> None:
+def test_a_re_added_server_does_not_lead_based_on_its_former_voter_role() -> None:
     """Its first snapshot predates its removal and lists it as a voter, as does a lagging server (seed 708878)."""
     stage = Stage(20, random.Random(20), 3, keep_bytes=0)
     world, leader = stage.world, stage.leader

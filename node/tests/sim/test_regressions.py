@@ -123,7 +123,7 @@ def _dropped(stage: Stage, *nodes: Node) -> Callable[[], bool]:
 
 
 def test_a_server_missing_a_restore_file_leads_if_no_other_can() -> None:
-    """It alone has the last entry, and only a leader can send it the state (seeds 30894 and 33355)."""
+    """Only this server has the last entry, and only a leader can send it the state (seeds 30894 and 33355)."""
     stage = Stage(15, random.Random(15), 3)
     world, first = stage.world, stage.leader
     waiting, other = (world.nodes[n] for n in stage.others(first.id))

@@ -228,7 +228,7 @@ class Witness:
             raise Violation(f"{self.node.id} changes the configuration: {fault}")
 
     def stepped(self) -> None:
-        """Check what can be seen after every step."""
+        """Check the invariants that must hold after every step."""
         raft = self.raft
         if raft.stopped:
             return

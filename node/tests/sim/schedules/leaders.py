@@ -86,12 +86,12 @@ def re_elected(seed: int, rng: random.Random) -> World:
         world.release(late)
         stage.run(rng.uniform(0.05, 0.3))
         first.crash()
-    else:  # nobody has heard this leader since another one was elected; the late answers would confirm its reads
+    else:  # no server has heard this leader since the election; late responses would confirm its reads
         stage.until(lambda: first.raft.leadership is None or first.raft.leadership.ready, 1)
         world.isolate({first.id})
         for name in (third, fourth):
             world.nodes[name].raft.eligible = True
-        for _ in range(20):  # the same answers again and again: nobody may take them for new ones
+        for _ in range(20):  # replay the responses, which must not count as new
             world.release(late)
             if stage.until(stage.leads(second, third, fourth), 0.2):
                 break

@@ -47,7 +47,7 @@ async def test_a_certificate_from_the_old_ca_is_rejected(
     two, three = await group.join("n2", one), await group.join("n3", one)
     storages, old, new = [one, two, three], group.ca, ClusterCa.generate("cl")
     replicas = [storage._life.need() for storage in storages]
-    stranger = replicas[1].transport._client_context  # shows a certificate of the old authority, and trusts that
+    stranger = replicas[1].transport._client_context  # presents and trusts the old CA
     before = {
         connection for replica in replicas for many in replica.transport._connections.values() for connection in many
     }

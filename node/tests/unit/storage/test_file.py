@@ -115,7 +115,7 @@ async def test_a_quota_refuses_writes_until_there_is_room(tmp_path: Path) -> Non
 
 
 async def test_nothing_on_the_disk_is_mapped(tmp_path: Path) -> None:
-    """Where the file system copies on write, a full disk would end the process when it writes to such a page."""
+    """On a full copy-on-write file system, writing to a mapped page would kill the process."""
     storage = FileStorage(tmp_path)
     await storage.start()
     await storage.transaction({}, {"k": b"1"})

@@ -421,7 +421,7 @@ NONSENSE = [
     frames.frame(frames.ABORT, streams.pack_abort(1, "x")),
     frames.frame(frames.RAFT, b"x"),
     frames.frame(frames.HELLO, b"x"),
-    frames.frame(77, b"") + frames.frame(frames.END, b""),  # what a later version may send is left out
+    frames.frame(77, b"") + frames.frame(frames.END, b""),  # unknown frame types are ignored
     frames.frame(frames.HEAD, b""),
     frames.frame(frames.HEAD, b"\xc1"),
     frames.frame(frames.HEAD, streams.pack_request(b"h", -1.0)),
@@ -472,7 +472,7 @@ async def test_a_standby_reads_what_was_acknowledged_before(group: Group, pair: 
         item = await two.get("k")
         assert item is not None
         assert item.value == str(number).encode()
-    await leader.high_availability.standby_read_barrier()  # it leads: an ordinary one
+    await leader.high_availability.standby_read_barrier()  # on the leader this is an ordinary read barrier
     three = await group.join("n3", leader, voter=False)
     await until(lambda: three.high_availability.leader() is not None)
     await leader.stop()

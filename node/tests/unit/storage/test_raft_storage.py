@@ -273,7 +273,7 @@ async def _ask(storage: RaftStorage, peer: str, body: bytes) -> list[object]:
 
 
 async def test_a_removed_server_is_rejected(group: Group) -> None:
-    """Its certificate is still good, and the leader's remove and demote verbs are one frame away."""
+    """Its certificate is still valid, so it could otherwise send remove and demote requests to the leader."""
     leader = await group.first()
     await group.join("n2", leader)
     three = await group.join("n3", leader)

@@ -165,7 +165,7 @@ async def test_a_snapshot_that_is_being_written_gives_the_old_state_up(
 
 
 async def test_a_stop_does_not_wait_for_a_snapshot(group: Group, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Its record could no longer reach the journal, so the file would be thrown away at the next start."""
+    """The snapshot could no longer be recorded in the log, so its file would be discarded at the next start."""
     storage = await group.first()
     await storage.transaction({}, {f"k{n}": bytes(900) for n in range(1000)})
     running = storage._life.replica

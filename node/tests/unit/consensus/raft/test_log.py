@@ -138,7 +138,7 @@ def test_a_leader_commit_index_beyond_the_log_is_recovered_separately() -> None:
     add(log, 4, 3)
     log.leader_commit = 4
     log.wal.write(log.take())
-    assert replay.recover(_copy(disk), 4096)[1].leader_commit == 1  # the log says it by itself
+    assert replay.recover(_copy(disk), 4096)[1].leader_commit == 1  # implied by the log itself
     log.leader_commit = 9
     log.setCurrentTerm(4, "n2")
     log.wal.write(log.take())
@@ -146,7 +146,7 @@ def test_a_leader_commit_index_beyond_the_log_is_recovered_separately() -> None:
     assert (again.leader_commit, again.getRaftCommitIndex(), again.last) == (9, 1, 4)
     again.setCurrentTerm(5, None)
     batch = again.take()
-    assert [kind for kind, _ in batch.records] == [writer.META]  # said once
+    assert [kind for kind, _ in batch.records] == [writer.META]  # recorded only once
 
 
 def test_the_log_is_never_cleared() -> None:

@@ -191,7 +191,7 @@ def test_a_configuration_with_a_field_of_the_wrong_type_is_refused(fields: Any) 
 
 @settings(max_examples=400, deadline=None)
 @given(st.binary(max_size=80) | ANYTHING.map(msgpack.packb) | st.lists(ANYTHING, max_size=4).map(msgpack.packb))
-def test_arbitrary_bytes_are_not_a_configuration(data: bytes) -> None:
+def test_arbitrary_bytes_give_a_usable_configuration_or_a_value_error(data: bytes) -> None:
     try:
         found = t.Configuration.unpack(data)
     except ValueError:
@@ -201,7 +201,7 @@ def test_arbitrary_bytes_are_not_a_configuration(data: bytes) -> None:
 
 @settings(max_examples=300, deadline=None)
 @given(st.lists(ANYTHING, max_size=8) | ANYTHING)
-def test_invalid_fields_are_not_a_snapshot(fields: Any) -> None:
+def test_arbitrary_fields_give_a_snapshot_or_a_value_error(fields: Any) -> None:
     try:
         found = t.Snapshot.unpack(fields)
     except ValueError:

@@ -133,7 +133,7 @@ def test_logged_bytes_are_not_subtracted_twice(now: Any) -> None:
     space = DiskSpace(disk, lambda spare: 3 * KEPT - logged)
     assert space(2 * KEPT - 1000)
     now.now += 1
-    assert not space.last(2 * KEPT)  # it is on its way
+    assert not space.last(2 * KEPT)  # the write is still in flight
     logged = 2 * KEPT
     space.stepped()
     space.stepped()

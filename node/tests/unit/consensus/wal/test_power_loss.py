@@ -154,7 +154,7 @@ class World:
                 task.cancel()
 
     async def agreed(self) -> None:
-        """Wait until every server has applied everything, and look for what was acknowledged."""
+        """Wait until every server has applied everything, and check that all acknowledged writes are present."""
         async with asyncio.timeout(60):
             while not self.broken:
                 places = {(s.raft.applied, s.raft.log.last, s.replica.replacing) for s in self.nodes.values()}

@@ -108,6 +108,6 @@ def test_a_new_segment_not_yet_in_the_marker_is_not_a_loss() -> None:
     assert len(begun) > len(names)
     disk.write(NAME, 0, noted)
     assert replay.recover(disk, SEGMENT)[1].entries[-1].index == last + 20
-    disk.remove(begun[-1])  # it is noted again since
+    disk.remove(begun[-1])  # recovery has added it to the marker
     with pytest.raises(WalError, match=f"{begun[-1]}.* is missing"):
         replay.recover(disk, SEGMENT)

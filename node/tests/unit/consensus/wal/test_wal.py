@@ -497,7 +497,8 @@ def test_removed_and_votes_survive_rolling() -> None:
         log.write(log.take())
     recovered = replay.recover(disk, SEGMENT)[1]
     assert (recovered.term, recovered.voted_for, recovered.removed) == (7, "n3", True)
-    assert (recovered.leader_commit, recovered.commit) == (77, 39)  # what a leader said says nothing about this log
+    # the leader's commit index is independent of this log's
+    assert (recovered.leader_commit, recovered.commit) == (77, 39)
 
 
 class LimitedDisk(SimDisk):
