@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-# Everything is made below .venv/, .state/, build/ and dist/, as snapshots in snapshots/ with their keys in old-keys/, and as wheels in roles/holdfast_node/files/.
+# Targets write to .venv/, .state/, build/ and dist/. Snapshots go to snapshots/, their keys to old-keys/,
+# and wheels to roles/holdfast_node/files/.
 SHELL := /bin/bash
 .DELETE_ON_ERROR:
 .DEFAULT_GOAL := help
@@ -9,22 +10,22 @@ VENV := .venv
 BIN := $(VENV)/bin
 COLLECTION := build/ansible_collections/holdfast/raft
 INVENTORY ?= inventories/local.yml
-# Where the nodes of this machine are, and the inventory with all that there may be.
+# The local cluster's state directory, and an inventory that lists every server it can have.
 STATE = $(or $(HOLDFAST_STATE_DIR),.state/local)
 CLEAN_INVENTORY = $(if $(filter inventories/local.yml,$(INVENTORY)),inventories/local-grow.yml,$(INVENTORY))
-# What released versions offered and stored, and the programs that look for it.
+# The directory with the interfaces and stored data of released versions, and the scripts that check them.
 RELEASED ?= ../shared/released
-# How many pairs `make bench BASE=<commit>` measures.
+# The number of paired measurements for `make bench BASE=<commit>`.
 PAIRS ?= 7
-# How long `make attack` searches for inputs that break a parser, for each of them.
+# The number of seconds for which `make attack` fuzzes each parser.
 SECONDS ?= 900
-# What `make dist` packs: one wheel set per Python, machine and C library.
+# The platforms that `make dist` packs wheels for: Python version, architecture and C library.
 TARGETS ?= $(foreach p,311 312 313 314,$(foreach m,x86_64 aarch64,cp$(p)-$(m)-glibc2.28))
 
-# What `make dist` packs besides, such as "aws postgresql"; see the extras in node/pyproject.toml.
+# The optional dependencies that `make dist` includes, such as "aws postgresql"; see the extras in node/pyproject.toml.
 EXTRAS ?=
 
-# The cluster of this machine has its token beside it; one that a shell still has may be another cluster's.
+# The local cluster's token is in its state directory. A token in the environment may belong to another cluster.
 ifeq ($(INVENTORY),inventories/local.yml)
 unexport VAULT_TOKEN BAO_TOKEN VAULT_CACERT BAO_CACERT
 endif
@@ -41,7 +42,7 @@ export PYTEST_ADDOPTS := -p no:cacheprovider
 help: ## Show the targets
 	@grep -hE '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sort | awk -F':.*## ' '{printf "  make %-14s %s\n", $$1, $$2}'
 
-# What the playbooks need on this machine. The other tools are for work on the repository.
+# Install only the packages that the playbooks need. The development tools are installed separately.
 $(BIN)/.plays: requirements/dev.txt
 	@$(PYTHON) -c 'import sys; sys.exit(sys.version_info < (3, 11))' 2>/dev/null || \
 	  { echo "Python 3.11 or later is needed: sudo apt install python3 python3-venv, or make PYTHON=/path/to/python3.11"; exit 1; }
@@ -52,7 +53,7 @@ $(BIN)/.plays: requirements/dev.txt
 	@$(BIN)/pip install --quiet --disable-pip-version-check -c requirements/dev.txt ansible-core requests cryptography
 	@touch $@
 
-# The command line, .venv/bin/holdfast.
+# Install the command-line program, .venv/bin/holdfast.
 $(BIN)/.server: $(BIN)/.plays node/pyproject.toml
 	@echo "Installing holdfast in $(VENV), once"
 	@$(BIN)/pip install --quiet --disable-pip-version-check --use-pep517 -c requirements/dev.txt -e ./node
@@ -72,35 +73,35 @@ venv: $(BIN)/.ready $(COLLECTION)
 .PHONY: plays
 plays: $(BIN)/.plays $(COLLECTION)
 
-# What these playbooks print: the steps and the end; with VERBOSE=1 every task.
+# These targets print only the main steps and the result. VERBOSE=1 prints every task.
 ifndef VERBOSE
 cluster status grow snapshot clean: export ANSIBLE_STDOUT_CALLBACK ?= holdfast.raft.brief
 endif
 
 .PHONY: cluster
-cluster: plays $(BIN)/.server ## Build three nodes on this machine, or bring them up to date
+cluster: plays $(BIN)/.server ## Build or update a local three-server cluster
 	@ansible-playbook -i $(INVENTORY) playbooks/build.yml
 
 .PHONY: status
-status: plays ## Show the cluster of this machine
+status: plays ## Show the local cluster's status
 	@ansible-playbook -i $(INVENTORY) playbooks/status.yml
 
 .PHONY: grow
-grow: plays ## Add two nodes to the three of this machine
+grow: plays ## Grow the local cluster from three servers to five
 	@ansible-playbook -i inventories/local-grow.yml playbooks/grow.yml
 
 .PHONY: snapshot
-snapshot: plays ## Save a snapshot of the cluster of this machine in snapshots/
+snapshot: plays ## Save a snapshot of the local cluster in snapshots/
 	@ansible-playbook -i $(INVENTORY) playbooks/snapshot.yml
 
 .PHONY: stop
-stop: plays ## Stop one node of this machine, such as NODE=n2; `make cluster` starts and unseals it
+stop: plays ## Stop one local server, such as NODE=n2; `make cluster` restarts and unseals it
 	@[ -n "$(NODE)" ] || { echo "Say which one, such as: make stop NODE=n2"; exit 1; }
 	@$(BIN)/python tools/local_cluster.py "$(STATE)" "$(NODE)"
 	@echo "$(NODE) is stopped. make cluster starts it again."
 
 .PHONY: clean
-clean: ## Stop the nodes of this machine and remove all they left but snapshots
+clean: ## Stop the local servers and delete their data and all build output; snapshots are kept
 	@if [ -x $(BIN)/ansible-playbook ]; then \
 	  if [ -d $(STATE) ]; then \
 	    $(MAKE) --no-print-directory $(COLLECTION) && ansible-playbook -i $(CLEAN_INVENTORY) playbooks/clean.yml; \
@@ -115,15 +116,15 @@ clean: ## Stop the nodes of this machine and remove all they left but snapshots
 	rm -rf .state build dist roles/holdfast_node/files/*.whl
 
 .PHONY: distclean
-distclean: clean ## Also remove the tools
+distclean: clean ## Run `make clean` and also remove .venv/
 	rm -rf $(VENV)
 
 .PHONY: demo
-demo: venv ## Build, fill, grow, shrink, snapshot, restore, restore into a new cluster; MODE=ha_storage: on PostgreSQL
+demo: venv ## Demonstrate building, growing, shrinking, backing up and restoring a cluster; MODE=ha_storage uses PostgreSQL
 	$(BIN)/python tools/demo.py $(MODE)
 
 .PHONY: check
-check: venv ## Linters and types
+check: venv ## Run the linters and type checks
 	@$(MAKE) --no-print-directory --jobs=2 --output-sync check-node check-collection
 
 .PHONY: check-node
@@ -152,11 +153,11 @@ SLOW_TESTS := -m "not (gate or live) and ($(SLOW))" --durations=12
 PARTS := $(BIN)/python -m tools.ci.run_targets
 
 .PHONY: test
-test: venv ## Linters, types and the fast tests: under 10 minutes, without root; KEEP_GOING=1 continues after a failure
+test: venv ## Run the linters, type checks and fast tests (under 10 minutes, no root); KEEP_GOING=1 continues after a failure
 	@$(PARTS) check test-node-fast test-collection-fast
 
 .PHONY: test-slow
-test-slow: venv ## The other tests of CI; those that need root, PostgreSQL or Vault are skipped without them
+test-slow: venv ## Run the remaining CI tests; tests are skipped if they need root, PostgreSQL or Vault and it is unavailable
 	@$(PARTS) --jobs=2 test-node-slow docs test-released test-sanity test-roles test-live test-collection-slow test-hosts
 
 # These run many playbooks, and save a quarter of their time by compiling each Ansible module only once.
@@ -164,7 +165,7 @@ test-collection-slow test-live test-roles: export PYTHONPATH := $(CURDIR)/tools/
 test-collection-slow test-live test-roles: export HOLDFAST_BYTECODE_CACHE := $(CURDIR)/.state/bytecode
 
 .PHONY: test-all
-test-all: venv ## make test, then make test-slow
+test-all: venv ## Run `make test`, then `make test-slow`
 	@$(PARTS) test test-slow
 
 .PHONY: test-node-fast
@@ -185,7 +186,7 @@ test-collection-slow: venv
 	$(PYTEST) $(SLOW_TESTS) tests/playbooks tests/unit
 
 .PHONY: quick
-quick: venv ## Linters on what differs from origin/main, and the unit tests that are quick: about three minutes
+quick: venv ## Lint the files that differ from origin/main and run the fast unit tests (about three minutes)
 	@changed() { git diff --name-only --diff-filter=d "$$(git merge-base HEAD origin/main 2>/dev/null || echo HEAD)" -- "$$@"; \
 	    git ls-files --others --exclude-standard -- "$$@"; }; set -e -o pipefail; \
 	  changed '*.py' | xargs -r ruff check; \
@@ -198,12 +199,12 @@ quick: venv ## Linters on what differs from origin/main, and the unit tests that
 	$(PYTEST) $(FAST_TESTS) tests/unit
 
 .PHONY: test-node
-test-node: venv ## Tests of the node; its unit tests also on every other Python >= 3.11 of this machine
+test-node: venv ## Run the server's tests, and repeat its unit tests on every other installed Python >= 3.11
 	cd node && $(PYTEST) --durations=12
 	$(BIN)/python -m tools.ci.pythons
 
 .PHONY: test-released
-test-released: venv ## Whether all that released versions offered and stored is still there, where RELEASED has it
+test-released: venv ## Check compatibility with the interfaces and data of released versions; skipped without the RELEASED directory
 	@[ -d $(RELEASED) ] || { echo "test-released: skipped, there is no $(RELEASED)"; exit 0; }; \
 	python3 $(RELEASED)/check_surface.py . || exit 1; \
 	command -v initdb >/dev/null || compgen -G '/usr/lib/postgresql/*/bin/initdb' >/dev/null || \
@@ -211,21 +212,21 @@ test-released: venv ## Whether all that released versions offered and stored is 
 	python3 $(RELEASED)/check_data.py $(BIN)/holdfast
 
 .PHONY: test-units
-test-units: venv ## Unit tests of the collection
+test-units: venv ## Run the collection's unit tests
 	$(PYTEST) tests/unit
 
 LIVE_TESTS ?= live and not gate
 LIVE_SEQUENCES ?= tests/playbooks/test_sequences.py
 
 .PHONY: test-live
-test-live: venv ## The modules on servers of the OpenBao or Vault that BAO_BIN names, else on a Vault of conda-forge
+test-live: venv ## Test the modules against the OpenBao or Vault binary in BAO_BIN, or else Vault from conda-forge
 	@program=$$($(BIN)/python tools/live_server.py) || exit 1; \
 	[ -n "$$program" ] || { echo "test-live: skipped, there is no OpenBao or Vault"; exit 0; }; \
 	BAO_BIN="$$program" $(BIN)/python -m pytest -q -n 3 --dist loadfile --durations=12 -m "$(LIVE_TESTS)" tests/live \
 	  tests/playbooks/test_stored_keys.py tests/playbooks/test_fakes.py $(LIVE_SEQUENCES)
 
 .PHONY: sim
-sim: venv ## The consensus under 500 seeds of crashes, cuts, bad disks and torn writes
+sim: venv ## Run the Raft simulator with 500 seeds of crashes, partitions, disk failures and torn writes
 	cd node && ../$(BIN)/python -m tests.sim 1 500
 
 .PHONY: generate
@@ -233,29 +234,29 @@ generate: venv ## Regenerate the reference pages, the roles' argument specificat
 	@for tool in role_docs server_docs cli_docs awx_jobs; do $(BIN)/python -m tools.generate.$$tool || exit 1; done
 
 .PHONY: tables
-tables: venv ## Write the tables of docs/compatibility.md anew; with BAO_BIN=<OpenBao's program> ask that one too
+tables: venv ## Regenerate the tables in docs/compatibility.md; BAO_BIN=<OpenBao binary> also queries OpenBao
 	cd node && ../$(BIN)/python -m tests.compatibility
 
 .PHONY: mutants
-mutants: venv ## Whether the simulator finds faults that are put in on purpose
+mutants: venv ## Check that the simulator detects deliberately injected bugs
 	cd node && ../$(BIN)/python -m tests.sim.mutants
 
 .PHONY: faults
-faults: venv ## Real servers under kills, sleeps, cuts, bad disks and bad clocks; a million acknowledged writes under kill -9
+faults: venv ## Test real servers with kills, pauses, partitions, disk and clock faults, then a million writes under kill -9
 	cd node && HOLDFAST_FAULTS=long ../$(BIN)/python -m pytest -q tests/chaos
 	cd node && ../$(BIN)/python -m tests.raft.kills 1000000
 
 .PHONY: attack
-attack: venv ## Inputs that break a parser are searched for, SECONDS (900) for each parser; then floods on a real cluster
+attack: venv ## Fuzz each parser for SECONDS (default 900), then run the flood tests on a local cluster
 	cd node && ../$(BIN)/python -m tests.fuzz $(SECONDS)
 	cd node && HOLDFAST_ATTACK=long ../$(BIN)/python -m pytest -q tests/fuzz/test_floods.py
 
 .PHONY: test-plays
-test-plays: venv ## Whole plays on local nodes: a cluster from build to clean, what operators get wrong, an AWX job
+test-plays: venv ## Run the playbook tests on local servers: the cluster lifecycle, operator mistakes and AWX jobs
 	$(PYTEST) --durations=12 -m "not gate" tests/playbooks
 
 .PHONY: test-molecule
-test-molecule: venv ## The molecule scenarios: a cluster, and each role
+test-molecule: venv ## Run the Molecule scenarios for a cluster and for each role
 	$(BIN)/python -m tools.ci.run_molecule test
 
 .PHONY: test-roles
@@ -271,15 +272,15 @@ docs: venv ## Build the documentation site in build/site/html
 	$(BIN)/python -m tools.release.checks site
 
 .PHONY: hosts
-hosts: venv ## Scenarios on real hosts (systemd-nspawn, needs root); SCENARIO=build runs one, or several
+hosts: venv ## Run the scenarios on systemd-nspawn hosts (needs root); SCENARIO=build selects one or more
 	cd tests && ../$(BIN)/python -m hosts $(SCENARIO)
 
 .PHONY: gates
-gates: venv ## What a release has to pass besides: ansible-test sanity, Galaxy's importer, web pages, AWX, real clients, other ansible-core; GATE=sanity runs one
+gates: venv ## Run the release checks: ansible-test, Galaxy's importer, the site, AWX, real clients, other ansible-core versions; GATE=sanity runs one
 	$(BIN)/python -m tools.release.checks $(GATE)
 
 .PHONY: test-hosts
-test-hosts: venv ## Three of the scenarios of `make hosts`
+test-hosts: venv ## Run three of the `make hosts` scenarios
 	cd tests && ../$(BIN)/python -m hosts --where-possible replace second_controller library
 
 WHEEL = SOURCE_DATE_EPOCH=1767225600 $(BIN)/pip wheel --quiet --disable-pip-version-check --use-pep517 --no-deps -w roles/holdfast_node/files
@@ -300,17 +301,17 @@ collection: ## Build only the Galaxy artefact, in dist/; needs ansible-galaxy an
 	@$(PYTHON) -m tools.release.artefact --without-wheels dist
 
 .PHONY: release
-release: venv ## Build what is published from REPOSITORY=https://…, if all places name the same version
+release: venv ## Check that the version numbers agree, then build the release for REPOSITORY=https://…
 	$(BIN)/python -m tools.release.version
 	$(BIN)/python -m tools.release.prepare $(REPOSITORY)
 	$(MAKE) --no-print-directory dist
 
 .PHONY: lock
-lock: venv ## Resolve the dependencies anew
+lock: venv ## Resolve the dependencies again and update the lock files
 	tools/lock
 
 .PHONY: bench
-bench: venv ## Measure, beside the OpenBao or Vault that BAO_BIN names; with BASE=<commit> only what is faster or slower than that commit
+bench: venv ## Run the benchmarks, comparing with the OpenBao or Vault in BAO_BIN; BASE=<commit> compares with that commit instead
 ifdef BASE
 	$(BIN)/python -m bench.compare $(BASE) --pairs $(PAIRS)
 else

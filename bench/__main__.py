@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""`python -m bench`: see bench.bench."""
+"""The entry point of `python -m bench`. See bench.bench."""
 
 import sys
 

@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Reads and writes of kv2 on one server with each storage backend (TLS, every write synced), and its memory with a million keys.
+"""A benchmark of KV v2 reads and writes on a single server with each storage backend.
 
-`python -m bench.backends [--seconds N] [--keys N]`, with the same advice as for `bench.bench`: look at ratios.
+Run it with `python -m bench.backends [--seconds N] [--keys N]`. It uses TLS and syncs every write. It also reports memory use, for
+PostgreSQL with a million keys. As with `bench.bench`, compare ratios rather than absolute numbers.
 """
 
 from __future__ import annotations
@@ -21,7 +22,7 @@ from tests.postgres import Postgres
 
 
 def ready(folder: Path, name: str, storage: dict[str, Any], url: str) -> Server:
-    """An unsealed server with `storage` and a kv2 mount."""
+    """Start and return an unsealed server with `storage` and a KV v2 mount."""
     server = Server(folder / name, name, tls=certificate(folder))
     config = json.loads(server.config.read_text())
     server.config.write_text(json.dumps({**config, "storage": storage or config["storage"]}))
@@ -36,7 +37,7 @@ def ready(folder: Path, name: str, storage: dict[str, Any], url: str) -> Server:
 
 
 def load(server: Server, seconds: int, folder: Path) -> None:
-    """Print the rates."""
+    """Measure and print the read and write rates."""
     for number in range(1000):
         assert server.post(f"secret/data/{number}", {"data": {"v": VALUE}}).status == 200
     for write in (False, True):
@@ -53,7 +54,7 @@ def load(server: Server, seconds: int, folder: Path) -> None:
 
 
 def fill(url: str, count: int) -> None:
-    """As many keys as `count`, copies of a secret: the server has to find its way among them, not to read them."""
+    """Insert `count` copies of a stored value. They only enlarge the table, and the server never reads them."""
     with psycopg.connect(url, autocommit=True) as connection:
         connection.execute(
             "INSERT INTO openbao_kv_store SELECT parent_path, path, n || key, value FROM "
@@ -64,7 +65,7 @@ def fill(url: str, count: int) -> None:
 
 
 def main() -> int:
-    """Run everything."""
+    """Benchmark each backend and print the results."""
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--seconds", type=int, default=5)
     parser.add_argument("--keys", type=int, default=1_000_000)

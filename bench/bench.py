@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Whole-system figures of a local cluster of three (TLS for clients, mTLS between servers, fdatasync on).
+"""An end-to-end benchmark of a local three-server cluster, with TLS for clients, mTLS between servers and fdatasync.
 
-`python -m bench [--seconds N] [--rounds N] [--only NAME,…]`, run by `make bench`. The servers run as on hosts: the installed wheel
-on the system's Python (bench/programs.py). Load comes from `wrk -t1` on the same machine, so look at ratios within one run, not at
-absolute figures. Where `BAO_BIN` names the program of an OpenBao or a Vault, each kind of load is put on a cluster of that in turn.
+`make bench` runs `python -m bench [--seconds N] [--rounds N] [--only NAME,…]`. As in production, the servers run from the installed wheel
+on the system's Python (bench/programs.py). `wrk -t1` generates the load on the same machine, so compare ratios within one run rather than
+absolute numbers. If `BAO_BIN` is the path of an OpenBao or Vault binary, each workload also runs against a cluster of that product.
 """
 
 from __future__ import annotations
@@ -34,11 +34,11 @@ from tests.integration.harness import LocalCluster, Server, wait_for
 from bench.programs import ProgramCluster, installed
 
 VALUE = "x" * 1024
-WARM_UP = 2  # seconds of load that do not count: connections and caches are made
+WARM_UP = 2  # Seconds of unmeasured load, during which connections open and caches fill.
 
 
 def certificate(folder: Path) -> tuple[Path, Path]:
-    """A self-signed certificate for 127.0.0.1: (certificate, key)."""
+    """Create a self-signed certificate for 127.0.0.1. Return the paths of the certificate and its key."""
     key = ec.generate_private_key(ec.SECP256R1())
     name = x509.Name([x509.NameAttribute(x509.NameOID.COMMON_NAME, "bench")])
     now = datetime.datetime.now(datetime.UTC)
@@ -64,7 +64,7 @@ def certificate(folder: Path) -> tuple[Path, Path]:
 
 
 def wrk(server: Server, connections: int, seconds: int, script: str, folder: Path) -> dict[str, float]:
-    """Run wrk; requests per second after the warm-up, and latencies in ms."""
+    """Run wrk. Return the requests per second after the warm-up, the latencies in ms and the error count."""
     path = folder / "wrk.lua"
     path.write_text(script)
     command = [
@@ -88,7 +88,7 @@ def wrk(server: Server, connections: int, seconds: int, script: str, folder: Pat
 
 
 def lua(token: str, path: str, write: bool) -> str:
-    """A wrk script that reads or writes keys below `path`."""
+    """Return a wrk script that reads or writes keys under `path`."""
     body = json.dumps({"data": {"v": VALUE}} if "/data/" in path else {"v": VALUE})
     method = "POST" if write else "GET"
     return f"""
@@ -122,14 +122,14 @@ end
 
 
 def memory(server: Server) -> int:
-    """Resident MiB."""
+    """Return the server's resident memory in MiB."""
     assert server.process is not None
     status = Path(f"/proc/{server.process.pid}/status").read_text()
     return int(re.search(r"VmRSS:\s+(\d+)", status)[1]) // 1024  # type: ignore[index]
 
 
 def processor_time(server: Server) -> float:
-    """Seconds of processor time that a server has used; steadier than rates on a machine that others use too."""
+    """Return the CPU seconds that the server has used. On a shared machine, this varies less than request rates."""
     assert server.process is not None
     fields = Path(f"/proc/{server.process.pid}/stat").read_text().rpartition(")")[2].split()
     return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
@@ -150,7 +150,7 @@ LOAD = tuple(
 
 
 class Bench:
-    """One cluster and its table of results, and perhaps one of another program for comparison."""
+    """A benchmark run: a cluster, its results and an optional cluster of another product for comparison."""
 
     def __init__(self, folder: Path, seconds: int, rounds: int, program: Path, other: Path | None) -> None:
         self.folder = folder
@@ -185,7 +185,7 @@ class Bench:
         assert self.cluster.leader().post("sys/mounts/kv1", {"type": "kv"}).status == 204
 
     def load(self) -> None:
-        """Each kind of load on one cluster right after the other, so that both have the same machine."""
+        """Run each workload on the clusters back to back, so that both see the same machine conditions."""
         clusters: list[LocalCluster] = [self.cluster]
         if self.other is not None:
             self.other.build()
@@ -282,7 +282,7 @@ class Bench:
 
 
 def _figures(rounds: list[dict[str, float]]) -> str:
-    """Medians."""
+    """Format the medians of all rounds."""
     rate, p50, p99, used = (statistics.median(got[name] for got in rounds) for name in ("rps", "p50", "p99", "used"))
     errors = " ERRORS" if any(got["errors"] for got in rounds) else ""
     return f"{rate:,.0f}/s p50 {p50:.2f} ms p99 {p99:.1f} ms, {used:.0f} µs of all servers' processors{errors}"

@@ -1,11 +1,16 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A large state in three real servers: memory, seconds and silence of every step that moves the whole of it.
+"""A benchmark of the operations that transfer a large state in a cluster of three real servers.
 
-`python -m bench.big_state [--mib N] [--value BYTES] [--steps NAME,…] [--folder DIR]`. For each step: seconds, resident MiB of every
-server before, at most (VmHWM) and after, and what that is more than the state itself; the longest time
-without an answer, and without a good one, to reads and writes at the leader; the slowest answer of every server to sys/health (its
-event loop stood still so long); how often leadership moved; and the most that a server had on disk. Needs free disk of about twelve
-times the state; everything is removed at the end.
+Run it with `python -m bench.big_state [--mib N] [--value BYTES] [--steps NAME,…] [--folder DIR]`. For each step, it reports:
+
+- the duration
+- each server's resident MiB before, at the peak (VmHWM) and after, and the overhead beyond the state itself
+- the longest time without any response, and without a successful one, to reads and writes on the leader
+- each server's slowest response to sys/health, which shows how long its event loop was blocked
+- the number of leader changes
+- the peak disk usage of any server
+
+It needs free disk space of about twelve times the state's size, and removes its files at the end.
 """
 
 from __future__ import annotations
@@ -34,18 +39,19 @@ from holdfast.state.records import EntryDecoder, encode_entry, encoded_size
 from tests.integration.harness import LocalCluster, Server, wait_for
 
 MIB = 1024 * 1024
-AWAY = 120 * MIB  # this or a fifth of the state is written while a server is away: a leader keeps less of its log
+# The bytes to write while a follower is stopped, or a fifth of the state if that is more. This exceeds the log that a leader retains.
+AWAY = 120 * MIB
 
 
 def status_of(server: Server, name: str) -> int:
-    """A figure of /proc/PID/status in KiB."""
+    """Return a field of /proc/PID/status in KiB."""
     assert server.process is not None
     text = Path(f"/proc/{server.process.pid}/status").read_text()
     return int(re.search(rf"{name}:\s+(\d+)", text)[1])  # type: ignore[index]
 
 
 def used(folder: Path) -> int:
-    """Bytes on disk below a folder."""
+    """Return the disk usage of a directory in bytes."""
     total = 0
     for path in folder.rglob("*"):
         try:
@@ -56,7 +62,7 @@ def used(folder: Path) -> int:
 
 
 class Probe:
-    """Reads and writes one after the other at whoever leads, and remembers the longest silences."""
+    """A client that alternates reads and writes on the leader and records the longest gaps between responses."""
 
     def __init__(self, cluster: LocalCluster, server: Server) -> None:
         self.server = server
@@ -99,7 +105,7 @@ class Probe:
 
 
 class BigState:
-    """One cluster, one state, one table."""
+    """A benchmark run: a cluster, its state and the results."""
 
     def __init__(self, folder: Path, mib: int, value: int) -> None:
         self.folder = folder
@@ -111,14 +117,14 @@ class BigState:
 
     @property
     def servers(self) -> list[Server]:
-        """In the order of their names."""
+        """Return the servers, sorted by name."""
         return [self.cluster.servers[name] for name in sorted(self.cluster.servers)]
 
     def _led(self) -> int:
         return sum(server.log.read_text(errors="replace").count("leads=true") for server in self.servers)
 
     def measure(self, name: str, work: Callable[[Probe], float | None]) -> None:
-        """Run a step; `work` may return the seconds that count."""
+        """Run and measure a step. If `work` returns a number of seconds, report that as the duration."""
         leader = self.cluster.leader()
         before = {s: status_of(s, "VmRSS") for s in self.servers if not s.ended()}
         pids = {s: s.process.pid for s in before if s.process}
@@ -155,7 +161,8 @@ class BigState:
             after, most = status_of(server, "VmRSS"), status_of(server, "VmHWM")
             same = server in before and server.process is not None and server.process.pid == pids[server]
             first = before[server] if same else 0
-            beside = (most - (first if first > after // 2 else after)) / 1024  # else: the step has made the state
+            # If memory doubled, the step loaded the state, so the baseline is the final size.
+            beside = (most - (first if first > after // 2 else after)) / 1024
             cells.append(f"{first // 1024}/{most // 1024}/{after // 1024} (+{beside:.0f})")
         quiet = probe.silence
         health = " · ".join(f"{slowest[s]:.2f}" for s in self.servers)
@@ -172,7 +179,7 @@ class BigState:
     # --- the state ---
 
     def build(self) -> None:
-        """Three servers, a mount, and an archive of the wanted size made from their snapshot."""
+        """Start three servers with a mount, and generate an archive of the requested size from their snapshot."""
         self.cluster.build(3)
         leader = self.cluster.leader()
         assert leader.post("sys/mounts/kv1", {"type": "kv"}).status == 204
@@ -184,7 +191,9 @@ class BigState:
         reader = ArchiveReader(lambda piece: known.extend(decoder.feed(piece)))
         reader.feed(small)
         verified = reader.finish()
-        prefix = next(key for key, _ in known if key.endswith("/probe")).removesuffix("probe")  # inside the mount
+        prefix = next(key for key, _ in known if key.endswith("/probe")).removesuffix(
+            "probe"
+        )  # The mount's storage prefix.
         count = self.size // self.value
 
         def entries() -> Iterator[tuple[str, bytes]]:
@@ -206,7 +215,7 @@ class BigState:
             file.write(writer.finish(verified.sealed))
 
     def _applied(self, server: Server, timeout: float = 600.0) -> None:
-        """Wait until a server has applied what the leader has committed now, and nothing is being loaded."""
+        """Wait until the server has applied everything that the leader has committed so far."""
         wanted = self.cluster.leader().get("sys/leader").json["raft_committed_index"]
 
         def there() -> bool:
@@ -216,7 +225,7 @@ class BigState:
         wait_for(there, f"{server.node_id} has applied {wanted}", timeout)
 
     def _compacted(self) -> None:
-        """Wait until no server writes a snapshot any more."""
+        """Wait until no server is writing a snapshot."""
 
         def quiet() -> bool:
             return not any(list(s.data.glob("raft/tmp-*")) for s in self.servers)
@@ -240,7 +249,7 @@ class BigState:
         assert answer.status == 204, answer.data
 
     def restore(self, name: str) -> None:
-        """A restore, until every server has it."""
+        """Measure a restore until every server has applied it, and then the compaction that follows."""
 
         def work(_probe: Probe) -> None:
             self._upload()
@@ -251,7 +260,7 @@ class BigState:
         self.measure("the snapshots that follow it", lambda _probe: self._compacted())
 
     def save(self) -> None:
-        """A download."""
+        """Measure a snapshot download."""
 
         def work(_probe: Probe) -> None:
             leader, digest = self.cluster.leader(), hashlib.sha256()
@@ -271,7 +280,7 @@ class BigState:
         self.measure("snapshot save", work)
 
     def _away(self) -> Server:
-        """A follower that is stopped while the leader compacts its log beyond it."""
+        """Stop a follower until the leader has compacted the entries that it needs. Restart and return it."""
         leader = self.cluster.leader()
         follower = next(s for s in reversed(self.servers) if s is not leader)
         assert follower.stop() == 0
@@ -291,7 +300,7 @@ class BigState:
         return max((p.stat().st_size for p in follower.data.glob("raft/part-*")), default=0)
 
     def install(self) -> None:
-        """An install on a follower that already holds the old state."""
+        """Measure a snapshot installation on a follower that still holds the old state."""
         follower = self._away()
         self.measure(f"install on {follower.node_id}, which was away", lambda _probe: self._return(follower))
         self._compacted()
@@ -303,7 +312,7 @@ class BigState:
         return found
 
     def killed_follower(self) -> None:
-        """kill -9 of the receiver in the middle of an install."""
+        """Measure a snapshot installation during which the follower is killed with SIGKILL."""
         follower = self._away()
 
         def work(_probe: Probe) -> None:
@@ -318,7 +327,7 @@ class BigState:
         self._compacted()
 
     def killed_leader(self) -> None:
-        """kill -9 of the sender in the middle of an install."""
+        """Measure a snapshot installation during which the leader is killed with SIGKILL."""
         follower = self._away()
         old = self.cluster.leader()
 
@@ -334,7 +343,7 @@ class BigState:
         self._compacted()
 
     def start(self) -> None:
-        """A restart of one server, until it is unsealed."""
+        """Measure the time from a server's start until it is unsealed."""
         leader = self.cluster.leader()
         server = next(s for s in self.servers if s is not leader)
         assert server.stop() == 0
@@ -347,7 +356,7 @@ class BigState:
         print(f"  start until unsealed {took:.1f} s, {rss / MIB:.0f} MiB resident: {rss / self.size:.2f} x the data")
 
     def close(self) -> None:
-        """End the servers."""
+        """Stop the servers."""
         self.cluster.close()
 
 

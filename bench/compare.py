@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
-"""This checkout beside an older commit of it: kv2 reads and writes at the leader of three servers, over TLS, and outages.
+"""A comparison of this checkout with an older commit: KV v2 throughput on the leader of three servers, and outage times.
 
-`python -m bench.compare COMMIT [--pairs N] [--seconds N]`, run by `make bench BASE=COMMIT`. The commit gets a git worktree and a venv
-of its own below .state/bench/, which later runs use again. In each pair both clusters are new, and each kind of work is measured on
-one right after the other, in the other order every second time. What was measured until an interruption is shown, too.
+`make bench BASE=COMMIT` runs `python -m bench.compare COMMIT [--pairs N] [--seconds N]`. The commit gets its own git worktree and venv in
+.state/bench/, which later runs reuse. Each pair of measurements uses two new clusters with TLS. Every workload runs on them back to back,
+and the order alternates between pairs. An interrupted run prints its partial results.
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ from bench.bench import ROOT, LocalCluster, Server, certificate, lua, wrk
 from bench.outages import KINDS, outage
 from bench.ratios import spread, table
 
-KEYS = 1000  # secrets that are there before anything is measured
+KEYS = 1000  # The number of secrets that are written before measuring.
 WORK = {
     f"kv2 {'write' if write else 'read'}, {connections} connection{'s' if connections > 1 else ''}": (
         connections,
@@ -36,7 +36,7 @@ WORK = {
 
 @dataclasses.dataclass(frozen=True)
 class Side:
-    """What runs: `source` (a src directory) with the interpreter `python`."""
+    """One of the two compared versions: its `source` directory and its `python` interpreter."""
 
     name: str
     python: Path
@@ -44,7 +44,7 @@ class Side:
 
 
 class SideCluster(LocalCluster):
-    """A cluster of servers of one side."""
+    """A cluster that runs one of the compared versions."""
 
     def __init__(self, side: Side, folder: Path, tls: tuple[Path, Path]) -> None:
         super().__init__(folder, tls)
@@ -54,13 +54,13 @@ class SideCluster(LocalCluster):
         server = self.servers[node_id] = Server(self.folder / node_id, node_id, data, self.tls)
         server.token = self.token
         server.environment = {"PYTHONPATH": str(self.side.source)}
-        # The harness runs its own interpreter, which is the first argument here.
+        # The harness passes its own interpreter as the first argument. Replace it with this version's.
         server.wrapper = ["sh", "-c", 'python=$1; shift 2; exec "$python" "$@"', "sh", str(self.side.python)]
         server.start()
         return server
 
     def fill(self) -> None:
-        """Three servers, with secrets to read."""
+        """Start three servers and write the secrets that the benchmark reads."""
         self.build()
         self.mount()
         leader = self.leader()
@@ -73,7 +73,7 @@ class SideCluster(LocalCluster):
 
 
 def older(commit: str) -> Side:
-    """The side of `commit`, made below .state/bench/ where it is not there yet."""
+    """Return the `Side` for `commit`. Create its worktree and venv in .state/bench/ if necessary."""
     found = subprocess.run(
         ["git", "-C", ROOT, "rev-parse", "--short=12", "--verify", f"{commit}^{{commit}}"],
         capture_output=True,
@@ -88,7 +88,7 @@ def older(commit: str) -> Side:
         print(f"making a worktree and a venv of {name} in {place.relative_to(ROOT)}", flush=True)
         shutil.rmtree(place, ignore_errors=True)
         for command in (
-            # --force: a worktree whose directory was removed (by make clean) is registered still.
+            # --force is needed because git still lists a worktree after `make clean` removes its directory.
             ["git", "-C", ROOT, "worktree", "add", "--quiet", "--force", "--detach", tree, name],
             [sys.executable, "-m", "venv", python.parents[1]],
             [python, "-m", "pip", "install", "--quiet", "--disable-pip-version-check", "-e", tree / "node"],
@@ -100,7 +100,7 @@ def older(commit: str) -> Side:
 
 @contextlib.contextmanager
 def clusters(sides: tuple[Side, Side]) -> Iterator[list[SideCluster]]:
-    """A new cluster of each side; what was started is ended, whatever happens."""
+    """Yield a new cluster for each version, and always stop the servers afterwards."""
     with tempfile.TemporaryDirectory() as name, contextlib.ExitStack() as stack:
         tls = certificate(Path(name))
         found = []
@@ -113,7 +113,7 @@ def clusters(sides: tuple[Side, Side]) -> Iterator[list[SideCluster]]:
 
 
 def rate(cluster: SideCluster, connections: int, write: bool, seconds: int) -> float:
-    """Requests a second at the leader; 0 when some of them failed, since an error is answered sooner than a success."""
+    """Return the leader's requests per second, or 0 if any failed. Errors are faster and would inflate the rate."""
     script = lua(cluster.token, "secret/data/", write)
     found = wrk(cluster.leader(), connections, seconds, script, cluster.folder)
     return 0.0 if found["errors"] else found["rps"]
@@ -123,7 +123,7 @@ Pairs = dict[str, list[tuple[float, float]]]
 
 
 def measure(sides: tuple[Side, Side], pairs: int, seconds: int, results: Pairs, outages: Pairs) -> None:
-    """Adds a pair (old, new) at a time: rates to `results`, seconds to `outages`."""
+    """Measure `pairs` pairs of (old, new). Append the rates to `results` and the outage seconds to `outages`."""
     for number in range(pairs):
         with clusters(sides) as both:
             for work, (connections, write) in WORK.items():
@@ -143,7 +143,7 @@ def measure(sides: tuple[Side, Side], pairs: int, seconds: int, results: Pairs, 
 
 
 def main() -> int:
-    """Measure, and print the table; 130 when interrupted."""
+    """Run the comparison and print the tables. Return 130 if it is interrupted."""
     parser = argparse.ArgumentParser()
     parser.add_argument("commit")
     parser.add_argument("--pairs", type=int, default=7)

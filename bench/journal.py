@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""How long one flush of the journal takes (write and fdatasync), far from and around the beginning of a segment.
+"""A benchmark of write-ahead log flushes (write and fdatasync), overall and near the start of a new segment.
 
-`python -m bench.journal [--flushes N] [--folder DIR]`: flushes of eight 1 KiB entries in segments of 16 MiB, compacted as in
-production.
+Run it with `python -m bench.journal [--flushes N] [--folder DIR]`. Each flush writes eight 1 KiB entries. Segments are 16 MiB and are
+compacted as in production.
 """
 
 from __future__ import annotations
@@ -22,11 +22,11 @@ from holdfast.consensus.wal import replay, writer
 from holdfast.consensus.wal.disk import FileDisk
 
 ENTRY = b"\x00" + bytes(1024)
-AROUND = 20  # flushes before and after
+AROUND = 20  # The number of flushes before and after a segment's start that count as near it.
 
 
 def run(folder: Path, flushes: int) -> list[tuple[float, bool]]:
-    """(milliseconds, began a segment) of every flush."""
+    """Return each flush's duration in milliseconds, and whether it started a new segment."""
     disk = FileDisk(folder)
     writer.create(disk, "cluster", "n1", SEGMENT)
     log, _ = replay.recover(disk, SEGMENT)
@@ -49,7 +49,7 @@ def run(folder: Path, flushes: int) -> list[tuple[float, bool]]:
 
 
 def row(name: str, times: list[float]) -> str:
-    """A row of the table."""
+    """Format a table row with the median, 99th percentile and maximum of `times`."""
     ordered = sorted(times)
     cells = [ordered[min(len(ordered) - 1, int(len(ordered) * share))] for share in (0.5, 0.99, 1)]
     return f"| {name} | {len(times)} | " + " | ".join(f"{cell:.2f}" for cell in cells) + " |"

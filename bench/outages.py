@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""How long nobody can write to a cluster whose leader, or all of whose servers, have stopped, with clients at work."""
+"""Measurements of how long a cluster under load is unavailable for writes after its leader or all servers stop."""
 
 from __future__ import annotations
 
@@ -15,17 +15,17 @@ _CLIENTS = 4
 
 
 def _write(servers: list[Server], key: str) -> bool:
-    """Whether one of the servers takes a write within a second."""
+    """Try each server with a one-second timeout, and return whether one of them accepted the write."""
     return any(server.post(f"secret/data/{key}", {"data": {"v": "1"}}, timeout=1.0).status == 200 for server in servers)
 
 
 @contextlib.contextmanager
 def _clients(servers: list[Server]) -> Iterator[None]:
-    """Some that write all the time, wherever they are let."""
+    """Run background clients that write continuously to any server that accepts writes."""
     ended = threading.Event()
 
     def work(number: int) -> None:
-        while not ended.wait(0.02):  # a client that is refused does not ask again at once
+        while not ended.wait(0.02):  # Real clients pause before they retry.
             _write(servers[number % len(servers) :] + servers[: number % len(servers)], f"client{number}")
 
     threads = [threading.Thread(target=work, args=(number,)) for number in range(_CLIENTS)]
@@ -46,7 +46,7 @@ def _until_written(servers: list[Server], since: float) -> float:
 
 
 def killed(cluster: LocalCluster) -> float:
-    """Seconds after kill -9 of the leader."""
+    """Kill the leader with SIGKILL, and return the seconds until a write succeeds."""
     leader = cluster.leader()
     others = [server for server in cluster.servers.values() if server is not leader]
     with _clients(others):
@@ -59,7 +59,7 @@ def killed(cluster: LocalCluster) -> float:
 
 
 def halted(cluster: LocalCluster) -> float:
-    """Seconds after SIGSTOP of the leader."""
+    """Pause the leader with SIGSTOP, and return the seconds until a write succeeds."""
     leader = cluster.leader()
     others = [server for server in cluster.servers.values() if server is not leader]
     with _clients(others):
@@ -71,7 +71,7 @@ def halted(cluster: LocalCluster) -> float:
 
 
 def all_killed(cluster: LocalCluster) -> float:
-    """Seconds after kill -9 of all servers, which are started and unsealed one after the other."""
+    """Kill all servers, start and unseal them one by one, and return the seconds until a write succeeds."""
     servers = list(cluster.servers.values())
     with _clients(servers):
         started = time.monotonic()
@@ -92,7 +92,7 @@ KINDS: dict[str, Callable[[LocalCluster], float]] = {
 
 
 def outage(cluster: LocalCluster, kind: str) -> float:
-    """Seconds until a write succeeds; afterwards all servers vote and follow one leader."""
+    """Cause an outage and return its duration in seconds. Wait for the cluster to recover fully before returning."""
     took = KINDS[kind](cluster)
     cluster.wait_voters(len(cluster.servers))
     wait_for(lambda: _write([cluster.leader()], "outage"), "the leader takes writes")

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The programs that are measured: this checkout as hosts have it, and whatever takes the same command and configuration."""
+"""The programs to benchmark: this checkout, installed as in production, or any server with a compatible command line."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ _PLACE = ROOT / ".state" / "bench" / "installed"
 
 
 def installed() -> Path:
-    """The program of this checkout's wheel, installed by pip (which compiles it) for the system's Python."""
+    """Install this checkout's wheel for the system's Python with pip, which compiles it. Return the program's path."""
     python = shutil.which("python3", path="/usr/bin:/bin") or sys.executable
     known = [python, "-c", "import sys, ensurepip; sys.exit(sys.version_info < (3, 11))"]
     if subprocess.run(known, capture_output=True).returncode:
@@ -50,19 +50,19 @@ def installed() -> Path:
 
 
 class ProgramCluster(LocalCluster):
-    """A cluster of servers that `program` runs."""
+    """A cluster whose servers run `program`."""
 
     def __init__(self, program: Path, folder: Path, tls: tuple[Path, Path] | None) -> None:
         super().__init__(folder, tls)
         self.program = program
 
     def add(self, node_id: str, data: Path | None = None) -> Server:
-        """A server that runs. OpenBao and Vault want their directory to be there, and Vault to be told about its memory."""
+        """Start and return a server. OpenBao and Vault need an existing data directory, and Vault needs `disable_mlock`."""
         server = self.servers[node_id] = Server(self.folder / node_id, node_id, data, self.tls)
         server.data.mkdir(mode=0o700, parents=True, exist_ok=True)
         server.config.write_text(json.dumps({**json.loads(server.config.read_text()), "disable_mlock": True}))
         server.program = [str(self.program)]
-        server.environment = dict.fromkeys(("PYTHONPATH", "PYTHONDONTWRITEBYTECODE"), "")  # of the tests, not of hosts
+        server.environment = dict.fromkeys(("PYTHONPATH", "PYTHONDONTWRITEBYTECODE"), "")  # Only tests set these.
         server.token = self.token
         server.start()
         return server

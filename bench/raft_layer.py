@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The Raft layer alone: three processes, mTLS, fdatasync before every acknowledgement; no HTTP, no barrier.
+"""A benchmark of the Raft layer without HTTP or the barrier: three processes, mTLS and fdatasync before each acknowledgement.
 
-`python -m bench.raft_layer [--seconds N] [--rounds N] [--kills N]` prints medians of `rounds`.
-Writers are coroutines in the leader's process.
+`python -m bench.raft_layer [--seconds N] [--rounds N] [--kills N]` prints the medians of all rounds. The writers are coroutines in the
+leader's process.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ from tests.raft.cluster import Cluster
 
 
 def throughput(cluster: Cluster, writers: int, size: int, seconds: float, rounds: int) -> str:
-    """One row: the median round."""
+    """Measure throughput, and format the medians of all rounds as a table cell."""
     found = [cluster.leader().ask("load", writers=writers, size=size, seconds=seconds) for _ in range(rounds)]
     middle = {name: statistics.median(row[name] for row in found) for name in found[0]}
     best = max(row["rate"] for row in found)
@@ -32,7 +32,7 @@ def throughput(cluster: Cluster, writers: int, size: int, seconds: float, rounds
 
 
 def failover(cluster: Cluster, kills: int) -> str:
-    """kill -9 of the leader until a write is acknowledged by another server."""
+    """Measure the time from killing the leader until another server acknowledges a write, and format the result."""
     times = []
     for _ in range(kills):
         leader = cluster.leader()

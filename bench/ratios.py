@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Ratios of measurements that were taken in pairs, as a table."""
+"""Markdown tables for paired measurements of an old and a new version."""
 
 from __future__ import annotations
 
@@ -10,17 +10,17 @@ HEADING = ("work", "old", "new", "new/old", "quartiles", "min to max", "pairs")
 
 
 def table(pairs: Mapping[str, Sequence[tuple[float, float]]]) -> list[str]:
-    """A Markdown table. `pairs`: for each kind of work the rates (old, new), in requests a second, of each pair.
+    """Return the lines of a Markdown table. `pairs` maps each workload to its (old, new) rates in requests per second.
 
-    `old` and `new` are medians of the rates; the others are those of the ratios within a pair, which hardly depend on what else
-    the machine was doing.
+    The columns `old` and `new` are median rates. The others describe the ratios within each pair, which are barely affected by other load
+    on the machine.
     """
     lines = [_line(HEADING), _line(["---"] * len(HEADING))]
     return lines + [_line(_row(work, found)) for work, found in pairs.items() if found]
 
 
 def spread(pairs: Mapping[str, Sequence[tuple[float, float]]]) -> list[str]:
-    """A Markdown table of outages. `pairs`: for each kind the seconds (old, new) of each pair."""
+    """Return the lines of a Markdown table of outages. `pairs` maps each type of outage to its (old, new) seconds."""
     lines = [_line(("until a write succeeds", "old", "new", "pairs")), _line(["---"] * 4)]
     for kind, found in pairs.items():
         if found:
@@ -31,7 +31,7 @@ def spread(pairs: Mapping[str, Sequence[tuple[float, float]]]) -> list[str]:
 
 def _row(work: str, pairs: Sequence[tuple[float, float]]) -> list[str]:
     ratios = sorted(new / old for old, new in pairs)
-    # Of one pair there is nothing between the quartiles.
+    # Quantiles need at least two values.
     low, _, high = statistics.quantiles(ratios, n=4, method="inclusive") if len(ratios) > 1 else ratios * 3
     return [
         work,

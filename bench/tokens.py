@@ -62,7 +62,7 @@ def timed(name: str, work: Callable[[], object], logins: float = 0.0) -> float:
 
 
 def measure(cluster: LocalCluster, count: int) -> None:
-    """Make and remove `count` tokens in each way."""
+    """Create `count` tokens and time their removal, once for each way to remove them."""
     server = cluster.leader()
 
     def must(method: str, path: str, body: object = None) -> bytes:

@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""`make demo`: the life of a cluster on this machine, with what it does as it does it, and how long each part took.
+"""A demonstration of a local cluster's lifecycle, which prints each step and its duration.
 
-`make demo MODE=ha_storage`: the same life with the data in PostgreSQL."""
+Run it with `make demo`. `make demo MODE=ha_storage` stores the data in PostgreSQL.
+"""
 
 from __future__ import annotations
 
@@ -25,7 +26,7 @@ NAMES = [f"demo/{number}" for number in range(SECRETS)]
 
 
 class Stage:
-    """Prints what is being done, and remembers how long it took."""
+    """A runner that announces each step and records its duration."""
 
     def __init__(self) -> None:
         self.times: list[tuple[str, float]] = []
@@ -43,7 +44,7 @@ class Stage:
 
     @staticmethod
     def table(output: str) -> None:
-        """The members, as the playbooks show them."""
+        """Print the table of cluster members from a playbook's output."""
         lines = [line.strip(" -'") for line in output.splitlines()]
         for line in lines:
             if line.startswith("node_id ") or (line[:1] == "n" and ("leader " in line or "follower " in line)):
@@ -62,7 +63,7 @@ def progress(text: str, done: int, total: int) -> None:
 
 
 def each(cluster: LocalCluster, server: str, text: str, call: t.Callable[[requests.Session, str, str], None]) -> None:
-    """C(call) for every secret, over one connection."""
+    """Call `call` for every secret, reusing one connection."""
     session, base = cluster.session(), f"{cluster.url(server)}/v1/secret"
     for number, name in enumerate(NAMES, 1):
         call(session, base, name)

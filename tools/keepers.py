@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""People who keep unseal shares, each with a GnuPG of their own, for the tests."""
+"""Simulated key holders for tests, each with a separate GnuPG home directory."""
 
 from __future__ import annotations
 
@@ -10,10 +10,10 @@ import subprocess
 
 
 class Keeper:
-    """Somebody with a key pair. C(close) ends the agent that GnuPG has started."""
+    """A key holder with a PGP key pair. Call `close` to stop the agent that GnuPG starts."""
 
     def __init__(self, name: str, home: pathlib.Path) -> None:
-        """C(home): a directory with a short path, since the agent's socket is in it. Raises CalledProcessError."""
+        """Generate a key pair in `home`, or raise CalledProcessError. The path must be short because it holds the agent's socket."""
         self.name, self.home = name, home
         self.environment = {**os.environ, "GNUPGHOME": str(home)}
         self.public_key = home / f"{name}.asc"
@@ -31,5 +31,5 @@ class Keeper:
 
 
 def there() -> bool:
-    """Whether this machine has GnuPG."""
+    """Return whether GnuPG is installed."""
     return shutil.which("gpg") is not None

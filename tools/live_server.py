@@ -1,8 +1,10 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""`python tools/live_server.py` prints the program of an OpenBao or a Vault for tests: that of BAO_BIN, else a Vault of conda-forge.
+"""A script that prints the path of an OpenBao or Vault binary for tests.
 
-With C(older) it prints that of an earlier release, to upgrade from: that of BAO_BIN_OLDER, else a Vault, where BAO_BIN names none.
-A Vault is installed once, where there is micromamba or conda. Where there is neither, it prints nothing, and says why.
+It uses BAO_BIN if that is set. Otherwise it installs Vault from conda-forge once, with micromamba or conda. With the argument `older`, it
+prints an earlier release for upgrade tests: BAO_BIN_OLDER, or an older Vault if BAO_BIN is also unset.
+
+If no binary is available, it prints only the reason, on standard error.
 """
 
 from __future__ import annotations
@@ -24,7 +26,7 @@ NONE_OLDER = "no BAO_BIN_OLDER names the program of an earlier release than that
 
 
 def program(older: bool = False) -> str:
-    """Its path; empty where there is none."""
+    """Return the path of the binary, or "" if none is available."""
     given = os.environ.get("BAO_BIN_OLDER" if older else "BAO_BIN", "")
     if given or (older and os.environ.get("BAO_BIN")):
         return given
@@ -32,7 +34,7 @@ def program(older: bool = False) -> str:
 
 
 def vault(version: str = VERSION) -> str:
-    """The program of a Vault of conda-forge; empty where it is not to be had."""
+    """Return the path of a Vault binary from conda-forge, or "" if it cannot be installed."""
     if not (_conda() or PLACE.exists()):
         return ""
     try:
@@ -43,7 +45,7 @@ def vault(version: str = VERSION) -> str:
 
 
 def installed(version: str) -> str:
-    """The program of a Vault of conda-forge. Raises OSError."""
+    """Install Vault from conda-forge if necessary, and return the binary's path. Raise OSError on failure."""
     place = PLACE if version == VERSION else PLACE.with_name(f"vault-{version}")
     if not (place / "bin" / "vault").exists():
         command = [_conda(), "create", "--yes", "--quiet", "--override-channels", "-c", "conda-forge", "-p", str(place), f"vault={version}"]
@@ -58,14 +60,14 @@ def _conda() -> str:
 
 
 def release(program: str, place: pathlib.Path) -> pathlib.Path:
-    """The program in a file of the form and name in which its makers publish it."""
+    """Pack the binary into a zip file in `place`, named like an official release, and return the file's path."""
     said = subprocess.run([program, "version"], capture_output=True, text=True, check=True).stdout
     version = re.search(r"v(\d+\.\d+\.\d+[0-9A-Za-z.+~-]*)", said)
     if version is None:
         raise ValueError(f"{program} does not say its version: {said}")
     path = place / f"{pathlib.Path(program).name}_{version.group(1)}_linux_{platform.machine()}.zip"
     if not path.exists():
-        with zipfile.ZipFile(path, "w") as packed:  # not made smaller, which would take long
+        with zipfile.ZipFile(path, "w") as packed:  # Compression would be slow.
             packed.write(program, pathlib.Path(program).name)
     return path
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A cluster of local nodes, driven by the collection's playbooks: for the demonstration and the tests of whole plays."""
+"""A local cluster that is managed with the collection's playbooks, for the demo and the playbook tests."""
 
 from __future__ import annotations
 
@@ -26,11 +26,11 @@ RECAP = re.compile(r"^(\S+)\s+: ok=(\d+)\s+changed=(\d+)\s+unreachable=(\d+)\s+f
 
 
 class PlayFailed(Exception):
-    """A playbook failed; the text is its output."""
+    """A playbook failure. The message contains the playbook's output."""
 
 
 class Recap(t.NamedTuple):
-    """What a playbook did."""
+    """The result of a playbook run."""
 
     changed: int
     failed: int
@@ -39,20 +39,20 @@ class Recap(t.NamedTuple):
 
 
 class LocalCluster:
-    """Up to five nodes below C(state), on ports from C(base) on; inventories/local-grow.yml describes them."""
+    """A cluster of up to five servers, as defined in inventories/local-grow.yml. Its files are in `state`, and its ports start at `base`."""
 
     def __init__(self, state: pathlib.Path, archive: str = "", base: int = 0) -> None:
         self.state = state
         self.base = base or free_base()
         self.archive = archive
-        self.programs = pathlib.Path(sys.executable).parent  # where ansible-playbook is
+        self.programs = pathlib.Path(sys.executable).parent  # The directory that contains ansible-playbook.
         self.nodes = 3
         self.inventory: pathlib.Path | None = None
-        self.variables: dict[str, t.Any] = {}  # of every playbook, in a file: they may be secret
+        self.variables: dict[str, t.Any] = {}  # Passed to every playbook in a file, because they may be secret.
 
     @property
     def environment(self) -> dict[str, str]:
-        """Of every playbook."""
+        """Return the environment variables for playbook runs."""
         return {
             **os.environ,
             "ANSIBLE_CONFIG": str(ROOT / "ansible.cfg"),
@@ -65,7 +65,7 @@ class LocalCluster:
         }
 
     def use_hosts(self, *hosts: str) -> None:
-        """Have the playbooks run with an inventory of only these hosts."""
+        """Use an inventory with only these hosts for later playbook runs."""
         inventory = yaml.safe_load((ROOT / "inventories" / "local-grow.yml").read_text())
         inventory["all"]["vars"]["holdfast_node_archive_cache"] = str(ROOT / ".state" / "cache")
         group = inventory["all"]["children"]["holdfast"]
@@ -85,7 +85,7 @@ class LocalCluster:
         return [program, "-i", str(inventory), str(ROOT / "playbooks" / f"{playbook}.yml"), *arguments]
 
     def play(self, playbook: str, *arguments: str, nodes: int = 0, fails: bool = False) -> Recap:
-        """Runs a playbook to its end. Raises PlayFailed when it fails (or, with C(fails), when it does not)."""
+        """Run a playbook and wait for it. Raise PlayFailed if it fails, or if it succeeds although `fails` is set."""
         began = time.monotonic()
         command = self.command(playbook, *arguments, nodes=nodes)
         done = subprocess.run(command, env=self.environment, capture_output=True, text=True, stdin=subprocess.DEVNULL, check=False)
@@ -101,7 +101,7 @@ class LocalCluster:
         return recap
 
     def url(self, name: str) -> str:
-        """The API address of C(n1) to C(n5)."""
+        """Return the API address of a server (`n1` to `n5`)."""
         return f"https://127.0.0.1:{self.base + 10 * (int(name[1:]) - 1)}"
 
     @property
@@ -113,7 +113,7 @@ class LocalCluster:
         return self.state / "cluster" / "pki" / "ca.pem"
 
     def session(self) -> requests.Session:
-        """A client with the root token."""
+        """Return an HTTP session that uses the root token."""
         session = requests.Session()
         session.trust_env = False
         session.verify = str(self.ca_cert)
@@ -126,30 +126,33 @@ class LocalCluster:
         return t.cast("dict[str, t.Any]", answer.json())
 
     def leader(self, name: str = "n1") -> str:
-        """The node_id of the leader."""
+        """Return the leader's node ID."""
         servers = self.get("sys/storage/raft/configuration", name)["data"]["config"]["servers"]
         return next(str(server["node_id"]) for server in servers if server["leader"])
 
     def members(self, name: str = "n1") -> dict[str, bool]:
-        """node_id -> votes."""
+        """Return a mapping from each member's node ID to whether it is a voter."""
         servers = self.get("sys/storage/raft/configuration", name)["data"]["config"]["servers"]
         return {str(server["node_id"]): bool(server["voter"]) for server in servers}
 
     def pid(self, name: str) -> int:
-        """PID of a node's process."""
+        """Return the ID of a server's process."""
         return int(json.loads((self.state / "cluster" / "run" / name / "state.json").read_text())["pid"])
 
     def stop(self, name: str) -> None:
-        """Ends a node and its supervisor. Raises PlayFailed."""
+        """Stop a server and its supervisor, or raise PlayFailed."""
         stop(self.state / "cluster", name)
 
     def clean(self) -> Recap:
-        """Nothing stays, no process either."""
+        """Stop all servers and remove their files."""
         return self.play("clean", nodes=5)
 
 
 def stop(state: pathlib.Path, name: str) -> None:
-    """Ends a node below C(state) and its supervisor; only a playbook starts it again. Raises PlayFailed, after a minute at the latest."""
+    """Stop a server in `state` and its supervisor. It stays stopped until a playbook starts it.
+
+    Raise PlayFailed if the server is not running or does not stop within a minute.
+    """
     running = state / "run" / name / "state.json"
     if not running.exists():
         raise PlayFailed(f"No node '{name}' runs below {state}. Name one that does, such as n2")
@@ -162,7 +165,7 @@ def stop(state: pathlib.Path, name: str) -> None:
 
 
 def collections_path() -> pathlib.Path:
-    """The directory above ansible_collections through which this checkout is reached."""
+    """Return the directory to use as ANSIBLE_COLLECTIONS_PATH for this checkout. Create the symlink in it if necessary."""
     if ROOT.parts[-3:] == ("ansible_collections", "holdfast", "raft"):
         return ROOT.parents[2]
     link = ROOT / "build" / "ansible_collections" / "holdfast" / "raft"
@@ -196,7 +199,7 @@ def free_base() -> int:
 
 
 def build_archive(cache: pathlib.Path, *extras: str) -> str:
-    """The node's archive for this machine, built once from the checkout."""
+    """Build the server archive for this machine from the checkout, unless it is cached, and return its path."""
     files = ROOT / "roles" / "holdfast_node" / "files"
     if str(collections_path()) not in sys.path:
         sys.path.insert(0, str(collections_path()))
@@ -208,7 +211,7 @@ def build_archive(cache: pathlib.Path, *extras: str) -> str:
     )
 
 
-if __name__ == "__main__":  # make stop
+if __name__ == "__main__":  # Used by `make stop`.
     try:
         stop(pathlib.Path(sys.argv[1]), sys.argv[2])
     except PlayFailed as exc:

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The PostgreSQL of the node's tests, for the demonstration and the tests of whole plays: one of their own, and gone after them."""
+"""The temporary PostgreSQL server of the server's test suite, re-exported for the demo and the playbook tests."""
 
 from __future__ import annotations
 
@@ -15,5 +15,5 @@ __all__ = ["PASSWORD", "Postgres", "keep_data_in", "programs"]
 
 
 def keep_data_in(cluster: LocalCluster, database: Postgres) -> None:
-    """From its first build on, C(cluster) has its data there."""
+    """Configure `cluster` to store its data in `database`. Call this before the first build."""
     cluster.variables = {"holdfast_storage": "postgresql", "holdfast_postgresql_url": database.url()}

@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""`python -m tools.ci.pythons`: the node's unit tests on every other Python of this machine that the node supports.
+"""A runner for the server's unit tests on every other supported Python version that is installed.
 
-Each gets a venv in .state/pythons/, made again when node/pyproject.toml changes. One that is not there is named and left out.
+Run it with `python -m tools.ci.pythons`. Each version gets a venv in .state/pythons/, which is recreated when node/pyproject.toml
+changes. Missing versions are reported and skipped.
 """
 
 from __future__ import annotations
@@ -19,19 +20,19 @@ VERSIONS = ("3.11", "3.12", "3.13", "3.14")
 
 
 def interpreter(version: str) -> str:
-    """The path of pythonVERSION outside the venv that runs this; empty where there is none that runs."""
+    """Return the path of a working interpreter of this version outside the current venv, or "" if there is none."""
     own = pathlib.Path(sys.prefix) / "bin"
     search = os.pathsep.join(part for part in os.environ["PATH"].split(os.pathsep) if pathlib.Path(part) != own)
     found = shutil.which(f"python{version}", path=search)
     if found is None:
         return ""
-    # A version manager leaves names on PATH that only say which versions it has.
+    # A version manager puts shims on PATH even for versions that are not active.
     runs = subprocess.run([found, "-c", "import ensurepip, venv"], capture_output=True, check=False).returncode == 0
     return found if runs else ""
 
 
 def venv(version: str, python: str) -> pathlib.Path:
-    """The interpreter of a venv with the node and what its tests need."""
+    """Return the interpreter of a venv with the server and its test dependencies. Create the venv if necessary."""
     place = ROOT / ".state" / "pythons" / version
     mark, inside = place / "made-of", place / "bin" / "python"
     made_of = hashlib.sha256((NODE / "pyproject.toml").read_bytes()).hexdigest()
@@ -45,11 +46,11 @@ def venv(version: str, python: str) -> pathlib.Path:
 
 
 def main() -> int:
-    """0 when all tests passed on every Python that there is."""
+    """Return 0 if the tests passed on every installed Python version."""
     failed = []
     for version in VERSIONS:
         if version == f"{sys.version_info.major}.{sys.version_info.minor}":
-            continue  # the tests before these ran on it
+            continue  # The main test run already covers this version.
         python = interpreter(version)
         if not python:
             print(f"python{version}: skipped, it is not on this machine", flush=True)

@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""`python -m tools.ci.run_molecule test`: molecule, with free ports, a directory for each scenario and the node's archive built once."""
+"""A wrapper that runs Molecule with free ports, one directory per scenario and a server archive that is built only once.
+
+Run it with `python -m tools.ci.run_molecule test`.
+"""
 
 from __future__ import annotations
 
@@ -15,7 +18,7 @@ SCENARIOS = ROOT / "extensions" / "molecule"
 
 
 def main() -> int:
-    """1 when a scenario failed. Without C(-s) each of them is tested, and the first that fails is the last."""
+    """Run the scenarios named with `-s`, or all of them. Stop at the first failure and return 1."""
     command, *options = sys.argv[1:]
     scenarios = []
     while "-s" in options:
@@ -29,7 +32,7 @@ def main() -> int:
 
 
 def run(command: str, scenario: str, options: list[str], environment: dict[str, str], work: pathlib.Path) -> bool:
-    """Whether C(molecule COMMAND) went well for a scenario, with its own directory below C(work)."""
+    """Run `molecule COMMAND` for a scenario in its own directory under `work`, and return whether it succeeded."""
     binaries = str(pathlib.Path(sys.executable).parent)
     where = collections_path() / "ansible_collections" / "holdfast" / "raft"
     place = {"PATH": f"{binaries}:{os.environ['PATH']}", "MOLECULE_EPHEMERAL_DIRECTORY": str(work / scenario)}

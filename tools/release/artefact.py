@@ -1,8 +1,11 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""`python -m tools.release.artefact [--without-wheels] DIRECTORY`: the Galaxy artefact of this checkout, made there.
+"""A script that builds the Galaxy artefact of this checkout.
 
-`ansible-galaxy collection build` packs whatever lies about, such as inventories with tokens. So it gets a copy of what git knows, with
-the wheels that `make dist` has made."""
+    python -m tools.release.artefact [--without-wheels] DIRECTORY
+
+`ansible-galaxy collection build` also packs untracked files, such as inventories with tokens. The script therefore runs it on a copy that
+contains only the tracked files and the wheels from `make dist`.
+"""
 
 from __future__ import annotations
 
@@ -18,7 +21,7 @@ WHEELS = "roles/holdfast_node/files/*.whl"
 
 
 def known(root: pathlib.Path, *options: str) -> list[str]:
-    """The files of a checkout that git knows; with C(--others --exclude-standard) those that it does not. Raises SystemExit without git."""
+    """Return the files that `git ls-files` lists with `options`: by default, the tracked files. Exit if git fails."""
     done = subprocess.run(["git", "ls-files", "-z", *options], cwd=root, capture_output=True, text=True, check=False)
     if done.returncode:
         sys.exit(f"what belongs to the collection cannot be told from other files: {done.stderr.strip()}. Build it in a clone")
@@ -26,7 +29,10 @@ def known(root: pathlib.Path, *options: str) -> list[str]:
 
 
 def build(root: pathlib.Path, place: pathlib.Path, wheels: bool = True) -> pathlib.Path:
-    """The new artefact in C(place), with the wheels of `make dist` if C(wheels) is set. Raises CalledProcessError."""
+    """Build the artefact in `place` and return its path, or raise CalledProcessError.
+
+    Include the wheels from `make dist` if `wheels` is set.
+    """
     program = shutil.which("ansible-galaxy", path=f"{pathlib.Path(sys.executable).parent}:{os.environ.get('PATH', '')}")
     if not program:
         sys.exit("ansible-galaxy is missing: pip install ansible-core")

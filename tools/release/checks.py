@@ -1,22 +1,25 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""`python -m tools.release.checks [GATE…]`: what the collection has to pass before it is published, beside the tests of every day.
+"""The checks that a release must pass in addition to the regular tests.
 
-sanity      ansible-test sanity, on the artefact and on the checkout, without ignore entries; sanity-checkout is the second half
-molecule    the molecule scenario of a whole cluster
-importer    Galaxy's own importer, on the artefact
-site        the documentation of all plugins is linted, and made to web pages in build/site/html
-licences    each file has one (REUSE)
-awx         awx/configure.yml with the real modules of awx.awx
-clients     hvac's own tests (from the checkout that HVAC_SOURCE names), community.hashi_vault, vault agent and bao on real servers
-integration ansible-test integration: the modules on servers of this machine
-live        the modules on servers of the OpenBao or Vault that BAO_BIN names, else on a Vault of conda-forge
-units       ansible-test units of the plugins, with what tests/unit/requirements.txt names
-ee          what the execution environment is made from: ansible-builder finds it, and pip can install it
-core        the unit tests of the collection with the other ansible-core that it supports
-plays       the plays that take too long for every day: on PostgreSQL, with limited rights, without keys, killed half way, and so on
-sequences   random sequences of playbooks, 30 for each of holdfast, Vault and the OpenBao that BAO_BIN names
-Everything is made below .state/gates, but for what ansible-test keeps in ~/.ansible/test.
-What this machine has no Python or other program for is named and left out.
+    python -m tools.release.checks [CHECK…]
+
+sanity      ansible-test sanity on the artefact and the checkout, without ignore entries; sanity-checkout checks only the checkout
+molecule    the Molecule scenario for a whole cluster
+importer    Galaxy's importer, on the artefact
+site        lint the plugin documentation and build the site in build/site/html
+licences    every file declares a licence (REUSE)
+awx         awx/configure.yml with the real awx.awx modules
+clients     hvac's tests (from the checkout in HVAC_SOURCE), community.hashi_vault, vault agent and bao against real servers
+integration ansible-test integration: the modules against local servers
+live        the modules against the OpenBao or Vault in BAO_BIN, or else against Vault from conda-forge
+units       ansible-test units for the plugins, with the packages in tests/unit/requirements.txt
+ee          ansible-builder finds the execution environment's requirements, and pip can install them
+core        the plugins' unit tests on the other supported ansible-core versions
+plays       the playbook tests that are too slow for CI: PostgreSQL, limited permissions, missing keys, interrupted runs and others
+sequences   random sequences of playbooks, 30 each for holdfast, Vault and the OpenBao in BAO_BIN
+
+Working files go to .state/gates, except those that ansible-test stores in ~/.ansible/test. A check that needs a missing Python version or
+program is reported and skipped.
 """
 
 from __future__ import annotations
@@ -41,7 +44,7 @@ PLACE = ROOT / ".state" / "gates"
 OWN = f"{sys.version_info.major}.{sys.version_info.minor}"
 CORES = {"2.17": ("3.11", "3.12"), "2.18": ("3.11", "3.12", "3.13"), "2.20": ("3.12", "3.13", "3.14"), "2.21": ("3.12", "3.13", "3.14")}
 UNIT = tuple(line for line in (ROOT / "tests/unit/requirements.txt").read_text().splitlines() if not line.startswith("#"))
-# ansible-test fetches a program that installs pip from a place of its own. This one does the same with a package index alone.
+# ansible-test downloads a pip installer from its own server. This replacement needs only a package index.
 GET_PIP = pathlib.Path.home() / ".ansible" / "test" / "cache" / "get_pip_24_2.py"
 BOOTSTRAP = """import subprocess, sys
 subprocess.run([sys.executable, "-m", "ensurepip"], stdout=subprocess.DEVNULL, check=True)
@@ -50,18 +53,18 @@ sys.exit(subprocess.run([sys.executable, "-m", "pip", "install", *words]).return
 """
 SEQUENCES = "tests/playbooks/test_sequences.py"
 BUILDER = "ansible-builder==3.2.0"
-COLLECTIONS = "ansible==12.3.0"  # it has awx.awx 24.6.1 and community.hashi_vault 7.1.0
-HVAC_TESTS = ("pytest==7.4.4", "parameterized==0.8.1", "pyhcl==0.4.5", "packaging==23.2", "requests")  # as hvac 2.4.0 asks for them
+COLLECTIONS = "ansible==12.3.0"  # Includes awx.awx 24.6.1 and community.hashi_vault 7.1.0.
+HVAC_TESTS = ("pytest==7.4.4", "parameterized==0.8.1", "pyhcl==0.4.5", "packaging==23.2", "requests")  # Required by hvac 2.4.0.
 
 
 def run(*command: str | pathlib.Path, directory: pathlib.Path = ROOT, **environment: str) -> bool:
-    """Whether the command ended with 0. What it says is shown."""
+    """Run a command without capturing its output, and return whether it succeeded."""
     print("+", *command, flush=True)
     return subprocess.run([str(word) for word in command], cwd=directory, env={**os.environ, **environment}, check=False).returncode == 0
 
 
 def venv(name: str, *packages: str, python: str = sys.executable) -> pathlib.Path:
-    """The programs of a venv with these packages, made once. Raises CalledProcessError."""
+    """Return the bin directory of a venv with these packages. Create the venv if necessary, or raise CalledProcessError."""
     place, mark = PLACE / name, PLACE / name / "made-of"
     if not mark.exists() or mark.read_text() != " ".join(packages):
         shutil.rmtree(place, ignore_errors=True)
@@ -72,12 +75,15 @@ def venv(name: str, *packages: str, python: str = sys.executable) -> pathlib.Pat
 
 
 def artefact() -> pathlib.Path:
-    """What `make dist` makes now."""
+    """Build the Galaxy artefact from the current checkout and return its path."""
     return build_artefact(ROOT, PLACE)
 
 
 def prepare(tree: pathlib.Path) -> None:
-    """Makes a repository of it: ansible-test looks only at files of the one that it is in, and this one ignores all below .state."""
+    """Prepare `tree` for ansible-test: make it a git repository, and provide the pip installer.
+
+    ansible-test sees only the files of the enclosing repository, and the main repository ignores everything in .state.
+    """
     subprocess.run(["git", "init", "--quiet", str(tree)], check=True)
     subprocess.run(["git", "add", "--all"], cwd=tree, check=True)
     if not GET_PIP.exists():
@@ -86,7 +92,7 @@ def prepare(tree: pathlib.Path) -> None:
 
 
 def sanity() -> bool:
-    """What is no part of the collection has linters of its own."""
+    """Run the sanity tests on the artefact and the checkout. Exclude the server, which has its own linters."""
     tree = PLACE / "tree" / "ansible_collections" / "holdfast" / "raft"
     shutil.rmtree(PLACE / "tree", ignore_errors=True)
     tree.mkdir(parents=True)
@@ -104,7 +110,10 @@ def sanity_of_checkout() -> bool:
 
 
 def checkout(place: str = "checkout") -> pathlib.Path:
-    """Copy this checkout to where ansible-test wants a collection. Checks that may run at the same time each name their own place."""
+    """Copy this checkout into the layout that ansible-test requires.
+
+    Checks that can run concurrently must use different values of `place`.
+    """
     tree = PLACE / place / "ansible_collections" / "holdfast" / "raft"
     shutil.rmtree(PLACE / place, ignore_errors=True)
     names = subprocess.run(
@@ -131,12 +140,12 @@ def integration() -> bool:
 
 
 def live() -> bool:
-    """What is installed stays in its directory for the next time."""
+    """Run all live tests. The Vault installation is kept for later runs."""
     return run("make", "--no-print-directory", "test-live", "LIVE_TESTS=live", "LIVE_SEQUENCES=")
 
 
 def ee() -> bool:
-    """The image itself needs a registry, and is not built."""
+    """Check the execution environment's definition and requirements. The image is not built, because that needs a registry."""
     programs = venv("builder", BUILDER)
     with tempfile.TemporaryDirectory() as work:
         galaxy = pathlib.Path(sys.executable).parent / "ansible-galaxy"
@@ -161,7 +170,7 @@ def importer() -> bool:
 
 
 def collections() -> str:
-    """The folder with the collections of others, installed once. Raises CalledProcessError."""
+    """Return the directory with the third-party collections. Install them if necessary, or raise CalledProcessError."""
     place = PLACE / "collections"
     if not place.exists():
         subprocess.run([sys.executable, "-m", "pip", "install", "--quiet", "--no-deps", "--target", str(place), COLLECTIONS], check=True)
@@ -173,7 +182,7 @@ def awx() -> bool:
 
 
 def clients() -> bool:
-    """The tests of a client that is not to be had are skipped, and say why."""
+    """Run the client tests. Tests whose client is unavailable are skipped with a reason."""
     found = {"HOLDFAST_CLIENT_COLLECTIONS": collections(), "VAULT_BIN": os.environ.get("VAULT_BIN") or live_server.vault()}
     if os.environ.get("HVAC_SOURCE"):
         found["HVAC_PYTHON"] = str(venv("hvac", *HVAC_TESTS) / "python")
@@ -181,28 +190,28 @@ def clients() -> bool:
 
 
 def number(version: str) -> tuple[int, ...]:
-    """For comparisons."""
+    """Convert a version string to a tuple that can be compared."""
     return tuple(map(int, version.split(".")))
 
 
 def python_for(version: str) -> str:
-    """A Python of this machine with which this ansible-core runs; empty when there is none."""
+    """Return the path of an installed Python that supports this ansible-core version, or "" if there is none."""
     return next((found for name in CORES[version] if (found := python(name))), "")
 
 
 def python(name: str) -> str:
-    """The path of a Python such as C(3.12) on this machine; empty when there is none."""
+    """Return the path of a Python version such as `3.12`, or "" if it is not installed."""
     return sys.executable if name == OWN else interpreter(name) or _of_pyenv(name)
 
 
 def _of_pyenv(name: str) -> str:
-    """One that pyenv has installed, whether it is switched on or not."""
+    """Return the path of this Python version in pyenv, even if it is not active, or "" if there is none."""
     versions = pathlib.Path(os.environ.get("PYENV_ROOT") or pathlib.Path.home() / ".pyenv") / "versions"
     return next((str(path) for path in sorted(versions.glob(f"{name}.*/bin/python"))), "")
 
 
 def core() -> bool:
-    """Every version is tried, also after one has failed."""
+    """Run the plugins' unit tests on each ansible-core version, continuing after a failure."""
     failed = []
     for version, pythons in CORES.items():
         python = python_for(version)
@@ -237,7 +246,7 @@ def plays() -> bool:
 
 
 def sequences() -> bool:
-    """Run all seeds on each product that is at hand."""
+    """Run all seeds on each available product."""
     programs = [program for program in dict.fromkeys([live_server.vault(), os.environ.get("BAO_BIN", "")]) if program]
     if len(programs) < 2:
         print("sequences: not run on both Vault and OpenBao. They need micromamba or conda, and BAO_BIN", flush=True)
@@ -264,7 +273,7 @@ GATES: dict[str, t.Callable[[], bool]] = {
 
 
 def main() -> int:
-    """0 when all gates were passed."""
+    """Run the requested checks, or all of them, and return 0 if they pass."""
     PLACE.mkdir(parents=True, exist_ok=True)
     checks = {**GATES, "sanity-checkout": sanity_of_checkout}
     if unknown := [name for name in sys.argv[1:] if name not in checks]:

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""`python -m tools.release.prepare URL`: has galaxy.yml name the repository that the collection is published from."""
+"""A script that writes the public repository's URL into galaxy.yml: `python -m tools.release.prepare URL`."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ GALAXY = pathlib.Path(__file__).resolve().parents[2] / "galaxy.yml"
 
 
 def named(text: str, repository: str) -> str:
-    """The text of galaxy.yml with this repository. Raises ValueError for an address that cannot be one."""
+    """Return the text of galaxy.yml with its links set to `repository`. Raise ValueError if that is not a public repository URL."""
     parts = urlsplit(repository)
     if parts.scheme != "https" or not parts.path.strip("/") or (parts.hostname or "").partition(".")[0] == "example":
         raise ValueError(f"{repository or 'nothing'} is no public repository: give its address as REPOSITORY=https://…")
@@ -26,7 +26,7 @@ def named(text: str, repository: str) -> str:
 
 
 def changed(root: pathlib.Path) -> list[str]:
-    """The files that are not as they were committed, but for the one that a release changes itself."""
+    """Return the tracked files with uncommitted changes, except galaxy.yml, which the release itself modifies."""
     command = ["git", "status", "--porcelain", "--untracked-files=no"]
     done = subprocess.run(command, cwd=root, capture_output=True, text=True, check=True)
     return [line[3:] for line in done.stdout.splitlines() if line[3:] != GALAXY.name]

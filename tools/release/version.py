@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Prints the version, or fails when the places that name it differ: collection, package, and what the node says of itself."""
+"""A script that prints the version. It fails if galaxy.yml, pyproject.toml and the server's `__version__` disagree."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ PLACES = {
 
 
 def versions(root: pathlib.Path) -> dict[str, str]:
-    """Place -> the version it names, "" where it names none."""
+    """Return a mapping from each file to the version that it declares, or to "" if it declares none."""
     found = {}
     for place, pattern in PLACES.items():
         match = re.search(pattern, (root / place).read_text(encoding="utf-8"), re.MULTILINE)
