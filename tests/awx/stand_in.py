@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""As much of AWX's API as the modules of awx.awx need: it keeps what they send."""
+"""A fake of the part of AWX's API that the awx.awx modules use. It stores the objects that they send."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from urllib.parse import parse_qsl, urlsplit
 
 PREFIX = "/api/v2/"
 LAUNCHED = {"job_templates": "job_template", "workflow_job_templates": "workflow_job_template", "projects": "project"}
-LISTS = {  # what can be associated with an object
+LISTS = {  # The collections that can be associated with an object.
     "job_templates": ("credentials", "notification_templates_error"),
     "workflow_job_templates": ("notification_templates_error", "notification_templates_approvals"),
     "workflow_job_template_nodes": ("success_nodes", "failure_nodes", "always_nodes"),
@@ -21,11 +21,11 @@ Item = t.Dict[str, t.Any]
 
 
 class StandIn:
-    """Objects by kind and number, and what is associated with each."""
+    """A fake AWX server that stores objects by type and ID, and their associations."""
 
     def __init__(self) -> None:
         self.items: dict[str, dict[int, Item]] = {}
-        self.related: dict[str, t.Any] = {}  # path -> survey, or the numbers of associated objects
+        self.related: dict[str, t.Any] = {}  # Maps a path to a survey or to the IDs of associated objects.
         self._numbers = itertools.count(1)
         stand_in = self
 
@@ -44,14 +44,14 @@ class StandIn:
             do_GET = do_POST = do_PATCH = do_DELETE = _serve
 
             def log_message(self, *args: t.Any) -> None:
-                """Says nothing."""
+                """Suppress the request log."""
 
         self.server = ThreadingHTTPServer(("127.0.0.1", 0), Handler)
         threading.Thread(target=self.server.serve_forever, daemon=True).start()
         self.url = f"http://127.0.0.1:{self.server.server_address[1]}"
 
     def add(self, kind: str, /, **fields: t.Any) -> Item:
-        """A new object."""
+        """Create and return an object."""
         number = next(self._numbers)
         place = f"{PREFIX}{kind}/{number}/"
         item = {"id": number, "url": place, "type": LAUNCHED.get(kind, kind), "summary_fields": {}, "scm_revision": "", **fields}
@@ -59,7 +59,7 @@ class StandIn:
         return self.items.setdefault(kind, {}).setdefault(number, item)
 
     def named(self, kind: str) -> dict[str, Item]:
-        """The objects of a kind by their names."""
+        """Return the objects of one type, keyed by name."""
         return {str(item.get("name") or item.get("identifier")): item for item in self.items.get(kind, {}).values()}
 
     def associated(self, item: Item, kind: str) -> list[int]:
@@ -74,7 +74,7 @@ class StandIn:
         item = self.items[kind][int(rest[0])]
         if len(rest) == 1:
             if method == "PATCH":
-                item.update({name: value for name, value in body.items() if name in item})  # as AWX: other fields are passed over
+                item.update({name: value for name, value in body.items() if name in item})  # AWX also ignores unknown fields.
             return 200, shown(item)
         if rest[1] == "survey_spec":
             if method == "GET":
@@ -101,7 +101,7 @@ class StandIn:
 
 
 def shown(item: Item) -> Item:
-    """A token is never seen again."""
+    """Return the object as the API shows it, with its token masked."""
     inputs = item.get("inputs")
     if isinstance(inputs, dict) and "token" in inputs:
         return {**item, "inputs": {**inputs, "token": "$encrypted$"}}

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""awx/configure.yml with the real modules of awx.awx, against a stand-in. They come with the package `ansible`: make gates brings it."""
+"""Tests of awx/configure.yml with the real awx.awx modules and a fake AWX. `make gates` installs the modules from the `ansible` package."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ PLACE = os.environ.get("HOLDFAST_AWX_COLLECTIONS", "")
 
 
 def configure(awx: StandIn, home: pathlib.Path, *more: str) -> list[str]:
-    """What the playbook has changed, as it says it."""
+    """Run the playbook and return the changes that it reports."""
     program = pathlib.Path(sys.executable).parent / "ansible-playbook"
     given = [
         "holdfast_awx_repository=https://git.example/holdfast.git",
@@ -40,7 +40,7 @@ def configure(awx: StandIn, home: pathlib.Path, *more: str) -> list[str]:
 
 
 @pytest.mark.skipif(not PLACE, reason="HOLDFAST_AWX_COLLECTIONS names no directory with awx.awx")
-def test_everything_is_there_after_one_run(tmp_path: pathlib.Path) -> None:
+def test_one_run_creates_all_objects(tmp_path: pathlib.Path) -> None:
     awx = StandIn()
     awx.add("organizations", name="Default")
     awx.add("credentials", name="holdfast hosts")
@@ -71,7 +71,7 @@ def test_everything_is_there_after_one_run(tmp_path: pathlib.Path) -> None:
 
 
 @pytest.mark.skipif(not PLACE, reason="HOLDFAST_AWX_COLLECTIONS names no directory with awx.awx")
-def test_before_the_cluster_is_there_and_in_another_organization(tmp_path: pathlib.Path) -> None:
+def test_configures_another_organization_before_the_cluster_exists(tmp_path: pathlib.Path) -> None:
     awx = StandIn()
     awx.add("notification_templates", name="mail")
     for organization in ("Default", "Payments"):

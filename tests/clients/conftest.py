@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Clients that others have written, against real servers: `make gates GATE=clients` installs them and says where they are."""
+"""Fixtures for testing third-party clients against real servers. `make gates GATE=clients` installs the clients and passes their paths."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from tests.client.ways import WAYS, Cluster, Way, filled
 
 @pytest.fixture(scope="module")
 def three(tmp_path_factory: pytest.TempPathFactory) -> t.Iterator[Cluster]:
-    """The cluster of the tests of one file, as the last of them has left it."""
+    """Provide a cluster that all tests in a file share, without resetting it between them."""
     settings = {"unsafe_allow_api_audit_creation": True, "telemetry": {"prometheus_retention_time": "1h", "disable_hostname": True}}
     with filled(tmp_path_factory.mktemp("cluster"), **settings) as found:
         yield found
@@ -25,12 +25,12 @@ def three(tmp_path_factory: pytest.TempPathFactory) -> t.Iterator[Cluster]:
 
 @pytest.fixture(params=WAYS)
 def way(three: Cluster, request: pytest.FixtureRequest) -> Way:
-    """The test runs once for each."""
+    """Run the test once for each way of reaching the cluster."""
     return Way.to(three, request.param)
 
 
 @pytest.fixture
 def environment(tmp_path: pathlib.Path) -> dict[str, str]:
-    """All of it that a client gets: nobody's token, address or proxy, and a home of its own."""
+    """Return a client's whole environment, with its own home directory and no inherited token, address or proxy."""
     (tmp_path / "home").mkdir()
     return {"PATH": os.environ["PATH"], "HOME": str(tmp_path / "home"), "LC_ALL": "C.UTF-8"}

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""`vault agent` logs in by AppRole, keeps its token alive and writes a secret to a file, whatever happens to the servers."""
+"""Tests that `vault agent` logs in with AppRole, renews its token and renders a secret to a file, even when servers fail."""
 
 from __future__ import annotations
 
@@ -49,11 +49,11 @@ template {
 
 @contextlib.contextmanager
 def agent(way: Way, environment: dict[str, str], login: dict[str, str], method: str = "", template: str = "") -> t.Iterator[None]:
-    """It runs in its home, and writes its token to the files `token` and, wrapped, `wrapped` there."""
+    """Run an agent in its home directory. It writes its token to the file `token`, and a wrapped copy to `wrapped`."""
     home = pathlib.Path(environment["HOME"])
     for name, value in login.items():
         (home / name).write_text(value)
-    # An agent knows one address: that of the server which is killed would be of no use.
+    # An agent has only one address, so it must not use the server that is killed.
     server = way.cluster.standbys()[0] if way.name == "failover" else way.first
     (home / "agent.hcl").write_text(CONFIGURATION % (server.address, method) + template)
     with (home / "log").open("wb") as log:
@@ -68,12 +68,12 @@ def agent(way: Way, environment: dict[str, str], login: dict[str, str], method: 
 
 
 def text(path: pathlib.Path) -> str:
-    """Of a file that the agent is about to write."""
+    """Return the content of a file that the agent may not have written yet."""
     return str(wait_for(lambda: path.exists() and path.read_text(), f"the agent has written {path.name}", PATIENCE))
 
 
 def test_a_template_follows_its_secret_and_the_token_is_renewed(way: Way, environment: dict[str, str]) -> None:
-    """The secret id is wrapped, and the agent removes its file: what comes later has to do without."""
+    """The secret ID is wrapped and the agent deletes its file, so later steps must work without it."""
     home, key, root = pathlib.Path(environment["HOME"]), fresh(), way.cluster.root()
     root.sys.create_or_update_acl_policy(key, f'path "secret/data/{key}" {{ capabilities = ["read"] }}')
     root.secrets.kv.v2.create_or_update_secret(key, {"password": "first"})
@@ -91,7 +91,7 @@ def test_a_template_follows_its_secret_and_the_token_is_renewed(way: Way, enviro
         wait_for(lambda: text(home / "out") == "second", "the file has the new secret", PATIENCE)
         assert client(server, wrapped["token"]).sys.unwrap()["data"] == {"token": token}
 
-        ends: dict[str, set[str]] = {}  # by token: it logs in again when it could not renew
+        ends: dict[str, set[str]] = {}  # Keyed by token, because the agent logs in again if a renewal fails.
 
         def renewed() -> bool:
             token = text(home / "token")
@@ -105,7 +105,7 @@ def test_a_template_follows_its_secret_and_the_token_is_renewed(way: Way, enviro
             assert list(ends) == [token]
 
 
-def test_it_logs_in_again_when_its_token_ends(way: Way, environment: dict[str, str]) -> None:
+def test_the_agent_logs_in_again_when_its_token_expires(way: Way, environment: dict[str, str]) -> None:
     home = pathlib.Path(environment["HOME"])
     _name, login = role(way.cluster.root(), token_ttl="4s", token_max_ttl="8s")
     with agent(way, environment, login):

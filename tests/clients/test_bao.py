@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The command line of OpenBao or Vault; and that of holdfast, which has to print the same."""
+"""Tests with the OpenBao or Vault command line, and checks that holdfast's command line prints the same output."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ pytestmark = pytest.mark.skipif(not PROGRAM, reason="neither BAO_BIN nor VAULT_B
 
 @dataclasses.dataclass(frozen=True)
 class Shell:
-    """Somebody who types commands for one server."""
+    """A shell that runs commands against one server."""
 
     environment: dict[str, str]
     server: Server
@@ -35,19 +35,19 @@ class Shell:
         return subprocess.run(command, env=environment, input=stdin, capture_output=True, text=True, timeout=120, check=False)
 
     def __call__(self, line: str, stdin: str = "") -> str:
-        """The output of a command that succeeds."""
+        """Run a command that must succeed, and return its output."""
         done = self.run(line, stdin)
         assert done.returncode == 0, done.stderr
         return done.stdout
 
     def refused(self, line: str, stdin: str = "") -> str:
-        """What a command says that the server refuses."""
+        """Run a command that the server must reject, and return its error message."""
         done = self.run(line, stdin)
         assert done.returncode == 2, done.stdout + done.stderr
         return done.stderr
 
 
-def test_userpass(way: Way, environment: dict[str, str]) -> None:
+def test_userpass_login_and_management(way: Way, environment: dict[str, str]) -> None:
     path, admin = fresh(), Shell(environment, way.first, way.cluster.token)
     admin(f"auth enable -path={path} -description=People userpass")
     admin(f"auth tune -default-lease-ttl=10m -max-lease-ttl=1h -user-lockout-threshold=2 {path}")
@@ -90,7 +90,7 @@ def test_approle_with_a_wrapped_secret_id(way: Way, environment: dict[str, str])
     assert json.loads(admin(f"unwrap -format=json {read}"))["data"]["data"] == SECRET
 
 
-def test_audit(way: Way, environment: dict[str, str], tmp_path: pathlib.Path) -> None:
+def test_an_audit_device_logs_requests_with_hashed_secrets(way: Way, environment: dict[str, str], tmp_path: pathlib.Path) -> None:
     path, log, admin = fresh(), tmp_path / "audit.log", Shell(environment, way.first, way.cluster.token)
     admin(f"audit enable -path={path} file file_path={log}")
 
@@ -109,7 +109,7 @@ def test_audit(way: Way, environment: dict[str, str], tmp_path: pathlib.Path) ->
     assert path not in admin.run("audit list").stdout
 
 
-def test_metrics(way: Way, environment: dict[str, str]) -> None:
+def test_metrics_are_readable_only_with_a_token(way: Way, environment: dict[str, str]) -> None:
     server = way.then()
     admin = Shell(environment, server, way.cluster.token)
     gauges = json.loads(admin("read -format=json sys/metrics"))["data"]["Gauges"]
@@ -126,7 +126,7 @@ def test_holdfast_prints_what_bao_prints(three: Cluster, environment: dict[str, 
     ours = dataclasses.replace(theirs, program=(sys.executable, "-m", "holdfast"))
 
     def shapes(*lines: str) -> list[list[str]]:
-        """What each of them prints, without what is made up anew each time, and the order of Go's maps."""
+        """Return each program's output, normalised for random values and Go's map ordering."""
         made_up = re.compile(r"[\w.-]{24,}$|[0-9]{2}:[0-9:.]+")
         texts = ("".join(shell(line, ann["password"]) for line in lines) for shell in (theirs, ours))
         return [sorted(made_up.sub("…", row) for row in text.splitlines()) for text in texts]

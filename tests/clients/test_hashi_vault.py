@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The modules and lookups of community.hashi_vault, which comes with the package `ansible`."""
+"""Tests with the modules and lookups of community.hashi_vault, which is part of the `ansible` package."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ COLLECTIONS = os.environ.get("HOLDFAST_CLIENT_COLLECTIONS", "")
 pytestmark = pytest.mark.skipif(not COLLECTIONS, reason="no HOLDFAST_CLIENT_COLLECTIONS names a folder with community.hashi_vault")
 
 
-def test_what_one_play_prepares_another_uses(way: Way, environment: dict[str, str]) -> None:
+def test_the_modules_and_lookups_work_in_a_playbook(way: Way, environment: dict[str, str]) -> None:
     home = environment["HOME"]
     variables = json.dumps({"team": fresh(), "home": home, "ansible_remote_tmp": home, "ansible_python_interpreter": sys.executable})
 

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""hvac's own integration tests as they are, from the checkout of its version 2.4.0 that HVAC_SOURCE names.
+"""A runner for hvac's unmodified integration tests, from the checkout of version 2.4.0 in HVAC_SOURCE.
 
-They start one server in memory for each class, by the name `vault`: hvac_suite/vault is that. Those that need no unseal
-shares run once more through a standby of three. What may fail is in hvac_suite/failing.yml.
+For each class, they start an in-memory server by running `vault`, which hvac_suite/vault provides. Tests that need no unseal keys run
+again through a standby of a three-server cluster. hvac_suite/failing.yml lists the expected failures.
 """
 
 from __future__ import annotations
@@ -20,13 +20,13 @@ import yaml
 from tests.client.ways import OTHER, Cluster
 
 SOURCE = os.environ.get("HVAC_SOURCE", "")
-PYTHON = os.environ.get("HVAC_PYTHON", sys.executable)  # with what its tests import
+PYTHON = os.environ.get("HVAC_PYTHON", sys.executable)  # Must have the dependencies of hvac's tests.
 if not SOURCE:
     pytest.skip("no HVAC_SOURCE names a checkout of hvac", allow_module_level=True)
 
 SUITE = pathlib.Path(__file__).with_name("hvac_suite")
 FAILING = {name for names in yaml.safe_load((SUITE / "failing.yml").read_text()).values() for name in names}
-AUDIT_LOG = pathlib.Path("/tmp/vault.audit.log")  # as they have it
+AUDIT_LOG = pathlib.Path("/tmp/vault.audit.log")  # The path that hvac's tests use.
 ANYWHERE = (
     "v1/test_approle.py",
     "v1/test_integration.py",
@@ -41,7 +41,7 @@ Run = t.Callable[..., None]
 
 
 def outcomes(report: pathlib.Path) -> dict[str, str]:
-    """Why each test that was not skipped has failed, by `Class.test`; empty for one that has passed."""
+    """Map each test that ran (`Class.test`) to its failure message, or to "" if it passed."""
     found: dict[str, str] = {}
     for case in ElementTree.parse(report).iter("testcase"):
         if case.find("skipped") is None:
@@ -52,7 +52,10 @@ def outcomes(report: pathlib.Path) -> dict[str, str]:
 
 @pytest.fixture
 def run(environment: dict[str, str], tmp_path: pathlib.Path) -> t.Iterator[Run]:
-    """Runs a file in a copy, since they write beside themselves; exactly those of FAILING have to fail."""
+    """Provide a function that runs a test file and checks that exactly the tests in FAILING fail.
+
+    It uses a copy of the checkout, because the tests write files into it.
+    """
     for folder in ("hvac", "tests"):
         shutil.copytree(pathlib.Path(SOURCE, folder), tmp_path / folder)
     search = os.pathsep.join([str(SUITE), os.path.dirname(PYTHON), environment["PATH"]])
@@ -89,12 +92,12 @@ def run(environment: dict[str, str], tmp_path: pathlib.Path) -> t.Iterator[Run]:
 
 
 @pytest.mark.parametrize("file", ANYWHERE + ALONE)
-def test_on_one_server(run: Run, file: str) -> None:
+def test_hvac_tests_pass_on_a_single_server(run: Run, file: str) -> None:
     run(file)
 
 
 @pytest.mark.parametrize("file", ANYWHERE)
-def test_through_a_standby(run: Run, file: str, tmp_path: pathlib.Path) -> None:
+def test_hvac_tests_pass_through_a_standby(run: Run, file: str, tmp_path: pathlib.Path) -> None:
     cluster = Cluster(tmp_path / "cluster", {"unsafe_allow_api_audit_creation": True})
     try:
         cluster.build()

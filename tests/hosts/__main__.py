@@ -1,9 +1,10 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""`python -m hosts [--where-possible] [SCENARIO ...]`: runs scenarios, each in namespaces of its own, and prints what they took.
+"""A runner that executes each scenario in its own namespaces and prints the durations.
 
-With C(--where-possible) a system on which no machine can be started is no failure.
+    python -m hosts [--where-possible] [SCENARIO ...]
 
-With the namespaces ends all that a scenario has made: processes, mounts, and networks, also when it fails or is killed.
+With `--where-possible`, it is not a failure if this system cannot start machines. A scenario's processes, mounts and networks disappear
+with its namespaces, even if it fails or is killed.
 """
 
 from __future__ import annotations
@@ -26,12 +27,12 @@ from .scenario import load, names
 
 LENIENT = "--where-possible"
 TOOLS = {"systemd-nspawn": "systemd-container", "debootstrap": "debootstrap", "ssh": "openssh-client", "ip": "iproute2"}
-# The first process of the new namespaces takes all others with it, and ends with this program.
+# The first process in the new namespaces exits with this program, and its exit kills all the others.
 APART = ["setpriv", "--pdeathsig", "KILL", "unshare", "--mount", "--net", "--pid", "--fork", "--kill-child", "--mount-proc"]
 
 
 def missing() -> str:
-    """Why there can be no machines here; empty when there can."""
+    """Return the reason why this system cannot start machines, or "" if it can."""
     if os.getuid() != 0:
         return "only root can start machines"
     lacking = sorted(package for tool, package in TOOLS.items() if shutil.which(tool) is None)
@@ -42,7 +43,7 @@ def missing() -> str:
 
 
 def without_images(suites: set[str]) -> str:
-    """Why these file systems cannot be made here, such as without a mirror of Debian; empty when they are there."""
+    """Return the reason why the images cannot be built, such as a missing Debian mirror, or "" if they are available."""
     try:
         for suite in sorted(suites):
             image(suite)
@@ -52,7 +53,7 @@ def without_images(suites: set[str]) -> str:
 
 
 def live_program(release: str) -> tuple[str, str]:
-    """Of an OpenBao or a Vault, and why there is none."""
+    """Return the path of an OpenBao or Vault binary, and the reason to report if there is none."""
     done = subprocess.run([sys.executable, str(ROOT / "tools" / "live_server.py"), release], capture_output=True, text=True, check=False)
     return done.stdout.strip(), done.stderr.strip()
 

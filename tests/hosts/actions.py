@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What a step of a scenario can do: each public method is an action, and its parameters are the keys of the step."""
+"""The actions for scenario steps. Each public method is an action, and its parameters are the step's keys."""
 
 from __future__ import annotations
 
@@ -19,11 +19,11 @@ from .waits import Waits
 
 
 class Unexpected(Exception):
-    """A scenario did not go as its file says."""
+    """An error for a scenario that did not go as its file specifies."""
 
 
 class Outage(t.NamedTuple):
-    """Seconds without those in which servers waited for a processor that other programs had, which is what counts; and all of them."""
+    """The seconds of an outage, without and with the time that servers waited for a busy CPU. The limit applies to the former."""
 
     own: float
     whole: float
@@ -34,43 +34,48 @@ class Outage(t.NamedTuple):
 
 
 class Actions:
-    """The state of one scenario. After every play all members must serve with all data, and the outages since the last play are judged."""
+    """The state of one scenario. After each play, all members must serve all data, and outages since the last play are checked."""
 
     def __init__(self, lab: Lab, bound: float) -> None:
         self._lab, self._bound = lab, bound
         self._detector = Detector(fresh=lab.service == OURS)
         self._judged = 0.0
-        self._saved: dict[str, Span] = {}  # each snapshot, by the name of its file
-        self._origin = (Span(0, 0), Span(0, 0))  # when the data of the cluster was saved, and when that became its data
+        self._saved: dict[str, Span] = {}  # When each snapshot was saved, keyed by file name.
+        self._origin = (Span(0, 0), Span(0, 0))  # When the cluster's data was saved, and when it was restored.
         self._waits = Waits()
         self.longest = Outage(0, 0)
 
     def hosts(self, hosts: dict[str, str]) -> None:
-        """Bare machines (name -> suite of Debian), as members of the inventory's group; a name that was lost gets a new machine."""
+        """Create bare machines (name -> Debian suite) and add them to the inventory group. A lost host gets a new machine."""
         for machine in [self._lab.build(name, suite) for name, suite in hosts.items()]:
             machine.wait()
         self._lab.members += [name for name in hosts if name not in self._lab.members]
 
     def members(self, names: list[str]) -> None:
-        """What the inventory's group names from now on; the others are in the group of those that left."""
+        """Set the hosts of the inventory group. All other hosts move to the group of retired hosts."""
         self._lab.retired = [name for name in self._lab.members if name not in names]
         self._lab.members = names
 
     def variables(self, variables: dict[str, t.Any]) -> None:
-        """Sets variables of the inventory, for all plays that follow."""
+        """Set inventory variables for all later plays."""
         self._lab.variables.update(variables)
 
     def release(self, name: str) -> None:
-        """Which release plays install from now on: C(this), which is that of the checkout, C(next) or C(broken), or C(live), the release
-        file of an OpenBao or a Vault, or C(older), that of an earlier version of it."""
+        """Select the release that later plays install.
+
+        - `this`: the checkout
+        - `next` or `broken`: a modified copy of the checkout
+        - `live`: an OpenBao or Vault release file
+        - `older`: an earlier version of that product
+        """
         self._lab.release, self._detector.fresh = name, name not in THEIRS
 
     def controller(self, name: str) -> None:
-        """Goes to the controller of that name, which has nothing at first, not even keys or the CA."""
+        """Switch to the named controller. A new controller has no files, not even the keys or the CA."""
         self._lab.controller = name
 
     def shell(self, command: str, host: str = "", prints: str = "") -> None:
-        """A command as root on one host, on C(all), or (by default) in the home directory of the controller's administrator."""
+        """Run a command as root on one host or on `all`. By default, run it in the administrator's home directory on the controller."""
         if not host:
             done = subprocess.run(command, shell=True, cwd=self._lab.home, capture_output=True, text=True, check=False)
             if done.returncode:
@@ -83,15 +88,15 @@ class Actions:
                 raise Unexpected(f"{command!r} did not print {prints!r} but {output!r}")
 
     def molecule(self, scenario: str) -> None:
-        """The molecule scenario of a role, on the present members."""
+        """Run a role's Molecule scenario on the current members."""
         self._lab.molecule(scenario)
 
     def reboot(self, names: list[str]) -> None:
-        """All at once."""
+        """Reboot the machines simultaneously."""
         self._lab.reboot(names)
 
     def lose(self, name: str) -> None:
-        """The machine and its disk are gone from one moment to the next."""
+        """Destroy a machine and its disk without shutting it down."""
         self._lab.machines[name].lose()
 
     def play(
@@ -106,14 +111,17 @@ class Actions:
         away: int | None = None,
         kills: bool = False,
     ) -> None:
-        """Runs a playbook of the collection, or, with C(.yml), a file of tests/hosts/playbooks.
+        """Run one of the collection's playbooks, or a file in tests/hosts/playbooks if the name ends in `.yml`.
 
-        C(changed): how many changes it must report. C(fails): it must fail, and say this (a regular expression).
-        C(outage): the bound for this step. C(unsealed): an outage counts from when all servers were there and unsealed.
-        C(without): members that need not serve after it. C(away): how many servers are sealed or silent at one time, at the most.
-        C(kills): as soon as one is, the leader is killed; it need not serve afterwards.
+        - `changed`: the number of changes that it must report
+        - `fails`: a regular expression; the playbook must fail with matching output
+        - `outage`: the outage limit for this step
+        - `unsealed`: count an outage only from when all servers were running and unsealed
+        - `without`: members that need not serve afterwards
+        - `away`: the maximum number of servers that may be sealed or unreachable at once
+        - `kills`: kill the leader as soon as a server is unavailable; it need not serve afterwards
         """
-        last = playbook in ("clean", "decommission", "seal") and not fails  # nobody serves then
+        last = playbook in ("clean", "decommission", "seal") and not fails  # No server is in service after these.
         if last:
             self._detector.follow({})
         newborn = not self._lab.keys.exists()
@@ -141,7 +149,7 @@ class Actions:
         elif newborn and self._lab.keys.exists():
             self._detector.follow({})
             self._origin = (Span(0, 0), Span(play.began, time.monotonic()))
-            outage = math.inf  # there was none to write to
+            outage = math.inf  # There was no cluster to write to.
         if not last:
             self._judge(self._bound if outage is None else outage, unsealed, {*without, *killed})
 
@@ -167,7 +175,7 @@ class Actions:
             self.longest = max(self.longest, outage)
             if outage.own > bound:
                 raise Unexpected(f"for {outage} no server took a write; {bound} s are allowed")
-        asked = time.monotonic()  # keys are written all the time
+        asked = time.monotonic()  # The clients are still writing keys.
         faults = self._detector.ledger.faults(self._detector.stored(next(iter(servers.values()))), asked, *self._origin)
         if faults:
             raise Unexpected("; ".join(faults))

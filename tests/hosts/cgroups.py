@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Each machine's systemd needs a control group of its own: below one that they share, a unit that stops would take its namesakes along."""
+"""Separate control groups for each machine's systemd. In a shared group, stopping a unit would stop it on every machine."""
 
 from __future__ import annotations
 
@@ -13,13 +13,13 @@ JOIN = 'for group in $GROUPS_OF_MACHINE; do echo $$ > "$group/cgroup.procs"; don
 
 
 def trees() -> list[pathlib.Path]:
-    """Where systemd keeps its groups: one tree (version 2), or two (version 1)."""
+    """Return the roots of systemd's cgroup hierarchies: one for cgroup v2, or two for v1."""
     base = pathlib.Path("/sys/fs/cgroup")
     return [tree / TOP for tree in (base, base / "systemd", base / "unified") if (tree / "cgroup.procs").exists()]
 
 
 def joined(place: pathlib.Path, command: list[str]) -> tuple[list[str], dict[str, str]]:
-    """C(command) in the groups of the machine whose disk is below C(place), and the environment that it needs."""
+    """Return a command that runs `command` in the cgroups of the machine in `place`, and the environment that it needs."""
     groups = [tree / name(place) for tree in trees()]
     for group in groups:
         group.mkdir(parents=True, exist_ok=True)
@@ -27,12 +27,12 @@ def joined(place: pathlib.Path, command: list[str]) -> tuple[list[str], dict[str
 
 
 def name(place: pathlib.Path) -> str:
-    """Of the groups of a machine whose disk is below C(place)."""
+    """Return the cgroup name for the machine whose disk is in `place`."""
     return str(place).strip("/").replace("/", "-")
 
 
 def remove(place: pathlib.Path) -> None:
-    """The groups of all machines below C(place), whose processes may still be ending; also empty ones that a killed run has left."""
+    """Remove the cgroups of all machines in `place`, whose processes may still be exiting, and empty ones left by a killed run."""
     deadline = time.monotonic() + 10
     while True:
         for tree in trees():

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Clients that write and read a fresh key through every server, again and again, and remember what was acknowledged and when."""
+"""Clients that continuously write and read new keys through every server, and record which writes were acknowledged and when."""
 
 from __future__ import annotations
 
@@ -15,13 +15,15 @@ import requests
 from .ledger import Ledger, Write
 
 MOUNT = "detector"
-PAUSE = 0.1  # seconds between two keys of one client
+PAUSE = 0.1  # Seconds between a client's writes.
 
 
 class Detector:
-    """One client for each server that C(follow) names, with the token and the CA of C(login), and one that only asks who is away.
+    """A set of clients: one for each server passed to `follow`, and one that polls for unavailable servers.
 
-    C(fresh): a server has at once what it has acknowledged. A standby of OpenBao may answer from older data."""
+    They use the token and CA passed to `login`. With `fresh`, a server must immediately return a write that it has acknowledged. An
+    OpenBao standby may return stale data.
+    """
 
     def __init__(self, fresh: bool = True) -> None:
         self.ledger = Ledger()
@@ -33,15 +35,15 @@ class Detector:
         self._ca = pathlib.Path()
 
     def login(self, keys: pathlib.Path, ca: pathlib.Path) -> None:
-        """C(keys) is what raft_bootstrap keeps; both files are read again for each new connection."""
+        """Use the key file that raft_bootstrap wrote, and this CA. Both files are read again for each new connection."""
         self._keys, self._ca = [keys], ca
 
     def expect(self, keys: pathlib.Path) -> None:
-        """A restore makes these the cluster's keys: until the next C(login), clients that are refused try the ones and the others."""
+        """Announce the keys that a restore will activate. Until the next `login`, rejected clients try both the old and the new keys."""
         self._keys.append(keys)
 
     def follow(self, urls: dict[str, str]) -> None:
-        """Asks these servers (name -> URL) from now on, and no others."""
+        """Send requests only to these servers (name -> URL) from now on."""
         before, self._urls = self._urls, urls
         if urls and not before:
             threading.Thread(target=self._look, daemon=True).start()
@@ -54,7 +56,7 @@ class Detector:
             threading.Thread(target=self._client, args=(name, urls[name], stopped), daemon=True).start()
 
     def wait(self, names: t.Collection[str], timeout: float = 60) -> None:
-        """Until each of C(names) has taken a write that began after this call. Raises TimeoutError with what they said last."""
+        """Wait until each server in `names` accepts a write that began after this call, or raise TimeoutError with their last responses."""
         now = time.monotonic()
         waiting = set(names)
         while waiting := {name for name in waiting if self.ledger.last_write(name) <= now}:
@@ -63,17 +65,17 @@ class Detector:
             time.sleep(PAUSE)
 
     def leader(self, url: str) -> str:
-        """The address of the leader, which the server at C(url) knows."""
+        """Return the leader's address, as reported by the server at `url`."""
         return str(self._session().get(f"{url}/v1/sys/leader", timeout=30).json()["leader_address"])
 
     def stored(self, url: str) -> set[str]:
-        """The keys that the cluster of the server at C(url) has now, by its leader."""
+        """Return the keys that are stored in the cluster of the server at `url`, as listed by its leader."""
         answer = self._session().request("LIST", f"{self.leader(url)}/v1/{MOUNT}/metadata/", timeout=30)
         answer.raise_for_status()
         return set(answer.json()["data"]["keys"])
 
     def _mount(self, url: str, timeout: float = 60) -> None:
-        """Servers that are just unsealed have no leader at first."""
+        """Create the mount. Retry, because a newly unsealed cluster has no leader at first."""
         began = time.monotonic()
         while True:
             answer = self._session().post(f"{url}/v1/sys/mounts/{MOUNT}", json={"type": "kv", "options": {"version": "2"}}, timeout=30)
@@ -97,7 +99,7 @@ class Detector:
             time.sleep(PAUSE)
 
     def _is_away(self, url: str) -> bool:
-        """Whether the server is sealed or not there; one that is only slow is not away."""
+        """Return whether the server is sealed or down. A server that is only slow does not count."""
         try:
             return bool(self._session().get(f"{url}/v1/sys/seal-status", timeout=2).json()["sealed"])
         except requests.ConnectionError:

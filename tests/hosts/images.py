@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The file systems that the machines start from: a bare Debian with systemd, SSH and sudo, made once by debootstrap and then cached."""
+"""The machines' root file systems: a minimal Debian with systemd, SSH and sudo, built once by debootstrap and cached."""
 
 from __future__ import annotations
 
@@ -25,15 +25,15 @@ apt-get clean
 
 
 class Failed(Exception):
-    """Nothing can be tested; the text says why, and what to do."""
+    """A setup failure that prevents all tests. The message gives the cause and the remedy."""
 
 
 class NoImages(Failed):
-    """There is no Debian to be had here."""
+    """An error for a system that cannot obtain Debian."""
 
 
 def image(suite: str) -> pathlib.Path:
-    """The root directory of C(suite), never to be written to."""
+    """Return the root directory of the image for `suite`. Callers must not write to it."""
     cache = pathlib.Path(os.environ.get("XDG_CACHE_HOME") or pathlib.Path.home() / ".cache") / "holdfast-hosts"
     cache.mkdir(parents=True, exist_ok=True)
     found = cache / f"{suite}-{hashlib.sha256((PACKAGES + SETUP).encode()).hexdigest()[:8]}"
@@ -42,8 +42,8 @@ def image(suite: str) -> pathlib.Path:
         if not found.exists():
             print(f"making a root file system of Debian {suite} in {cache}: once, about a minute", flush=True)
             partial = cache / f".{suite}"
-            shutil.rmtree(partial, ignore_errors=True)  # what an interrupted run left
-            # In a mount namespace, so that nothing stays mounted below what the next run removes.
+            shutil.rmtree(partial, ignore_errors=True)  # Left over from an interrupted run.
+            # Use a mount namespace, so that no mounts remain in a directory that the next run removes.
             run("unshare", "--mount", "debootstrap", "--variant=minbase", f"--include={PACKAGES}", suite, str(partial), mirror())
             run("chroot", str(partial), "sh", "-ec", SETUP)
             partial.rename(found)
@@ -51,7 +51,7 @@ def image(suite: str) -> pathlib.Path:
 
 
 def mirror() -> str:
-    """Where apt of this machine has Debian from."""
+    """Return the Debian mirror that this machine's apt uses."""
     about = subprocess.run(
         ["apt-get", "indextargets", "--format", "$(RELEASE) $(COMPONENT) $(REPO_URI)"], capture_output=True, text=True, check=False
     )

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""One scenario, as the first process of its namespaces: `python -m hosts.inside SCENARIO PACKAGES PLACE`."""
+"""A runner for one scenario, as the first process in its namespaces: `python -m hosts.inside SCENARIO PACKAGES PLACE`."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ def main(scenario: Scenario, packages: Packages, place: pathlib.Path, report: pa
             step.run(actions)
     except (Unexpected, PlayFailed, MachineFailed, TimeoutError, requests.RequestException) as exc:
         print(f"{type(exc).__name__}: {exc}")
-        if isinstance(exc, MachineFailed) and step is scenario.steps[0]:  # nothing of ours was there yet
+        if isinstance(exc, MachineFailed) and step is scenario.steps[0]:  # The collection has not run yet.
             return NO_MACHINES
         for name, machine in lab.machines.items():
             if machine.running:

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A network without any way out, the machines in it, and the controllers that run the collection's playbooks against them."""
+"""An isolated network with its machines, and the controllers that run the collection's playbooks against them."""
 
 from __future__ import annotations
 
@@ -28,11 +28,11 @@ RECAP = re.compile(r"^(\S+)\s+: ok=\d+\s+changed=(\d+)\s+unreachable=\d+\s+faile
 
 
 class PlayFailed(Exception):
-    """A playbook did not end as it should; the text is its output."""
+    """An unexpected playbook result. The message contains the playbook's output."""
 
 
 class Play(t.NamedTuple):
-    """What a playbook did: when it began and ended (time.monotonic), how much it changed, and what it said."""
+    """The result of a playbook run: its start and end (time.monotonic), its number of changes and its output."""
 
     began: float
     ended: float
@@ -41,17 +41,20 @@ class Play(t.NamedTuple):
 
 
 class Lab:
-    """Everything is below C(place), and lives in the namespaces of this process."""
+    """A test network that lives in this process's namespaces and stores its files in `place`."""
 
     def __init__(self, place: pathlib.Path, packages: Packages, service: str = OURS) -> None:
-        """C(service): the systemd unit of the servers. One that is not ours is a program on all hosts, and the inventory's group too."""
+        """Set up the network. `service` is the servers' systemd unit.
+
+        For a product other than holdfast, it is also the name of the inventory group and of a program on every host.
+        """
         self.place, self.packages, self.service = place, packages, service
         self.machines: dict[str, Machine] = {}
-        self.members: list[str] = []  # hosts of the inventory's group
+        self.members: list[str] = []  # The hosts in the inventory group.
         self.retired: list[str] = []
-        self.variables: dict[str, t.Any] = {}  # of the inventory
+        self.variables: dict[str, t.Any] = {}  # Inventory variables.
         self.controller = "first"
-        self.release = THIS  # of the node, that plays install
+        self.release = THIS  # The server release that plays install.
         self._built = 0
         self._key = place / "id_ed25519"
         call("ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", str(self._key))
@@ -61,7 +64,7 @@ class Lab:
         call("ip", "link", "set", BRIDGE, "up")
 
     def build(self, name: str, suite: str) -> Machine:
-        """A bare machine; one of that name that was lost gets a successor with its address."""
+        """Create a bare machine. If it replaces a lost machine of the same name, it gets that machine's address."""
         address = self.machines[name].address if name in self.machines else f"{NETWORK}{11 + len(self.machines)}"
         self._built += 1
         layers = [self.packages.images[suite]]
@@ -73,7 +76,7 @@ class Lab:
         return machine
 
     def reboot(self, names: list[str]) -> None:
-        """All at once. Returns when all let their administrator in."""
+        """Reboot the machines simultaneously, and wait until all accept SSH logins."""
         with concurrent.futures.ThreadPoolExecutor() as pool:
             list(pool.map(lambda name: self.machines[name].reboot(), names))
         for name in names:
@@ -81,14 +84,14 @@ class Lab:
 
     @property
     def home(self) -> pathlib.Path:
-        """Of the administrator at the present controller; the collection keeps keys and certificates below it."""
+        """Return the administrator's home directory on the current controller, where the collection stores keys and certificates."""
         path = self.place / "controllers" / self.controller
         path.mkdir(parents=True, exist_ok=True)
         return path
 
     @property
     def keys(self) -> pathlib.Path:
-        """Unseal shares and root token, if this controller has them."""
+        """Return the path of this controller's file for the unseal keys and root token, which may not exist."""
         return self.home / "init.json" if self.service != OURS else self.home / ".holdfast" / CLUSTER / "secrets" / "init.json"
 
     @property
@@ -99,7 +102,7 @@ class Lab:
         return f"https://{self.machines[name].address}:8200"
 
     def play(self, playbook: str, variables: dict[str, t.Any], fails: bool = False) -> Play:
-        """Runs a playbook of the installed collection, or a file of playbooks/, to its end, as an administrator does."""
+        """Run a playbook of the installed collection, or a file in playbooks/, as an administrator would, and wait for it."""
         named = str(FILES / playbook) if playbook.endswith(".yml") else f"holdfast.raft.{playbook}"
         command = [str(PROGRAMS / "ansible-playbook"), "-i", self._inventory(), named, "-e", json.dumps(variables)]
         began = time.monotonic()
@@ -119,7 +122,7 @@ class Lab:
         return Play(began, time.monotonic(), changed, done.stdout)
 
     def molecule(self, scenario: str) -> None:
-        """Runs a molecule scenario of the checkout with the roles of the installed collection."""
+        """Run one of the checkout's Molecule scenarios with the roles of the installed collection."""
         own = {
             "PATH": f"{PROGRAMS}{os.pathsep}{os.environ['PATH']}",
             "HOLDFAST_MOLECULE_HOSTS": self._inventory(),
@@ -139,7 +142,7 @@ class Lab:
             raise PlayFailed(f"the scenario {scenario} ended with {done.returncode}:\n{done.stdout[-12000:]}")
 
     def _inventory(self) -> str:
-        """The file with the hosts, as they are now."""
+        """Write the current inventory and return its path."""
         path = self.home / "inventory.yml"
         path.write_text(yaml.safe_dump(self._hosts()))
         return str(path)
@@ -168,7 +171,7 @@ class Lab:
             "HOME": str(self.home),
             "ANSIBLE_HOME": str(self.home / ".ansible"),
             "ANSIBLE_COLLECTIONS_PATH": str(self.packages.collections),
-            "ANSIBLE_CONFIG": str(self.home / "ansible.cfg"),  # there is none: that of this machine does not count
+            "ANSIBLE_CONFIG": str(self.home / "ansible.cfg"),  # This file does not exist. Naming it hides this machine's configuration.
             "ANSIBLE_PIPELINING": "true",
             "ANSIBLE_NOCOLOR": "1",
         }

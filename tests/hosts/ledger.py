@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What the detector's clients saw, and what follows from it: how long nobody could write, and which keys must be there."""
+"""A record of what the detector's clients observed, used to compute outages and the keys that must exist."""
 
 from __future__ import annotations
 
@@ -19,20 +19,20 @@ class Write(t.NamedTuple):
 
 
 class Span(t.NamedTuple):
-    """When something was done."""
+    """The start and end time of an operation."""
 
     began: float
     ended: float
 
 
 class Ledger:
-    """Filled by many threads."""
+    """A record of writes and failures, which several threads update."""
 
     def __init__(self) -> None:
         self._lock = threading.Lock()
         self._writes: list[Write] = []
         self._wrong: list[str] = []
-        self._out: dict[str, float] = {}  # when a server was last sealed or silent
+        self._out: dict[str, float] = {}  # When each server was last sealed or unreachable.
         self._said: dict[str, str] = {}
         self._looks: list[tuple[float, frozenset[str]]] = []
 
@@ -41,29 +41,29 @@ class Ledger:
             self._writes.append(write)
 
     def unread(self, key: str) -> None:
-        """The server that acknowledged it did not give it back."""
+        """Record that a server acknowledged this key but did not return it."""
         with self._lock:
             self._wrong.append(key)
 
     def refused(self, server: str, said: str, sealed: bool) -> None:
-        """C(sealed): it could not have served, since it was sealed or not there at all."""
+        """Record a failed request. `sealed` means that the server could not have served it, because it was sealed or down."""
         with self._lock:
             self._said[server] = said
             if sealed:
                 self._out[server] = time.monotonic()
 
     def looked(self, away: t.Iterable[str]) -> None:
-        """Which servers were sealed or not there, when all were asked one after another."""
+        """Record the servers that were sealed or down during one round of polling."""
         with self._lock:
             self._looks.append((time.monotonic(), frozenset(away)))
 
     def away(self, since: float) -> frozenset[str]:
-        """Most of the servers that were away at one time."""
+        """Return the largest set of servers that were unavailable at once after `since`."""
         with self._lock:
             return max((away for when, away in self._looks if when >= since), key=len, default=frozenset())
 
     def last_write(self, server: str) -> float:
-        """When the last acknowledged one began."""
+        """Return the start time of the server's last acknowledged write."""
         with self._lock:
             return next((write.began for write in reversed(self._writes) if write.server == server), 0.0)
 
@@ -72,9 +72,9 @@ class Ledger:
             return self._said.get(server, "it was never asked")
 
     def gaps(self, since: float, unsealed: bool = False) -> list[Span]:
-        """Between two acknowledged writes of whatever servers, as far as they end after C(since): the longest is an outage.
+        """Return the gaps between acknowledged writes on any server that end after `since`. The longest gap is the outage.
 
-        With C(unsealed), what was before the last server was there and unsealed does not count.
+        With `unsealed`, ignore the time before all servers were running and unsealed.
         """
         with self._lock:
             ended = sorted(write.ended for write in self._writes)
@@ -82,9 +82,10 @@ class Ledger:
         return [Span(max(before, least), after) for before, after in itertools.pairwise(ended) if after > max(since, least)]
 
     def faults(self, stored: set[str], asked: float, saved: Span | None = None, restored: Span | None = None) -> list[str]:
-        """What is wrong with the keys that a cluster had at C(asked): nothing that was acknowledged before may be missing.
+        """Return the errors in the set of keys that the cluster held at time `asked`. Every write acknowledged earlier must be present.
 
-        After a restore, it must have what was acknowledged before its snapshot was saved, and nothing that was written between the two.
+        After a restore, the cluster must have every write acknowledged before the snapshot, and none made between the snapshot and the
+        restore.
         """
         with self._lock:
             writes, wrong = list(self._writes), list(self._wrong)

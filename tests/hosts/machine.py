@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""One host: a systemd-nspawn machine with a disk of its own over a shared image, and a network namespace of its own."""
+"""A test host: a systemd-nspawn machine with its own network namespace and its own disk on top of a shared image."""
 
 from __future__ import annotations
 
@@ -11,23 +11,23 @@ import time
 from .cgroups import joined
 from .images import ADMIN
 
-REBOOTED = 133  # how systemd-nspawn ends when its machine reboots, and --keep-unit leaves the start to the caller
+REBOOTED = 133  # The exit status of systemd-nspawn on reboot. With --keep-unit, the caller must start the machine again.
 BRIDGE = "lab"
 
 
 class MachineFailed(Exception):
-    """A machine did not do what a scenario asks of it."""
+    """An error for a machine that failed to do what a scenario requested."""
 
 
 class Machine:
-    """C(name) at C(address), with the disk below C(place) over C(layers), the uppermost first; to be used inside the lab's namespaces."""
+    """A machine whose disk in `place` overlays `layers`, topmost first. Use it only inside the lab's namespaces."""
 
     def __init__(self, name: str, address: str, layers: list[pathlib.Path], place: pathlib.Path, key: pathlib.Path) -> None:
         self.name, self.address, self.key = name, address, key
         self.root = place / "root"
         self._console = place / "console"
         self._process: subprocess.Popen[bytes] | None = None
-        self.running = True  # until it is lost
+        self.running = True  # Cleared by `lose`.
         for directory in ("upper", "work", "root"):
             (place / directory).mkdir(parents=True)
         options = f"lowerdir={':'.join(map(str, layers))},upperdir={place}/upper,workdir={place}/work"
@@ -38,7 +38,7 @@ class Machine:
         self._connect()
 
     def _connect(self) -> None:
-        """A cable from the lab's bridge to host0 of the machine; it outlives reboots."""
+        """Link the lab's bridge to the machine's host0 interface. The link survives reboots."""
         call("ip", "netns", "add", self.name)
         call("ip", "link", "add", self.name, "type", "veth", "peer", "name", "host0", "netns", self.name)
         call("ip", "link", "set", self.name, "master", BRIDGE, "up")
@@ -46,12 +46,12 @@ class Machine:
             call("ip", "-n", self.name, *command.split())
 
     def start(self) -> None:
-        """Switches it on, and on again after each reboot."""
+        """Start the machine, and start it again after each reboot."""
         threading.Thread(target=self._keep, daemon=True).start()
 
     def _keep(self) -> None:
         command = ["systemd-nspawn", "--quiet", "--boot", "--register=no", "--keep-unit", "--resolv-conf=off", "--console=pipe"]
-        command += ["--capability=CAP_IPC_LOCK,CAP_NET_ADMIN"]  # as root of a real host
+        command += ["--capability=CAP_IPC_LOCK,CAP_NET_ADMIN"]  # Root has these on a real host.
         command += ["--directory", str(self.root), "--machine", self.name, f"--network-namespace-path=/run/netns/{self.name}"]
         command, environment = joined(self.root.parent, command)
         code = REBOOTED
@@ -63,7 +63,7 @@ class Machine:
             code = self._process.wait()
 
     def wait(self, timeout: float = 60) -> None:
-        """Until it lets its administrator in."""
+        """Wait until the machine accepts SSH logins."""
         deadline = time.monotonic() + timeout
         while self.shell("true", check=False).returncode:
             if time.monotonic() > deadline:
@@ -71,7 +71,7 @@ class Machine:
             time.sleep(0.2)
 
     def shell(self, command: str, check: bool = True) -> subprocess.CompletedProcess[str]:
-        """Runs a command over SSH, as root."""
+        """Run a command as root over SSH."""
         options = ["-o", "StrictHostKeyChecking=no", "-o", "UserKnownHostsFile=/dev/null", "-o", "LogLevel=ERROR", "-o", "ConnectTimeout=2"]
         ssh = ["ssh", "-i", str(self.key), *options, f"{ADMIN}@{self.address}", "sudo", "sh"]
         done = subprocess.run(ssh, input=command, capture_output=True, text=True, check=False)
@@ -80,19 +80,19 @@ class Machine:
         return done
 
     def reboot(self) -> None:
-        """As an administrator does it. Returns when it is on again, and starts."""
+        """Reboot the machine cleanly. Return as soon as it begins to boot again."""
         before = self._process
         self.shell("systemctl reboot", check=False)
         while self._process is before:
             time.sleep(0.05)
 
     def lose(self) -> None:
-        """Power and disk are gone from one moment to the next."""
+        """Destroy the machine and its disk without shutting it down."""
         assert self._process is not None
         self.running = False
         children = pathlib.Path(f"/proc/{self._process.pid}/task/{self._process.pid}/children")
         for child in children.read_text().split():
-            call("kill", "-KILL", child)  # PID 1 of the machine; systemd-nspawn itself would leave it running
+            call("kill", "-KILL", child)  # The machine's PID 1. Killing only systemd-nspawn would leave it running.
         self._process.wait()
         call("ip", "link", "delete", self.name)
         call("ip", "netns", "delete", self.name)

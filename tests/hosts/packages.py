@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""All that must be there before the way to the internet is cut: file systems, the installed collection, and the node's archive."""
+"""The files that must be prepared before the network is isolated: images, the installed collection and the server archive."""
 
 from __future__ import annotations
 
@@ -18,24 +18,24 @@ sys.path.append(str(ROOT / "tools"))
 
 from live_server import release as release_file
 
-# What the module holdfast_node finds on the images, as build_archive.py takes it.
+# The platforms that holdfast_node detects on the images, in the format of build_archive.py.
 TARGETS = tuple(f"{python}-{platform.machine()}-{libc}" for python, libc in (("cp311", "glibc2.36"), ("cp313", "glibc2.41")))
 THIS = "this"
-LIVE, OLDER = "live", "older"  # release files of an OpenBao or a Vault
+LIVE, OLDER = "live", "older"  # OpenBao or Vault release files.
 THEIRS = {LIVE, OLDER}
-# Other releases of the node: this checkout's, with a line more at the end of this file.
+# Other server releases are made from the checkout by appending a line to this file.
 CHANGED = "src/holdfast/cli/server.py"
 RELEASES = {"next": "# the next release", "broken": 'raise SystemExit("this release is broken")'}
 
 
 @dataclasses.dataclass(frozen=True)
 class Packages:
-    """Where it is."""
+    """The paths of the prepared files."""
 
     images: dict[str, pathlib.Path]
     collections: pathlib.Path  # for ANSIBLE_COLLECTIONS_PATH
-    archives: dict[str, pathlib.Path]  # of each release
-    live: pathlib.Path  # a layer with the program of an OpenBao or a Vault, where a scenario needs it
+    archives: dict[str, pathlib.Path]  # Keyed by release.
+    live: pathlib.Path  # A file system layer with an OpenBao or Vault binary, for scenarios that need one.
 
     def dump(self) -> str:
         return json.dumps(dataclasses.asdict(self), default=str)
@@ -48,8 +48,10 @@ class Packages:
 
 
 def prepare(work: pathlib.Path, suites: set[str], releases: set[str], programs: dict[str, str], services: set[str]) -> Packages:
-    """Makes it from this checkout: the artefact is built and installed below C(work), what takes long is cached. C(programs): of an
-    OpenBao or a Vault, for THEIRS; the one of LIVE gets the name of each of C(services)."""
+    """Build the artefact from this checkout and install it in `work`. The results of slow steps are cached.
+
+    `programs` maps the releases in THEIRS to OpenBao or Vault binaries. The LIVE binary is installed under each name in `services`.
+    """
     images = {suite: image(suite) for suite in sorted(suites)}
     galaxy = str(pathlib.Path(sys.executable).parent / "ansible-galaxy")
     done([galaxy, "collection", "build", "--output-path", str(work), str(ROOT)])
@@ -71,7 +73,7 @@ def prepare(work: pathlib.Path, suites: set[str], releases: set[str], programs: 
 
 
 def archive(source: pathlib.Path) -> pathlib.Path:
-    """The node of C(source) for the machines, as `make dist` makes it."""
+    """Build the server archive for the machines from `source`, as `make dist` does."""
     builder = ROOT / "roles" / "holdfast_node" / "files" / "build_archive.py"
     targets = [f"--target={target}" for target in TARGETS]
     command = [sys.executable, str(builder), "--source", str(source), "--cache", str(ROOT / ".state" / "cache"), *targets]

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Scenarios are data: each file of scenarios/ names its hosts, its bound, and its steps, which are methods of Actions."""
+"""A loader for the files in scenarios/. Each file lists its hosts, its outage limit and its steps, which are methods of Actions."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ FOLDER = pathlib.Path(__file__).resolve().parent / "scenarios"
 
 @dataclasses.dataclass(frozen=True)
 class Step:
-    """An action with its arguments; the first key of a step is the action, and its value the first argument."""
+    """An action and its arguments. A step's first key names the action, and that key's value is the first argument."""
 
     action: str
     value: t.Any
@@ -34,32 +34,32 @@ class Step:
 
 @dataclasses.dataclass(frozen=True)
 class Scenario:
-    """What a file says."""
+    """The contents of a scenario file."""
 
     name: str
     about: str
-    outage: float  # seconds that no server may take a write, unless a step says otherwise
+    outage: float  # The maximum number of seconds without a successful write, unless a step overrides it.
     steps: list[Step]
-    service: str = OURS  # the unit, group and program of servers that others have installed: an OpenBao or a Vault
+    service: str = OURS  # For unmanaged OpenBao or Vault servers, the name of their unit, group and program.
 
     @property
     def suites(self) -> set[str]:
-        """Of Debian, that its machines run."""
+        """Return the Debian suites that the scenario's machines run."""
         return {suite for step in self.steps if step.action == "hosts" for suite in step.value.values()}
 
     @property
     def releases(self) -> set[str]:
-        """That it installs."""
+        """Return the releases that the scenario installs."""
         return {step.value for step in self.steps if step.action == "release"}
 
     @property
     def programs(self) -> set[str]:
-        """Of an OpenBao or a Vault, that it needs: C(live), and C(older)."""
+        """Return the OpenBao or Vault releases that the scenario needs: `live`, `older` or both."""
         return self.releases & THEIRS | ({LIVE} if self.service != OURS else set())
 
 
 def load(name: str) -> Scenario:
-    """Raises ValueError for a step that does not exist, or lacks an argument."""
+    """Load a scenario. Raise ValueError if a step is unknown or lacks an argument."""
     about = yaml.safe_load((FOLDER / f"{name}.yml").read_text())
     steps = [step(entry) for entry in about.pop("steps")]
     try:

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""For how long the servers waited for a processor that other programs had: on a busy machine that is no fault of theirs."""
+"""Measurement of the time that servers wait for a CPU, so that a busy machine is not counted against them."""
 
 from __future__ import annotations
 
@@ -11,11 +11,11 @@ import time
 
 from .ledger import Span
 
-EVERY = 0.1  # seconds between two looks
+EVERY = 0.1  # Seconds between samples.
 
 
 class Waits:
-    """Looks at all servers below this process until the program ends."""
+    """A sampler that watches all servers descended from this process until the program exits."""
 
     def __init__(self) -> None:
         self._times = [time.monotonic()]
@@ -23,7 +23,7 @@ class Waits:
         threading.Thread(target=self._watch, daemon=True).start()
 
     def during(self, span: Span) -> float:
-        """Seconds, of all servers together."""
+        """Return the total seconds that all servers waited during `span`."""
         first, last = (bisect.bisect_left(self._times, moment) for moment in span)
         return self._totals[min(last, len(self._totals) - 1)] - self._totals[max(first - 1, 0)]
 
@@ -39,10 +39,10 @@ class Waits:
 
 
 def threads() -> dict[pathlib.Path, int]:
-    """Nanoseconds that each thread of each server has waited for a processor."""
+    """Return the nanoseconds that each server thread has waited for a CPU."""
     found = {}
     for process in pathlib.Path("/proc").glob("[0-9]*"):
-        with contextlib.suppress(OSError, IndexError):  # it may have ended
+        with contextlib.suppress(OSError, IndexError):  # The process may have exited.
             if (process / "comm").read_text() == "holdfast\n":
                 found.update({path: int(path.read_text().split()[1]) for path in process.glob("task/*/schedstat")})
     return found

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Real servers of OpenBao or Vault on loopback, with TLS, where BAO_BIN names their program."""
+"""Fixtures that run real OpenBao or Vault servers on loopback with TLS, using the binary in BAO_BIN."""
 
 from __future__ import annotations
 
@@ -23,12 +23,12 @@ from ansible_collections.holdfast.raft.plugins.modules import raft_join
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import CONNECTION, run_module
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_cluster import make_tls
 
-# Elections and autopilot as fast as both products allow.
+# The fastest election and autopilot settings that both products allow.
 FAST = {"performance_multiplier": "1", "autopilot_reconcile_interval": "1s", "autopilot_update_interval": "500ms"}
 
 
 class Server:
-    """One server with its data below C(place), and the certificate that is there."""
+    """A server that stores its data in `place` and uses the certificate there."""
 
     def __init__(self, place: pathlib.Path, node_id: str) -> None:
         self.place, self.node_id = place / node_id.replace("/", "-"), node_id
@@ -47,7 +47,7 @@ class Server:
             "listener": {"tcp": listener},
             "api_addr": self.url,
             "cluster_addr": f"https://{self.address}",
-            "disable_mlock": True,  # Vault wants to be told
+            "disable_mlock": True,  # Vault requires this setting.
         }
         (self.place / "config.json").write_text(json.dumps(configuration))
 
@@ -76,7 +76,7 @@ class Server:
 
 
 class Bao:
-    """Servers by name, made when they are first asked for."""
+    """A set of servers, keyed by name and created on first use."""
 
     def __init__(self, place: pathlib.Path) -> None:
         self.place = make_tls(place)
@@ -91,12 +91,12 @@ class Bao:
 
     @property
     def token(self) -> str:
-        """The root token of the first build."""
+        """Return the root token from the cluster's initialisation."""
         return str(json.loads((self.place / "init.json").read_text())["root_token"])
 
     @property
     def shares(self) -> list[str]:
-        """The unseal shares of the first build."""
+        """Return the unseal keys from the cluster's initialisation."""
         return list(json.loads((self.place / "init.json").read_text())["keys_base64"])
 
     @property
@@ -105,18 +105,18 @@ class Bao:
 
     @property
     def keys(self) -> dict[str, str]:
-        """Where the unseal shares of the first build are, as an option."""
+        """Return the module option that names the file with the unseal keys."""
         return {"shares_file": str(self.place / "init.json")}
 
     def urls(self, *node_ids: str) -> list[str]:
         return [self[node_id].url for node_id in node_ids]
 
     def options(self, *node_ids: str, **more: t.Any) -> dict[str, t.Any]:
-        """Of a module that asks these servers with the token of the first build."""
+        """Return module options for reaching these servers with the root token."""
         return {"url": self.urls(*node_ids), "token_file": str(self.place / "init.json"), "timeout": 20, **more}
 
     def join(self, node_id: str, leader: str, **more: t.Any) -> dict[str, t.Any]:
-        """What raft_join returns."""
+        """Run raft_join and return its result."""
         wish = self.options(node_id, node_id=node_id, leader_api_addr=self[leader].url, cluster_url=self.urls(leader), **self.keys)
         return run_module(raft_join.main, {**wish, "url": self[node_id].url, "leader_ca_cert_file": self.ca, **more})
 
@@ -127,7 +127,7 @@ def bao(tmp_path_factory: pytest.TempPathFactory) -> t.Iterator[Bao]:
     with pytest.MonkeyPatch.context() as here:
         for name in CONNECTION:
             here.delenv(name, raising=False)
-        for name in ("BAO_CACERT", "REQUESTS_CA_BUNDLE"):  # of the modules, and of what the tests ask themselves
+        for name in ("BAO_CACERT", "REQUESTS_CA_BUNDLE"):  # For the modules, and for the tests' own requests.
             here.setenv(name, found.ca)
         yield found
     for server in found.servers.values():

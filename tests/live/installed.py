@@ -1,6 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A cluster of OpenBao or Vault as somebody else has installed it: TLS, names and services of their own. In the place of systemd is a
-program that takes the same words."""
+"""An unmanaged OpenBao or Vault cluster with its own TLS setup, names and services. A fake systemctl replaces systemd."""
 
 from __future__ import annotations
 
@@ -27,14 +26,14 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 
 
 class Run(t.NamedTuple):
-    """How a playbook ended, and what it said, in one line."""
+    """A playbook's exit status, and its output on one line."""
 
     status: int
     text: str
 
 
 class Installed:
-    """Three servers, of which the cluster knows other names than the inventory."""
+    """Three unmanaged servers whose node IDs differ from their inventory host names."""
 
     def __init__(self, place: pathlib.Path, seal: dict[str, t.Any] | None = None) -> None:
         self.place, self.program = place, os.environ["BAO_BIN"]
@@ -73,7 +72,7 @@ class Installed:
             host: {
                 "ansible_connection": "local",
                 "ansible_python_interpreter": sys.executable,
-                "holdfast_service": host,  # all are on one machine here
+                "holdfast_service": host,  # All servers share one machine, so each needs its own unit.
                 "holdfast_node_api_addr": self.urls[host],
             }
             for host in self.hosts
@@ -92,7 +91,7 @@ class Installed:
         subprocess.run([self.place / "bin" / "systemctl", verb, host], check=True, capture_output=True)
 
     def begin(self) -> None:
-        """Starts the servers, and makes them one cluster with the collection's modules."""
+        """Start the servers and form a cluster with the collection's modules."""
         for host in self.hosts:
             self.systemctl("start", host)
         first, *others = self.urls.values()
@@ -108,7 +107,7 @@ class Installed:
         return str(json.loads((self.place / "init.json").read_text())["root_token"])
 
     def ask(self, method: str, path: str, body: object = None, host: str = "", token: str = "") -> requests.Response:
-        """An answer of C(host), else of the first server that gives one."""
+        """Send a request to `host`, or to the first server that responds, and return the response."""
         headers = {"X-Vault-Token": token or self.root_token}
         for url in [self.urls[host]] if host else self.urls.values():
             try:
@@ -122,20 +121,20 @@ class Installed:
         raise requests.ConnectionError(path)
 
     def token_for(self, *policies: str) -> str:
-        """A token that has no more than these policies (and default), and outlives the root token."""
+        """Create a token that has only these policies and `default`, and that survives revocation of the root token."""
         body = {"policies": list(policies), "period": "1h", "no_parent": True}
         return str(self.ask("POST", "auth/token/create", body).json()["auth"]["client_token"])
 
     def leader(self) -> str:
-        """The host that leads."""
+        """Return the leader's host name."""
         for host in self.hosts:
-            with contextlib.suppress(requests.ConnectionError):  # it may have left
+            with contextlib.suppress(requests.ConnectionError):  # The server may have been removed.
                 if self.ask("GET", "sys/leader", host=host).json().get("is_self"):
                     return host
         raise AssertionError("nobody leads")
 
     def settle(self) -> None:
-        """Waits until autopilot, which is late, calls all servers healthy: after a restore, say."""
+        """Wait until autopilot reports all servers as healthy. It lags behind, for example after a restore."""
         for _attempt in range(300):
             if self.ask("GET", "sys/storage/raft/autopilot/state").json().get("data", {}).get("healthy"):
                 return
@@ -143,12 +142,12 @@ class Installed:
         raise AssertionError("the cluster is not healthy")
 
     def members(self) -> set[str]:
-        """The node_ids."""
+        """Return the members' node IDs."""
         servers = self.ask("GET", "sys/storage/raft/configuration").json()["data"]["config"]["servers"]
         return {server["node_id"] for server in servers}
 
     def typed(self, command: str) -> Run:
-        """What a shell on the controller prints, beside the inventory production.yml."""
+        """Run a shell command on the controller, in the directory with the inventory production.yml."""
         environment = {
             **os.environ,
             "ANSIBLE_CONFIG": str(ROOT / "ansible.cfg"),
@@ -163,11 +162,11 @@ class Installed:
         return Run(done.returncode, " ".join((done.stdout + done.stderr).split()))
 
     def play(self, playbook: str, *arguments: str) -> Run:
-        """Runs one of the collection's playbooks."""
+        """Run one of the collection's playbooks."""
         return self.typed(f"ansible-playbook -i production.yml holdfast.raft.{playbook} {shlex.join(arguments)}")
 
     def calls(self, host: str) -> list[str]:
-        """What its service was told, since this was asked last."""
+        """Return the systemctl verbs that the host's service has received since the last call."""
         place = self.place / "units" / host / "calls"
         found = place.read_text().split() if place.exists() else []
         place.unlink(missing_ok=True)
@@ -182,7 +181,7 @@ class Installed:
 
 
 class Writer:
-    """Writes numbers all the time, and watches how many servers are away."""
+    """A client that writes numbers continuously and tracks how many servers are unavailable."""
 
     def __init__(self, cluster: Installed) -> None:
         self.cluster = cluster

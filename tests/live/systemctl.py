@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""In the place of systemd: systemctl.py UNITS PROGRAM VERB UNIT. A unit is a directory with the configuration of a server."""
+"""A fake systemctl: `systemctl.py UNITS PROGRAM VERB UNIT`. A unit is a directory with a server's configuration."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ disabled = unit / "disabled"
 
 
 def running() -> int:
-    """The process of the server, or 0."""
+    """Return the server's process ID, or 0 if it is not running."""
     try:
         found = int((unit / "pid").read_text())
         state = pathlib.Path(f"/proc/{found}/stat").read_text().rpartition(")")[2].split()[0]

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A cluster that another server unseals, and that logs its requests. No secret of the inventory is shown by a playbook."""
+"""Tests of a cluster with a transit seal and an audit device. No playbook may print a secret from the inventory."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ NAMES = ("n1", "n2", "n3")
 
 @pytest.fixture
 def unsealer(tmp_path: pathlib.Path) -> t.Iterator[str]:
-    """The address of a server whose engine C(transit) has a key."""
+    """Provide the address of a server that has a key in its `transit` engine."""
     url = f"http://127.0.0.1:{free_base()}"
     command = [
         os.environ["BAO_BIN"],
@@ -61,7 +61,7 @@ def unsealer(tmp_path: pathlib.Path) -> t.Iterator[str]:
         process.wait()
 
 
-def test_servers_that_another_one_unseals(tmp_path: pathlib.Path, unsealer: str) -> None:
+def test_a_cluster_with_a_transit_seal_is_managed_without_leaking_secrets(tmp_path: pathlib.Path, unsealer: str) -> None:
     path = release(os.environ["BAO_BIN"], tmp_path)
     cluster = LocalCluster(tmp_path / "state", str(path))
     log = tmp_path / "audit" / "requests.log"
@@ -89,5 +89,5 @@ def test_servers_that_another_one_unseals(tmp_path: pathlib.Path, unsealer: str)
             run_module(audit_devices.main, {**wish, "devices": [{"type": "file", "options": {"file_path": "/dev/null"}}]})
     finally:
         path.unlink()
-        cluster.archive = ""  # what is there says what is to go
+        cluster.archive = ""  # Without an archive, the playbook detects the installed product.
         cluster.clean()

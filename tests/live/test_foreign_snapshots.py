@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Snapshots of one cluster and the servers of another one, with unseal shares and with a key of C(transit); what such a key opens."""
+"""Tests of restoring snapshots across clusters with Shamir and transit seals, and of unsealing with a transit seal."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ def keys(bao: Bao, name: str) -> str:
 
 
 def built(bao: Bao, name: str, key: str = "") -> Server:
-    """A cluster of one server; C(key): that of the server C(keeper) which seals it."""
+    """Build a single-server cluster. If `key` is given, seal it with that transit key on the server `keeper`."""
     server = bao.servers[name] = Server(bao.place, name)
     if key:
         path = server.place / "config.json"
@@ -49,7 +49,7 @@ def restore(bao: Bao, name: str, path: str, check: bool = False, **options: t.An
     return run_module(raft_snapshot.main, wish, check)
 
 
-def test_what_harms_is_refused(bao: Bao) -> None:
+def test_harmful_restores_are_refused(bao: Bao) -> None:
     keeper = built(bao, "keeper")
     token = {"X-Vault-Token": json.loads((bao.place / "keeper.json").read_text())["root_token"]}
     for path, body in (("sys/mounts/transit", {"type": "transit"}), ("transit/keys/one", {}), ("transit/keys/two", {})):
@@ -74,7 +74,7 @@ def test_what_harms_is_refused(bao: Bao) -> None:
 
     assert restore(bao, "shares", of_shares, **theirs, take_over=True)["foreign"]
     assert restore(bao, "same-key", of_transit, take_over=True)["changed"]
-    for name, path in (("first", of_transit), ("keeper", of_shares)):  # their own, after a restart too
+    for name, path in (("first", of_transit), ("keeper", of_shares)):  # Each cluster's own snapshot works, even after a restart.
         bao[name].stop()
         bao[name].start()
         if name == "keeper":
@@ -82,14 +82,13 @@ def test_what_harms_is_refused(bao: Bao) -> None:
         assert restore(bao, name, path, force=True)["changed"]
 
 
-def test_what_opens_only_by_a_restart(bao: Bao, monkeypatch: pytest.MonkeyPatch) -> None:
-    """A key of transit unseals a server when it starts, and never again."""
+def test_a_transit_seal_unseals_only_on_restart(bao: Bao, monkeypatch: pytest.MonkeyPatch) -> None:
     said: list[str] = []
     monkeypatch.setattr(raft_seal._module, "warn", lambda _module, text: said.append(text))
     monkeypatch.setattr(raft_unseal, "OPENS_ITSELF", 2.0)
     server = bao["same-key"]
     seal = {"url": [server.url], "token_file": keys(bao, "first")}
-    opened = {"url": [server.url], "shares_file": keys(bao, "first")}  # recovery keys, which unseal nothing
+    opened = {"url": [server.url], "shares_file": keys(bao, "first")}  # These are recovery keys, which cannot unseal a server.
     for check in (True, False):
         assert run_module(raft_seal.main, seal, check)["sealed"] == [server.url]
         assert "unseals only when it is restarted" in said.pop()

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The playbooks on three servers of OpenBao or Vault that somebody else has installed. The tests build on one another."""
+"""Tests of the playbooks on three unmanaged OpenBao or Vault servers. The tests depend on each other and run in order."""
 
 from __future__ import annotations
 
@@ -36,18 +36,18 @@ def blocks(language: str, name: str = "existing-cluster.md") -> list[str]:
 
 
 def limited(cluster: Installed, policy: str) -> tuple[str, str]:
-    """The options of a playbook for a token that has nothing but this policy."""
+    """Return playbook arguments for a token that has only this policy."""
     place = cluster.place / policy
     place.write_text(cluster.token_for(policy))
     return ("-e", f"holdfast_token_file={place}")
 
 
 def digests(cluster: Installed) -> dict[str, bytes]:
-    """The files of the servers that are not data."""
+    """Return the hashes of the servers' files, except their data."""
     return {str(path): path.read_bytes() for path in cluster.place.glob("units/*/*.json")}
 
 
-def test_what_installs_or_removes_servers_is_refused(cluster: Installed) -> None:
+def test_playbooks_that_install_or_remove_servers_are_refused(cluster: Installed) -> None:
     before = digests(cluster)
     for playbook in ("build", "grow", "upgrade", "rotate_certificates", "clean", "decommission"):
         done = cluster.play(playbook, "-e", "holdfast_clean=production", "-e", "holdfast_confirm=production")
@@ -61,17 +61,17 @@ def test_what_installs_or_removes_servers_is_refused(cluster: Installed) -> None
     assert (digests(cluster), [cluster.calls(host) for host in cluster.hosts][1:]) == (before, [["start"]] * 2)
 
 
-def test_each_playbook_with_its_own_policy(cluster: Installed) -> None:
+def test_each_playbook_works_with_its_own_policy(cluster: Installed) -> None:
     assert cluster.play("policies").status == 0
     done = cluster.play("status", *limited(cluster, "holdfast-status"))
     assert (done.status, "cluster production is healthy, failure tolerance: 1" in done.text) == (0, True), done.text
-    authority = cluster.variables.pop("holdfast_ca_cert")  # as one of the system's store
+    authority = cluster.variables.pop("holdfast_ca_cert")  # Treat the CA as part of the system's trust store.
     done = cluster.typed(f"SSL_CERT_FILE={authority} ansible-playbook -i production.yml holdfast.raft.status")
     cluster.variables["holdfast_ca_cert"] = authority
     assert done.status == 0, done.text
     cluster.ask("POST", "sys/mounts/kv", {"type": "kv"}).raise_for_status()
     cluster.ask("PUT", "kv/a", {"v": "kept"}).raise_for_status()
-    restoring = limited(cluster, "holdfast-restore")  # the snapshot has to know its token
+    restoring = limited(cluster, "holdfast-restore")  # The token must exist in the snapshot.
     snapshot = cluster.place / "a.snap"
     done = cluster.play("snapshot", "-e", f"holdfast_snapshot_file={snapshot}", *limited(cluster, "holdfast-snapshot"))
     assert done.status == 0, done.text
@@ -81,8 +81,8 @@ def test_each_playbook_with_its_own_policy(cluster: Installed) -> None:
     assert (done.status, cluster.ask("GET", "kv/a").json()["data"]) == (0, {"v": "kept"}), done.text
 
 
-def test_what_the_page_has_everybody_type(cluster: Installed) -> None:
-    """With its inventory, on the hosts and files of this cluster."""
+def test_the_documented_commands_work(cluster: Installed) -> None:
+    """The page's inventory is adapted to this cluster's hosts and files."""
     inventory, _other = blocks("yaml")
     (group,) = yaml.safe_load(inventory).values()
     assert set(group["vars"]) - {"holdfast_service"} <= set(cluster.variables)
@@ -93,13 +93,13 @@ def test_what_the_page_has_everybody_type(cluster: Installed) -> None:
     assert cluster.play("snapshot", "-e", f"holdfast_snapshot_file={cluster.place / 'production.snap'}").status == 0
     for command in commands:
         if command.endswith(" holdfast.raft.rolling_restart"):
-            continue  # the next test does it
+            continue  # The next test covers this.
         done = cluster.typed(command.replace("~/production.json", "init.json"))
         assert done.status == 0, done.text
 
 
 def test_a_rolling_restart_loses_nothing(cluster: Installed) -> None:
-    """Nothing acknowledged, and never two servers at once. The host names are not the node_ids."""
+    """No acknowledged write is lost, and only one server is down at a time. The host names differ from the node IDs."""
     leader, token = cluster.leader(), limited(cluster, "holdfast-members")
     for host in cluster.hosts:
         cluster.calls(host)
@@ -112,13 +112,13 @@ def test_a_rolling_restart_loses_nothing(cluster: Installed) -> None:
     restarted = [part.split("]")[0] for part in done.text.split("TASK [Restart the service] ")[1:]]
     assert restarted[-1].endswith(leader), restarted
     assert writer.most_away == 1
-    listed = cluster.ask("LIST", "kv", host=cluster.leader())  # a standby of OpenBao may be behind
+    listed = cluster.ask("LIST", "kv", host=cluster.leader())  # An OpenBao standby may lag behind.
     kept = {int(number) for number in listed.json()["data"]["keys"] if number.isdecimal()}
     assert writer.written and set(writer.written) <= kept
 
 
-def test_a_server_that_dies_meanwhile_ends_the_run(cluster: Installed) -> None:
-    """After the first restart. The one that has died is next in turn, and no restart hides that."""
+def test_a_server_failure_stops_a_rolling_restart(cluster: Installed) -> None:
+    """The next server in line dies after the first restart. Restarting it must not hide the failure."""
     leader = cluster.leader()
     first, other = (host for host in cluster.hosts if host != leader)
     after = cluster.place / "after.yml"
@@ -145,7 +145,7 @@ def test_seal_and_unseal(cluster: Installed) -> None:
     assert cluster.play("status").status == 0
 
 
-def test_a_server_leaves_and_keeps_its_files(cluster: Installed, tmp_path: pathlib.Path) -> None:
+def test_a_removed_server_keeps_its_files(cluster: Installed, tmp_path: pathlib.Path) -> None:
     gone = next(host for host in cluster.hosts if host != cluster.leader())
     before = digests(cluster)
     option = ("-e", f"holdfast_remove={gone}", "-e", "holdfast_confirm=production")
@@ -158,8 +158,8 @@ def test_a_server_leaves_and_keeps_its_files(cluster: Installed, tmp_path: pathl
     assert digests(cluster) == before
 
 
-def test_a_majority_is_lost_for_good(cluster: Installed) -> None:
-    """The way of the page, from the data of the one server that is left."""
+def test_recovery_from_permanent_quorum_loss(cluster: Installed) -> None:
+    """The documented procedure recovers the cluster from the data of the last server."""
     cluster.ask("PUT", "kv/last", {"v": "kept"}).raise_for_status()
     left = cluster.leader()
     (lost,) = (host for host, node_id in cluster.hosts.items() if node_id in cluster.members() and host != left)
@@ -179,8 +179,8 @@ def test_a_majority_is_lost_for_good(cluster: Installed) -> None:
 
 
 @pytest.mark.skipif("vault" in os.environ["BAO_BIN"], reason="Vault has no static seal")
-def test_servers_that_open_by_themselves(tmp_path: pathlib.Path) -> None:
-    """Their restarts need no shares, and what seal has sealed opens by a restart."""
+def test_auto_unseal_servers_restart_without_unseal_keys(tmp_path: pathlib.Path) -> None:
+    """A restart also unseals servers that the seal playbook has sealed."""
     cluster = Installed(tmp_path, seal={"static": {"current_key_id": "one", "current_key": base64.b64encode(bytes(range(32))).decode()}})
     try:
         cluster.begin()

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Members that are sealed, stopped or lost for good, and whose node_ids are no host names. The tests build on one another."""
+"""Tests with sealed, stopped and lost members whose node IDs are not host names. The tests depend on each other and run in order."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ ALL = FIRST, SECOND, THIRD = ("vault/0", "vault/1", "vault/2")
 
 
 def members(bao: Bao, *node_ids: str) -> dict[str, t.Any]:
-    """What the leader says of each."""
+    """Return the leader's view of each member."""
     return {member["node_id"]: member for member in run_module(raft_info.main, bao.options(*(node_ids or ALL)))["members"]}
 
 
@@ -37,7 +37,7 @@ def test_the_error_names_the_option_that_a_join_lacks(bao: Bao) -> None:
 
 
 def test_the_inventory_has_sealed_and_stopped_members(bao: Bao) -> None:
-    """OpenBao and Vault forget the address of such a member after some seconds."""
+    """OpenBao and Vault forget such a member's address after a few seconds."""
     (bao.place / "a.holdfast.yml").write_text(yaml.safe_dump({"plugin": "holdfast.raft.cluster", "url": bao.urls(*ALL)}))
     leader = next(node_id for node_id, member in members(bao).items() if member["state"] == "leader")
     gone = next(node_id for node_id in ALL if node_id != leader)
@@ -57,8 +57,8 @@ def test_the_inventory_has_sealed_and_stopped_members(bao: Bao) -> None:
     run_module(raft_peer.main, bao.options(*ALL, node_ids=list(ALL)))
 
 
-def test_a_majority_is_lost(bao: Bao) -> None:
-    """Nothing is removed or restarted then. The data of the one that is left are a cluster again when it is told that it is alone."""
+def test_quorum_loss_blocks_changes_until_recovery(bao: Bao) -> None:
+    """Nothing is removed or restarted without a quorum. The last server recovers once it is configured as the only member."""
     headers = {"X-Vault-Token": bao.token}
     last = f"{bao[THIRD].url}/v1/cubbyhole/last"
     requests.put(last, json={"a": "b"}, headers=headers, timeout=20).raise_for_status()

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The modules against real servers of OpenBao or Vault. The tests build on one another."""
+"""Tests of the modules against real OpenBao or Vault servers. The tests depend on each other and run in order."""
 
 from __future__ import annotations
 
@@ -47,7 +47,7 @@ def leader_of(bao: Bao) -> Client:
     return Cluster(given, Settings(token=bao.token, ca_cert=bao.ca, given=given)).leader()
 
 
-def test_a_cluster_is_made_once(bao: Bao) -> None:
+def test_bootstrap_and_join_are_idempotent(bao: Bao) -> None:
     wish = {"url": bao["n1"].url, "peers": bao.urls("n2", "n3"), "unseal": True, **bao.keys}
     assert run_module(raft_bootstrap.main, wish, check=True)["changed"]
     assert run_module(raft_bootstrap.main, wish)["changed"]
@@ -59,7 +59,7 @@ def test_a_cluster_is_made_once(bao: Bao) -> None:
     assert (info["problems"], [server["voter"] for server in info["members"]]) == ([], [True] * 3)
 
 
-def test_what_is_kept(bao: Bao) -> None:
+def test_autopilot_settings_and_policies_are_idempotent(bao: Bao) -> None:
     wish = bao.options(*ALL, max_trailing_logs=500, last_contact_threshold="5s")
     assert run_module(raft_autopilot.main, wish)["changed"]
     assert not run_module(raft_autopilot.main, wish)["changed"]
@@ -69,7 +69,7 @@ def test_what_is_kept(bao: Bao) -> None:
 
 
 @pytest.mark.parametrize("module", [raft_upgrade, raft_tls])
-def test_what_only_holdfast_has_changes_nothing(bao: Bao, module: t.Any) -> None:
+def test_holdfast_only_modules_change_nothing(bao: Bao, module: t.Any) -> None:
     assert not run_module(module.main, bao.options(*ALL))["changed"]
 
 
@@ -85,7 +85,7 @@ def test_leadership_moves_and_the_leader_leaves(bao: Bao) -> None:
     assert bao.join(leader, "n1")["changed"]
 
 
-def test_a_non_voter_stays_one(bao: Bao) -> None:
+def test_a_non_voter_is_not_promoted(bao: Bao) -> None:
     if bao.vault:
         with pytest.raises(ModuleFailed, match="non-voting nodes not allowed"):  # without an Enterprise licence
             bao.join("n4", "n1", non_voter=True)
@@ -98,8 +98,8 @@ def test_a_non_voter_stays_one(bao: Bao) -> None:
     assert run_module(raft_seal.main, bao.options("n4"))["changed"], "it went on answering"
 
 
-def test_sealed_and_unsealed(bao: Bao) -> None:
-    able = 2 if bao.vault else 3  # it seals its leader only, and one of three is never that
+def test_seal_and_unseal(bao: Bao) -> None:
+    able = 2 if bao.vault else 3  # Vault can seal only its leader, and the last of three servers cannot become leader.
     foreseen = run_module(raft_seal.main, bao.options(*ALL), check=True)["sealed"]
     sealed = run_module(raft_seal.main, bao.options(*ALL))["sealed"]
     assert (len(foreseen), len(sealed)) == (able, able)
@@ -108,10 +108,10 @@ def test_sealed_and_unsealed(bao: Bao) -> None:
     wish = {"url": bao.urls(*ALL), **bao.keys}
     assert sorted(run_module(raft_unseal.main, wish)["unsealed"]) == sorted(sealed)
     assert not run_module(raft_unseal.main, wish)["changed"]
-    run_module(raft_peer.main, bao.options(*ALL, node_ids=list(ALL)))  # waits until one of them leads again
+    run_module(raft_peer.main, bao.options(*ALL, node_ids=list(ALL)))  # This waits until a leader is elected.
 
 
-def test_a_hung_server_holds_no_other_up(bao: Bao) -> None:
+def test_a_hung_server_does_not_block_unsealing_the_others(bao: Bao) -> None:
     for node_id in ALL:
         bao[node_id].stop()
         bao[node_id].start()
@@ -128,7 +128,7 @@ def test_a_hung_server_holds_no_other_up(bao: Bao) -> None:
     run_module(raft_peer.main, bao.options(*ALL, node_ids=list(ALL)))
 
 
-def test_a_snapshot_of_the_same_and_of_another_cluster(bao: Bao) -> None:
+def test_snapshots_of_the_same_and_another_cluster_are_restored(bao: Bao) -> None:
     path = str(bao.place / "a.snap")
     assert run_module(raft_snapshot.main, bao.options(*ALL, path=path))["changed"]
     late = bao.options(*ALL, name="late", policy='path "a" { capabilities = ["read"] }')
@@ -141,14 +141,14 @@ def test_a_snapshot_of_the_same_and_of_another_cluster(bao: Bao) -> None:
     restored = {"url": bao.urls("m1"), "token_file": other["shares_file"], "path": path, "state": "restored"}
     with pytest.raises(ModuleFailed, match=r"force|another cluster"):
         run_module(raft_snapshot.main, {**restored, **bao.keys})
-    with pytest.raises(ModuleFailed, match="stays sealed until it is restarted"):  # 1 share was enough, 3 are now
+    with pytest.raises(ModuleFailed, match="stays sealed until it is restarted"):  # The threshold changes from 1 to 3.
         run_module(raft_snapshot.main, {**restored, **bao.keys, "force": True, "take_over": True, "backup_dir": str(bao.place)})
     bao["m1"].stop()
     bao["m1"].start()
     assert run_module(raft_unseal.main, {"url": bao.urls("m1"), **bao.keys})["changed"]
 
 
-def test_a_restore_ends_while_clients_write(bao: Bao) -> None:
+def test_a_restore_completes_while_clients_write(bao: Bao) -> None:
     path = str(bao.place / "busy.snap")
     run_module(raft_snapshot.main, bao.options(*ALL, path=path))
     over = threading.Event()
@@ -156,14 +156,14 @@ def test_a_restore_ends_while_clients_write(bao: Bao) -> None:
     written: list[int] = []
 
     def write() -> None:
-        client = Client(leader.url, leader.settings)  # a connection of its own
+        client = Client(leader.url, leader.settings)  # Each writer has its own connection.
         while not over.is_set():
             with contextlib.suppress(RaftError):
                 client.put("sys/policies/acl/busy", {"policy": f'path "{time.monotonic()}" {{ capabilities = ["read"] }}'})
                 written.append(threading.get_ident())
 
     def all_write() -> bool:
-        """Whether each of them writes from now on."""
+        """Return whether every client completes another write."""
         written.clear()
         return in_time(lambda: len(set(written)) == len(writers))
 
@@ -180,8 +180,8 @@ def test_a_restore_ends_while_clients_write(bao: Bao) -> None:
             writer.join()
 
 
-def test_a_snapshot_from_before_the_shares_were_replaced(bao: Bao) -> None:
-    """It seals no server, and after a restart only the old shares unseal it."""
+def test_a_snapshot_from_before_a_rekey_needs_the_old_keys(bao: Bao) -> None:
+    """The restore seals no server, but after a restart only the old keys unseal it."""
     path = str(bao.place / "old.snap")
     run_module(raft_snapshot.main, bao.options(*ALL, path=path))
     leader = leader_of(bao)
@@ -199,8 +199,8 @@ def test_a_snapshot_from_before_the_shares_were_replaced(bao: Bao) -> None:
     assert run_module(raft_unseal.main, {"url": bao.urls(*ALL), **bao.keys})["unsealed"] == bao.urls("n2")
 
 
-def test_three_keepers_with_gnupg(bao: Bao) -> None:
-    """Nobody but them can unseal, and they need no token."""
+def test_three_key_holders_unseal_with_gnupg(bao: Bao) -> None:
+    """Only the key holders can unseal, and they need no token."""
     with tempfile.TemporaryDirectory(prefix="gpg-") as place:
         people = [Keeper(name, pathlib.Path(place) / name) for name in ("ann", "bob", "eve")]
         try:

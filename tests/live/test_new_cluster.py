@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A cluster of OpenBao or Vault from its release file to its end, with the playbooks on nodes of this machine."""
+"""Tests of an OpenBao or Vault cluster's lifecycle on local servers, from the release file to removal."""
 
 from __future__ import annotations
 
@@ -27,11 +27,11 @@ def cluster(tmp_path: pathlib.Path) -> t.Iterator[LocalCluster]:
         yield found
     finally:
         path.unlink()
-        found.archive = ""  # what is there says what is to go
+        found.archive = ""  # Without an archive, the playbook detects the installed product.
         found.clean()
 
 
-def test_from_a_release_file_to_nothing(cluster: LocalCluster) -> None:
+def test_lifecycle_from_a_release_file_to_removal(cluster: LocalCluster) -> None:
     cluster.play("build")
     session, url = cluster.session(), cluster.url("n1")
     session.post(f"{url}/v1/sys/mounts/kv", json={"type": "kv"}, timeout=20).raise_for_status()
@@ -53,7 +53,7 @@ def test_from_a_release_file_to_nothing(cluster: LocalCluster) -> None:
 
 @pytest.mark.gate
 def test_a_changed_audit_device_is_refused_before_any_restart(cluster: LocalCluster, tmp_path: pathlib.Path) -> None:
-    """No server of OpenBao could become the leader afterwards."""
+    """After such a change, no OpenBao server could become the leader."""
     cluster.variables["holdfast_audit"] = [{"type": "file", "options": {"file_path": f"{tmp_path}/audit/requests.log"}}]
     cluster.play("build")
     cluster.variables["holdfast_node_settings"] = {"default_lease_ttl": "24h"}

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Other unseal shares for real servers, also when a run is cut off in between. The tests build on one another."""
+"""Tests of rekeying real servers, including interrupted runs. The tests depend on each other and run in order."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ def replaced(bao: Bao, **more: t.Any) -> dict[str, t.Any]:
 
 
 def opens_with(bao: Bao, shares: list[str]) -> bool:
-    """Whether a server that was restarted does."""
+    """Return whether these keys unseal a restarted server."""
     bao["n1"].stop()
     bao["n1"].start()
     try:
@@ -39,7 +39,7 @@ def opens_with(bao: Bao, shares: list[str]) -> bool:
     return True
 
 
-def test_the_old_shares_stay_beside_the_snapshots_and_open_nothing_any_more(bao: Bao) -> None:
+def test_the_old_keys_are_archived_with_the_snapshots_and_no_longer_unseal(bao: Bao) -> None:
     run_module(raft_bootstrap.main, {"url": bao["n1"].url, "unseal": True, **bao.keys})
     token, old = bao.token, bao.shares
     done = replaced(bao)
@@ -52,8 +52,8 @@ def test_the_old_shares_stay_beside_the_snapshots_and_open_nothing_any_more(bao:
 
 
 @pytest.mark.parametrize("after", ["init", "update", "store"])
-def test_a_run_that_was_cut_off_is_taken_up(bao: Bao, monkeypatch: pytest.MonkeyPatch, after: str) -> None:
-    """The process ends, so nobody cleans up."""
+def test_an_interrupted_rekey_is_resumed(bao: Bao, monkeypatch: pytest.MonkeyPatch, after: str) -> None:
+    """The process dies, so no cleanup runs."""
 
     class Killed(BaseException):
         pass
@@ -84,7 +84,7 @@ def test_a_run_that_was_cut_off_is_taken_up(bao: Bao, monkeypatch: pytest.Monkey
     assert opens_with(bao, bao.shares)
 
 
-def test_somebody_else_is_at_it(bao: Bao) -> None:
+def test_a_rekey_in_progress_is_overridden_only_with_force(bao: Bao) -> None:
     leader = Cluster(bao.urls("n1"), Settings(token=bao.token, ca_cert=bao.ca), patience=20).leader()
     kind = VAULT if bao.vault else OPENBAO
     rekey.Rekey(leader, kind.rekey[0], automatic=False).begin({"secret_shares": 1, "secret_threshold": 1})

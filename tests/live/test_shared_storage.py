@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Servers of OpenBao whose data are in PostgreSQL, and which elect their leader by Raft (C(ha_storage))."""
+"""Tests of OpenBao servers that store their data in PostgreSQL and elect a leader with Raft (`ha_storage`)."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ def database(bao: Bao) -> t.Iterator[Postgres]:
 
 
 def test_a_second_server_joins_once(bao: Bao, database: Postgres) -> None:
-    """OpenBao tells no index there, so it seemed to be outside for ever."""
+    """OpenBao reports no index in this mode, which must not be mistaken for an incomplete join."""
     for node_id in ALL:
         server = bao.servers[node_id] = Server(bao.place, node_id)
         path = server.place / "config.json"

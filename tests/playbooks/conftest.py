@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Whole plays against real nodes on this machine, each cluster with a directory and ports of its own."""
+"""Fixtures for running whole playbooks against real local servers. Each cluster has its own directory and ports."""
 
 from __future__ import annotations
 
@@ -18,13 +18,13 @@ from local_cluster import LocalCluster, build_archive
 
 @pytest.fixture(scope="session")
 def archive() -> str:
-    """The node's archive, built once, so that no change of the sources in between looks like an upgrade."""
+    """Build the server archive once, so that editing the sources during the run does not look like an upgrade."""
     return build_archive(ROOT / ".state" / "cache")
 
 
 @pytest.fixture(scope="module")
 def cluster(tmp_path_factory: pytest.TempPathFactory, archive: str) -> t.Iterator[LocalCluster]:
-    """A place for a cluster; whatever the tests leave there is stopped and removed."""
+    """Provide a cluster that is not built yet. Stop and remove it after the tests."""
     found = LocalCluster(tmp_path_factory.mktemp("cluster"), archive)
     yield found
     if (found.state / "cluster").exists():
@@ -33,7 +33,7 @@ def cluster(tmp_path_factory: pytest.TempPathFactory, archive: str) -> t.Iterato
 
 @pytest.fixture(scope="module")
 def filled(cluster: LocalCluster) -> None:
-    """The cluster is built, and its C(kv/a) says "kept"."""
+    """Build the cluster and store "kept" at `kv/a`."""
     cluster.play("build")
     session, base = cluster.session(), cluster.url("n1")
     session.post(f"{base}/v1/sys/mounts/kv", json={"type": "kv"}, timeout=20).raise_for_status()

@@ -30,7 +30,7 @@ FAST = {"performance_multiplier": "1", "autopilot_reconcile_interval": "1s", "au
 
 @dataclasses.dataclass(frozen=True)
 class Product:
-    """`seals` has the settings of each seal that it supports. `archive` is what the playbooks install."""
+    """A server product. `seals` has the settings of each supported seal, and `archive` is the file that the playbooks install."""
 
     program: str
     archive: str
@@ -117,7 +117,7 @@ class Sequence:
         self.snapshots[path] = self.state()
 
     def restore(self) -> None:
-        """Try it without keys first. If that is refused, give the keys that the summary has named."""
+        """Restore without keys first. If that is refused, pass the keys that the summary named."""
         path, saved = self.random.choice(list(self.snapshots.items()))
         before = self.state()
         self.history[-1] += f" {list(self.snapshots).index(path)}"
@@ -291,7 +291,7 @@ class Sequence:
 
     @contextlib.contextmanager
     def writing(self) -> t.Iterator[None]:
-        """Have a client write in the meantime."""
+        """Write from a background client while the block runs."""
         done = threading.Event()
 
         def write() -> None:

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""One real server of any product on loopback, and a controller that manages it as a server that it has not installed."""
+"""A real server of any product on loopback, and a controller that treats it as an unmanaged server."""
 
 from __future__ import annotations
 
@@ -50,7 +50,7 @@ class Api:
         until(lambda: self.request("GET", "sys/health").status_code == 200)
 
     def makes_a_root_token(self, shares: t.Sequence[str]) -> bool:
-        """Let the server itself judge the keys, independently of the collection."""
+        """Return whether these keys can generate a root token. This validates them independently of the collection."""
         base = "sys/generate-root-token" if self.request("GET", "sys/generate-root-token/attempt").ok else "sys/generate-root"
         started = self.request("PUT", f"{base}/attempt", {}).json()
         nonce = started.get("data", started)["nonce"]
@@ -77,7 +77,7 @@ def transit_seal(program: str, home: pathlib.Path) -> t.Iterator[dict[str, str]]
 
 
 class SingleServer(Api):
-    """Use it as a context manager: it is initialised with two of three keys, and its keys are in `keys`."""
+    """A context manager for a server that is initialised with three keys and a threshold of two. `keys` is its key file."""
 
     def __init__(self, program: str, home: pathlib.Path, seal: dict[str, t.Any] | None = None, port: int = 0) -> None:
         self.program, self.home, self.seal = program, home, seal

@@ -1,7 +1,9 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The jobs of awx/, run by ansible-runner as AWX runs them, with the versions of the execution environment: answers as unsafe strings, an
-inventory script, no terminal, every event kept. And the plays under C(become: true), where the API tasks must stay with the controller's
-own user."""
+"""Tests of the jobs in awx/, run with ansible-runner and the execution environment's versions.
+
+As in AWX, survey answers are unsafe strings, the inventory is a script, there is no terminal and every event is stored. The tests also
+check that API tasks run as the controller's user in plays with `become: true`.
+"""
 
 from __future__ import annotations
 
@@ -28,7 +30,7 @@ TYPES = {"text", "textarea", "password", "multiplechoice", "multiselect", "integ
 
 
 class Job(t.NamedTuple):
-    """What AWX keeps of a job."""
+    """The record that AWX stores for a job."""
 
     status: str
     events: list[dict[str, t.Any]]
@@ -36,7 +38,7 @@ class Job(t.NamedTuple):
 
     @property
     def text(self) -> str:
-        """Every event, as AWX stores it."""
+        """Return all events as AWX stores them."""
         return json.dumps(self.events)
 
     @property
@@ -49,7 +51,7 @@ class Job(t.NamedTuple):
 
 
 def image_programs() -> pathlib.Path:
-    """What the image of the jobs has, in a venv. Where this machine has not its Python, another one that runs the same ansible-core."""
+    """Return the bin directory of a venv with the job image's packages. If the image's Python is missing, use a compatible one."""
     has = yaml.safe_load(IMAGE.read_text())["dependencies"]
     core, runner = (has[name]["package_pip"] for name in ("ansible_core", "ansible_runner"))
     own = checks.python(has["python_interpreter"]["package_system"].removeprefix("python"))
@@ -58,12 +60,12 @@ def image_programs() -> pathlib.Path:
 
 
 def minor(requirement: str) -> str:
-    """C(2.18) of C(ansible-core==2.18.1)."""
+    """Return the minor version of a requirement, such as `2.18` for `ansible-core==2.18.1`."""
     return ".".join(requirement.partition("==")[2].split(".")[:2])
 
 
 class Awx:
-    """A private data directory as AWX's jobs get, for the nodes of C(cluster)."""
+    """A private data directory like that of an AWX job, for the servers of `cluster`."""
 
     def __init__(self, cluster: LocalCluster) -> None:
         self.cluster = cluster
@@ -103,14 +105,14 @@ class Awx:
         return Job((kept / "status").read_text(), events, artifacts)
 
     def _inventory(self, path: pathlib.Path, nodes: int) -> None:
-        """The hosts as an executable that prints them, which is how AWX hands its inventory over."""
+        """Write the inventory as an executable script, as AWX does."""
         source = yaml.safe_load((ROOT / "inventories" / ("local.yml" if nodes == 3 else "local-grow.yml")).read_text())["all"]
         hosts = source["children"]["holdfast"]["hosts"]
         variables = {
             **source["vars"],
             "holdfast_shares_command": [str(self.keeper)],
             "holdfast_allow_ephemeral": True,
-            "holdfast_node_python": sys.executable,  # the archive is for this one
+            "holdfast_node_python": sys.executable,  # The archive was built for this interpreter.
         }
         listing = {
             "all": {"hosts": list(hosts), "vars": variables, "children": ["holdfast"]},
@@ -123,7 +125,7 @@ class Awx:
         path.chmod(0o700)
 
     def _extra_vars(self, answers: dict[str, t.Any]) -> str:
-        """Every string is marked unsafe: nothing in an answer is a template."""
+        """Format the answers as extra variables. Mark every string as unsafe, so that none is treated as a template."""
         lines = [
             f"{key}: {f'!unsafe {json.dumps(value)}' if isinstance(value, str) else json.dumps(value)}" for key, value in answers.items()
         ]
@@ -136,7 +138,7 @@ class Awx:
 
 
 def answers(survey: str, **given: t.Any) -> dict[str, t.Any]:
-    """The defaults of a survey, and what was answered; what is optional and unanswered arrives as an empty string."""
+    """Merge the given answers with the survey's defaults. An unanswered optional question becomes an empty string."""
     spec = json.loads((SURVEYS / f"{survey}.json").read_text())["spec"]
     assert set(given) <= {question["variable"] for question in spec}
     return {**{question["variable"]: question["default"] for question in spec}, **given}
@@ -148,7 +150,7 @@ def awx(cluster: LocalCluster) -> Awx:
 
 
 def good(awx: Awx, job: Job) -> Job:
-    """The job ended well, asked nothing, and no event of it holds a secret."""
+    """Assert that the job succeeded without prompting and that no event contains a secret. Return the job."""
     failures = [e.get("stdout", "") for e in job.events if e["event"] in ("runner_on_failed", "runner_on_unreachable", "error")]
     assert job.status == "successful", failures
     assert failures == []
@@ -161,13 +163,13 @@ def good(awx: Awx, job: Job) -> Job:
 
 @pytest.fixture(scope="module")
 def built(awx: Awx) -> Awx:
-    """Also where `test_build` has not run before."""
+    """Provide a built cluster, even if the test of the build job has not run."""
     if not awx.kept.exists():
         good(awx, awx.run("build", answers("build", holdfast_secret_shares=3, holdfast_secret_threshold=2)))
     return awx
 
 
-def test_build(awx: Awx) -> None:
+def test_the_build_job_creates_a_cluster(awx: Awx) -> None:
     assert (
         good(
             awx, awx.run("build", answers("build", holdfast_secret_shares=3, holdfast_secret_threshold=2), options="--check --diff")
@@ -203,7 +205,7 @@ def test_snapshot_grow_shrink_restore(built: Awx) -> None:
 
 
 @pytest.mark.gate
-def test_an_answer_is_never_a_template(built: Awx) -> None:
+def test_a_survey_answer_is_never_templated(built: Awx) -> None:
     job = built.run("restore", answers("restore", holdfast_snapshot_file="/no/{{ 7 * 7 }}.snap", holdfast_confirm="local"))
     assert job.status == "failed"
     assert "/no/{{ 7 * 7 }}.snap" in job.text
@@ -215,7 +217,7 @@ def test_an_answer_is_never_a_template(built: Awx) -> None:
 
 @pytest.mark.gate
 def test_become_at_play_level_never_reaches_the_api_tasks(built: Awx, tmp_path: pathlib.Path) -> None:
-    """Every play of the collection gets C(become: true), with a sudo that only writes down that it was called."""
+    """Every play gets `become: true`, with a fake sudo that only records its calls."""
     project = tmp_path / "project"
     shutil.copytree(ROOT / "playbooks", project)
     for playbook in project.glob("*.yml"):
@@ -234,8 +236,8 @@ def test_become_at_play_level_never_reaches_the_api_tasks(built: Awx, tmp_path: 
     assert not called.exists()
 
 
-def test_the_image_has_what_the_collection_supports(tmp_path: pathlib.Path) -> None:
-    """It had an older ansible-core, with which no job could work. A registry is needed to build it."""
+def test_the_image_has_a_supported_ansible_core(tmp_path: pathlib.Path) -> None:
+    """The image itself is not built, because that needs a registry."""
     has = yaml.safe_load(IMAGE.read_text())["dependencies"]
     core = minor(has["ansible_core"]["package_pip"])
     assert has["python_interpreter"]["package_system"].removeprefix("python") in checks.CORES[core]
@@ -245,8 +247,8 @@ def test_the_image_has_what_the_collection_supports(tmp_path: pathlib.Path) -> N
 
 
 @pytest.mark.parametrize("path", sorted(SURVEYS.glob("*.json")), ids=lambda path: path.stem)
-def test_surveys(path: pathlib.Path) -> None:
-    """AWX's own rules for a survey, and every question is one that the playbooks know."""
+def test_surveys_are_valid(path: pathlib.Path) -> None:
+    """Each survey follows AWX's rules, and each question sets a variable that the playbooks know."""
     survey = json.loads(path.read_text())
     known = (ROOT / "plugins" / "plugin_utils" / "_inventory/variables.py").read_text()
     assert set(survey) == {"name", "description", "spec"}
@@ -262,7 +264,7 @@ def test_surveys(path: pathlib.Path) -> None:
     assert len({question["variable"] for question in survey["spec"]}) == len(survey["spec"])
 
 
-def test_job_templates() -> None:
+def test_every_awx_playbook_has_a_job_template() -> None:
     templates = yaml.safe_load((ROOT / "awx" / "job_templates.yml").read_text())["controller_templates"]
     assert {template["playbook"] for template in templates} == {path.name for path in (ROOT / "awx").glob("*.yml")} - {
         "configure.yml",

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The life of a cluster with the oldest ansible-core that is supported, and with the newest. `make gates` has those between."""
+"""Tests of a cluster's lifecycle with the oldest and newest supported ansible-core. `make gates` covers the versions in between."""
 
 from __future__ import annotations
 
@@ -17,12 +17,12 @@ NEEDS = ("requests", "cryptography")
 
 
 @pytest.mark.parametrize("version", [min(checks.CORES, key=checks.number), max(checks.CORES, key=checks.number)])
-def test_life(version: str, tmp_path: pathlib.Path, archive: str) -> None:
+def test_the_cluster_lifecycle_works(version: str, tmp_path: pathlib.Path, archive: str) -> None:
     python = checks.python_for(version)
     if not python:
         pytest.skip(f"ansible-core {version} needs Python {checks.CORES[version][0]}, which is not on this machine")
     cluster = LocalCluster(tmp_path, archive)
-    hosts = ("-e", f"holdfast_node_python={sys.executable}")  # the archive is for this one
+    hosts = ("-e", f"holdfast_node_python={sys.executable}")  # The archive was built for this interpreter.
     cluster.programs = checks.venv(f"play-{version}", f"ansible-core=={version}.*", *NEEDS, python=python)
     snapshots = tmp_path / "cluster-snapshots"
     try:
@@ -39,8 +39,8 @@ def test_life(version: str, tmp_path: pathlib.Path, archive: str) -> None:
             cluster.play("clean", *hosts)
 
 
-def test_an_older_one_is_refused(tmp_path: pathlib.Path) -> None:
-    """That of Debian 12, before anything else, and with the way out."""
+def test_an_unsupported_ansible_core_is_refused(tmp_path: pathlib.Path) -> None:
+    """Debian 12's version is rejected before any task runs, with instructions for installing a newer one."""
     cluster = LocalCluster(tmp_path)
     cluster.programs = checks.venv("play-2.14", "ansible-core==2.14.*", *NEEDS)
     for playbook in ("build", "snapshot"):

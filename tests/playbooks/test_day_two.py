@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What operators do with a cluster that runs: restart, seal, upgrade. The tests build on one another."""
+"""Tests of routine operations on a running cluster: restart, seal and upgrade. The tests depend on each other and run in order."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ def processes(cluster: LocalCluster) -> dict[str, int]:
     return {name: cluster.pid(name) for name in NAMES}
 
 
-def test_a_lost_disk_is_mended_as_told(cluster: LocalCluster) -> None:
+def test_the_suggested_commands_repair_a_lost_disk(cluster: LocalCluster) -> None:
     cluster.stop("n3")
     shutil.rmtree(cluster.state / "cluster" / "lib" / "n3")
     assert "-e holdfast_remove=n3 -e holdfast_wipe=false" in " ".join(cluster.play("build", fails=True).output.split())
@@ -34,8 +34,8 @@ def test_a_lost_disk_is_mended_as_told(cluster: LocalCluster) -> None:
     assert cluster.members() == dict.fromkeys(NAMES, True)
 
 
-def test_a_change_that_waits_is_taken_up_by_rolling_restart(cluster: LocalCluster, tmp_path: pathlib.Path) -> None:
-    """With tasks of the operator around each server, and the leader last."""
+def test_rolling_restart_applies_a_pending_change(cluster: LocalCluster, tmp_path: pathlib.Path) -> None:
+    """The operator's tasks run before and after each server, and the leader restarts last."""
     before, leader = processes(cluster), cluster.leader()
     (tmp_path / "more.json").write_text(json.dumps({"all": {"vars": {"holdfast_restart": False}}}))
     inventory = ("-i", str(tmp_path / "more.json"))
@@ -59,10 +59,10 @@ def test_a_change_that_waits_is_taken_up_by_rolling_restart(cluster: LocalCluste
     assert cluster.play("rolling_restart", *CHANGE, "--check").changed >= len(NAMES), "also when nothing waits for it"
 
 
-def test_new_certificates_without_a_restart(cluster: LocalCluster) -> None:
+def test_certificates_are_rotated_without_a_restart(cluster: LocalCluster) -> None:
     key, before = cluster.ca_cert.parent / "n1.key", processes(cluster)
     old = key.read_bytes()
-    longer = (*CHANGE, "-e", "holdfast_pki_valid_days=400")  # else they are new enough
+    longer = (*CHANGE, "-e", "holdfast_pki_valid_days=400")  # Otherwise the certificates are not due for renewal.
     assert cluster.play("rotate_certificates", *longer).changed == 1 + len(NAMES)
     assert key.read_bytes() != old
     assert processes(cluster) == before
@@ -96,8 +96,7 @@ def test_seal_and_unseal(cluster: LocalCluster) -> None:
     cluster.play("status")
 
 
-def test_decommission(cluster: LocalCluster) -> None:
-    """A last snapshot stays, and nothing else."""
+def test_decommission_leaves_only_a_final_snapshot(cluster: LocalCluster) -> None:
     refused = cluster.play("decommission", fails=True)
     assert "To confirm, set holdfast_confirm=local" in " ".join(refused.output.split())
     cluster.play("status")
@@ -105,7 +104,7 @@ def test_decommission(cluster: LocalCluster) -> None:
     inside = ("-e", f"holdfast_snapshot_file={cluster.state}/cluster/last.snap")
     assert "nothing was changed" in " ".join(cluster.play("decommission", *confirmed, *inside, fails=True).output.split())
     cluster.play("status")
-    shared = cluster.state / "shared"  # with another cluster
+    shared = cluster.state / "shared"  # Shared with another cluster.
     shutil.copytree(cluster.state / "cluster" / "pki", shared / "pki")
     (shared / "secrets").mkdir()
     shutil.copy(cluster.shares_file, shared / "secrets" / "local.json")

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The commands of the documentation do what the pages say, typed as they stand there, page after page, on one cluster of this machine."""
+"""Tests that run the documented commands verbatim, page by page, on one local cluster."""
 
 from __future__ import annotations
 
@@ -40,7 +40,7 @@ PROGRAMS = ("ansible-playbook ", "ansible-doc ", "curl ", "bao ", ".venv/bin/hol
 
 
 def commands() -> list[t.Any]:
-    """Each with its page."""
+    """Return each documented command with its page."""
     found = []
     for page in PAGES:
         blocks = re.findall(r"(?ms)^```console\n(.*?)^```", (ROOT / page).read_text())
@@ -53,18 +53,18 @@ def commands() -> list[t.Any]:
 
 
 class Reader:
-    """Somebody with an inventory, in a directory of his own."""
+    """A simulated reader of the manual, with an inventory in a separate directory."""
 
     def __init__(self, place: pathlib.Path, cluster: LocalCluster) -> None:
         self.place, self.cluster, self.page = place, cluster, ""
         programs = place / ".venv" / "bin"
         programs.mkdir(parents=True)
         (programs / "holdfast").symlink_to(cluster.programs / "holdfast")
-        (programs / "bao").symlink_to(os.environ.get("BAO_BIN") or cluster.programs / "holdfast")  # which takes the same words
+        (programs / "bao").symlink_to(os.environ.get("BAO_BIN") or cluster.programs / "holdfast")  # holdfast accepts the same commands.
         (place / "update.yml").write_text("- name: Update the host\n  ansible.builtin.command: 'true'\n  changed_when: true\n")
 
     def open(self, page: str) -> None:
-        """Builds the cluster that a page has in mind, when it is another page than before."""
+        """Build the cluster that the page assumes, unless the previous command was on the same page."""
         if page != self.page:
             self.page = page
             self.describe(SERVERS)
@@ -72,23 +72,24 @@ class Reader:
             assert done.returncode == 0, done.stdout + done.stderr
 
     def describe(self, servers: int) -> None:
-        """Writes the inventory."""
+        """Write the inventory."""
         inventory = (ROOT / "inventories" / "local-grow.yml").read_text()
-        inventory = re.sub(r"(?m)^ +holdfast_clean: .*\n", "", inventory)  # it is typed
+        inventory = re.sub(r"(?m)^ +holdfast_clean: .*\n", "", inventory)  # The command sets this variable.
         inventory = re.sub(rf"(?m)^ +n[{servers + 1}-9]: .*\n", "", inventory)
         inventory = re.sub(r"(?m)^( +)n(\d):", r"\1vault\2:", inventory).replace("cluster_name: local", "cluster_name: production")
         (self.place / "production.yml").write_text(inventory)
 
     def prepare(self, command: str) -> None:
-        """Makes the files that the command reads, from what the cluster has left."""
+        """Create the files that the command reads from the cluster's existing files."""
         snapshots = (self.cluster.state / "cluster-snapshots").glob("*.snap")
         newest = max(snapshots, key=lambda path: path.stat().st_mtime, default=self.place)
-        kept = self.cluster.state / "cluster-old-keys" / f"{newest.name}.keys.json"  # where its cluster is gone, or has other keys
+        # Used if the snapshot's cluster was removed or rekeyed.
+        kept = self.cluster.state / "cluster-old-keys" / f"{newest.name}.keys.json"
         if named := re.search(r"holdfast_snapshot_file=(\S+)", command):
             shutil.copy(newest, self.place / named[1])
         if named := re.search(r"holdfast_restore_shares_file=(\S+)", command):
             shutil.copy(kept if kept.exists() else self.cluster.shares_file, self.place / named[1])
-        if "sys/mounts/secret" in command:  # the same secret again, in another way
+        if "sys/mounts/secret" in command:  # The page writes the same secret again by another method.
             self.type(".venv/bin/holdfast secrets disable secret")
 
     def type(self, command: str) -> subprocess.CompletedProcess[str]:
@@ -104,7 +105,7 @@ class Reader:
                 "VAULT_ADDR": self.cluster.url("n1"),
                 "VAULT_CACERT": str(self.cluster.ca_cert),
                 "VAULT_TOKEN": str(session.headers["X-Vault-Token"]),
-                "ROOT_TOKEN": made.json()["auth"]["client_token"],  # to be revoked
+                "ROOT_TOKEN": made.json()["auth"]["client_token"],  # The command revokes this token.
             }
         return subprocess.run(
             command, shell=True, cwd=self.place, env=own, capture_output=True, text=True, stdin=subprocess.DEVNULL, check=False
@@ -122,7 +123,7 @@ def reader(tmp_path_factory: pytest.TempPathFactory, archive: str) -> t.Iterator
 
 
 @pytest.mark.parametrize(("page", "command"), commands())
-def test_it_works(reader: Reader, page: str, command: str) -> None:
+def test_the_documented_command_succeeds(reader: Reader, page: str, command: str) -> None:
     reader.open(page)
     reader.prepare(command)
     done = reader.type(command)

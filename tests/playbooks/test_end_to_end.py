@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""One cluster from its first build to its end. The tests build on one another, in this order."""
+"""End-to-end tests of one cluster, from the first build to removal. The tests depend on each other and run in order."""
 
 from __future__ import annotations
 
@@ -42,15 +42,15 @@ def assert_no_secret(cluster: LocalCluster, output: str) -> None:
         assert secret not in output
 
 
-def test_check_mode_before_anything_is_there(cluster: LocalCluster) -> None:
+def test_check_mode_before_the_first_build_creates_nothing(cluster: LocalCluster) -> None:
     recap = cluster.play("build", "--check", "--diff")
     assert recap.changed > 0
     assert tree(cluster.state / "cluster") == set()
     assert "not built yet" in cluster.play("status").output
 
 
-def test_check_mode_with_an_archive_that_is_built_when_needed(cluster: LocalCluster) -> None:
-    """The default; the other tests name an archive, so that an edit of the sources meanwhile is no upgrade."""
+def test_check_mode_works_with_an_automatically_built_archive(cluster: LocalCluster) -> None:
+    """This is the default. Other tests name an archive, so that editing the sources does not cause an upgrade."""
     assert cluster.play("build", "--check", "-e", "holdfast_node_archive=auto").changed > 0
     assert tree(cluster.state / "cluster") == set()
 
@@ -65,7 +65,7 @@ def test_a_host_with_an_old_python_is_refused_before_any_change(cluster: LocalCl
     assert tree(cluster.state / "cluster") == set()
 
 
-def test_build(cluster: LocalCluster) -> None:
+def test_build_creates_three_voters(cluster: LocalCluster) -> None:
     recap = cluster.play("build", "--diff", "-vv")
     assert recap.changed > 0
     assert cluster.members() == {"n1": True, "n2": True, "n3": True}
@@ -76,8 +76,8 @@ def test_build(cluster: LocalCluster) -> None:
     assert_no_secret(cluster, recap.output)
 
 
-def test_what_build_says_to_do_next_works(cluster: LocalCluster) -> None:
-    """The lines are run as they stand."""
+def test_the_next_steps_printed_by_build_work(cluster: LocalCluster) -> None:
+    """The printed commands are run verbatim."""
     shown = cluster.play("status").output
     assert_no_secret(cluster, shown)
     lines = [line.strip() for line in shown.splitlines()]
@@ -103,7 +103,7 @@ def test_second_build_changes_nothing(cluster: LocalCluster) -> None:
         assert "follower" in recap.output
 
 
-def test_snapshot(cluster: LocalCluster) -> None:
+def test_snapshot_saves_a_private_file(cluster: LocalCluster) -> None:
     mount = {"type": "kv", "options": {"version": "2"}}
     cluster.session().post(f"{cluster.url('n1')}/v1/sys/mounts/secret", json=mount, timeout=20).raise_for_status()
     store(cluster, "a", "before")
@@ -124,7 +124,7 @@ def test_snapshot(cluster: LocalCluster) -> None:
     assert left != {first}
 
 
-def test_restore(cluster: LocalCluster) -> None:
+def test_restore_brings_back_the_saved_state(cluster: LocalCluster) -> None:
     store(cluster, "a", "after")
     store(cluster, "b", "after")
     option = ("-e", f"holdfast_snapshot_file={cluster.state / 'saved' / 'a.snap'}")
@@ -137,7 +137,7 @@ def test_restore(cluster: LocalCluster) -> None:
     assert_no_secret(cluster, recap.output)
 
 
-def test_restore_refuses_rubbish(cluster: LocalCluster, tmp_path: pathlib.Path) -> None:
+def test_restore_refuses_an_invalid_file(cluster: LocalCluster, tmp_path: pathlib.Path) -> None:
     rubbish = tmp_path / "cut.snap"
     rubbish.write_bytes((cluster.state / "saved" / "a.snap").read_bytes()[:-1])
     assert "not a complete snapshot" in cluster.play("restore", "-e", f"holdfast_snapshot_file={rubbish}", fails=True).output
@@ -155,7 +155,7 @@ def test_restore_refuses_rubbish(cluster: LocalCluster, tmp_path: pathlib.Path) 
         ("clean", ("--limit", "n2"), "the play leaves out n1, n3; nothing was removed"),
     ],
 )
-def test_refused(cluster: LocalCluster, playbook: str, arguments: tuple[str, ...], text: str) -> None:
+def test_invalid_runs_are_refused(cluster: LocalCluster, playbook: str, arguments: tuple[str, ...], text: str) -> None:
     assert text in " ".join(cluster.play(playbook, *arguments, fails=True).output.split())
     assert len(cluster.members()) == 3
 
@@ -194,7 +194,7 @@ def test_clean_leaves_nothing(cluster: LocalCluster) -> None:
 
 
 def processes_below(directory: str) -> list[t.Any]:
-    """Command lines of processes that mention C(directory), this one aside."""
+    """Return the command lines of all other processes that mention `directory`."""
     found = []
     for entry in pathlib.Path("/proc").iterdir():
         if entry.name.isdigit() and int(entry.name) != os.getpid():

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What docs/first-cluster.md has everybody type, from the build to a program that reads a secret."""
+"""Tests of the commands in docs/first-cluster.md, from the build to a program that reads a secret."""
 
 from __future__ import annotations
 
@@ -22,19 +22,19 @@ def blocks(language: str) -> list[str]:
 
 @pytest.fixture(scope="module")
 def place(tmp_path_factory: pytest.TempPathFactory) -> pathlib.Path:
-    """Where it is typed."""
+    """Provide the working directory for the commands."""
     return tmp_path_factory.mktemp("reader")
 
 
 def typed(cluster: LocalCluster, place: pathlib.Path, command: str) -> str:
-    """What a command prints in a shell that has sourced the cluster's file."""
+    """Run a command in a shell that has sourced the cluster's environment file, and return its output."""
     source = f". {shlex.quote(str(cluster.state / 'cluster' / 'env'))}"
     done = subprocess.run(["sh", "-ec", f"{source}\n{command}"], cwd=place, capture_output=True, text=True, check=False)
     assert done.returncode == 0, f"{command}\n{done.stdout}{done.stderr}"
     return done.stdout
 
 
-def test_from_three_hosts_to_a_secret(cluster: LocalCluster, place: pathlib.Path) -> None:
+def test_the_tutorial_builds_a_cluster_and_reads_a_secret(cluster: LocalCluster, place: pathlib.Path) -> None:
     cluster.play("build")
     lines = [line for block in blocks("console") for line in block.splitlines()]
     assert lines[0].startswith("ansible-playbook ")

@@ -78,7 +78,7 @@ def installed_files(place: pathlib.Path) -> dict[str, str]:
     return {file["name"]: file["chksum_sha256"] for file in listed["files"]}
 
 
-def test_from_git(repository: pathlib.Path, tmp_path: pathlib.Path) -> None:
+def test_a_collection_installed_from_git_builds_a_cluster(repository: pathlib.Path, tmp_path: pathlib.Path) -> None:
     assert "\nansible-galaxy collection install git+URL\n" in README
     run(tmp_path, PROGRAMS / "ansible-galaxy", "collection", "install", f"git+{repository.as_uri()}")
     with built_cluster(tmp_path, PROGRAMS) as cluster:
@@ -92,7 +92,7 @@ def test_from_git(repository: pathlib.Path, tmp_path: pathlib.Path) -> None:
     assert installed_files(project) == installed_files(tmp_path)
 
 
-def test_from_the_artefact(repository: pathlib.Path, tmp_path: pathlib.Path) -> None:
+def test_a_collection_installed_from_the_artefact_builds_a_cluster(repository: pathlib.Path, tmp_path: pathlib.Path) -> None:
     """The controller is the environment that `make dist` sets up: it has Ansible and no development tools."""
     clone, target = tmp_path / "clone", f"cp3{sys.version_info.minor}-{platform.machine()}-glibc2.28"
     run(tmp_path, "git", "clone", "--quiet", repository, clone)

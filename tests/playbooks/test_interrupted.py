@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A playbook killed half way, at many points, and run again: it finishes the work, and the run after that changes nothing."""
+"""Tests that kill a playbook at various points. The next run must finish the work, and the run after that must change nothing."""
 
 from __future__ import annotations
 
@@ -21,9 +21,9 @@ pytestmark = pytest.mark.gate
 
 
 def killed_at(cluster: LocalCluster, task: str, playbook: str, *arguments: str, nodes: int = 3, after: str = "") -> bool:
-    """Runs a playbook and kills it, with all its workers, when it comes to C(task) (and then to a line with C(after)).
+    """Run a playbook, and kill it and its workers when it reaches `task` and then prints a line containing `after`.
 
-    False when it came to its end instead: a module that the last kill left behind had done that part already.
+    Return False if the playbook finished instead, because a module that survived the previous kill had already done that part.
     """
     process = subprocess.Popen(
         cluster.command(playbook, *arguments, nodes=nodes),
@@ -58,7 +58,7 @@ POINTS: list[tuple[str, str]] = [
 ]
 
 
-def test_build_killed_at_ever_later_points(cluster: LocalCluster) -> None:
+def test_build_resumes_after_being_killed_at_each_point(cluster: LocalCluster) -> None:
     killed = [killed_at(cluster, task, "build", after=after) for task, after in POINTS]
     assert killed.count(True) >= len(POINTS) - 2
     cluster.play("build")
@@ -67,19 +67,20 @@ def test_build_killed_at_ever_later_points(cluster: LocalCluster) -> None:
 
 
 def serial_served(cluster: LocalCluster, name: str) -> str:
-    """The certificate that a node's listener shows, as PEM."""
+    """Return the certificate that a server's listener presents, as PEM."""
     host, port = cluster.url(name).removeprefix("https://").split(":")
     return ssl.get_server_certificate((host, int(port)), timeout=20)
 
 
-def test_killed_between_a_new_certificate_and_its_loading(cluster: LocalCluster) -> None:
+def test_a_run_killed_before_loading_a_new_certificate_is_resumed(cluster: LocalCluster) -> None:
     cluster.play("build")
     issued = cluster.ca_cert.parent / "n1.pem"
     before = serial_served(cluster, "n1")
     issued.unlink()
     assert killed_at(cluster, "Have the node present", "build")
     written = ssl.PEM_cert_to_DER_cert(issued.read_text())
-    (cluster.state / "cluster" / "etc" / "n1" / "tls.pem").write_bytes(issued.read_bytes())  # the module came as far as this
+    # Simulate a module that was killed after copying the file.
+    (cluster.state / "cluster" / "etc" / "n1" / "tls.pem").write_bytes(issued.read_bytes())
     assert serial_served(cluster, "n1") == before
     assert cluster.play("build", "--check").changed == 1
     assert cluster.play("build").changed == 1
@@ -148,12 +149,12 @@ def test_a_restore_into_another_cluster_killed_in_the_middle(cluster: LocalClust
 
 
 def other_members(cluster: LocalCluster, server: str) -> list[str]:
-    """What autopilot counts as members."""
+    """Return the members that autopilot lists."""
     return list(cluster.get("sys/storage/raft/autopilot/state", server)["data"]["servers"])
 
 
 def foreigner(cluster: LocalCluster, other: LocalCluster, leader: str) -> str:
-    """What is said to a server of C(other) that is told to join C(cluster)."""
+    """Tell a server of `other` to join `cluster`, and return the resulting message."""
     both = other.state / "both.pem"
     both.write_bytes(cluster.ca_cert.read_bytes() + other.ca_cert.read_bytes())
     options = {

@@ -1,6 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Servers that find their cluster by themselves, secrets that only their processes see, and extras that an archive has or has not.
-The tests build on one another."""
+"""Tests of automatic joining, secrets in the servers' environment and archives with extras. The tests depend on each other."""
 
 from __future__ import annotations
 
@@ -22,7 +21,7 @@ NODES = ("n1", "n2", "n3")
 
 @pytest.fixture(scope="module")
 def cluster(tmp_path_factory: pytest.TempPathFactory) -> t.Iterator[LocalCluster]:
-    """One whose archive the play itself builds, with extras."""
+    """Provide a cluster whose archive is built by the playbook, with extras."""
     found = LocalCluster(tmp_path_factory.mktemp("cluster"), "auto")
     yield found
     if (found.state / "cluster").exists():
@@ -30,7 +29,7 @@ def cluster(tmp_path_factory: pytest.TempPathFactory) -> t.Iterator[LocalCluster
 
 
 def given(cluster: LocalCluster, **changed: t.Any) -> tuple[str, ...]:
-    """The variables of these tests, as arguments of a play."""
+    """Return these tests' variables as playbook arguments."""
     variables = {
         "holdfast_extras": ["srv"],
         "holdfast_environment": {"AWS_SECRET_ACCESS_KEY": PLANTED},
@@ -84,8 +83,8 @@ def test_build_with_an_extra_and_a_secret(cluster: LocalCluster) -> None:
         ({"holdfast_extras": "{{ ['srv'] if inventory_hostname == 'n1' else [] }}"}, "with different holdfast_extras"),
     ],
 )
-def test_what_is_refused_before_anything_changes(cluster: LocalCluster, changed: dict[str, t.Any], text: str) -> None:
-    """One case runs in check mode: all are judged in the same place."""
+def test_invalid_settings_are_refused_before_any_change(cluster: LocalCluster, changed: dict[str, t.Any], text: str) -> None:
+    """Only one case uses check mode, because the same code validates all of them."""
     check = ("--check",) if "holdfast_environment" in changed else ()
 
     def seen() -> list[str]:
@@ -100,7 +99,7 @@ def test_what_is_refused_before_anything_changes(cluster: LocalCluster, changed:
     assert seen() == before
 
 
-def test_a_new_secret_or_list_of_extras_is_a_reason_to_restart(cluster: LocalCluster) -> None:
+def test_a_changed_secret_or_list_of_extras_requires_a_restart(cluster: LocalCluster) -> None:
     assert cluster.play("build", *given(cluster, holdfast_environment={"AWS_SECRET_ACCESS_KEY": "another"}), "--check").changed > 0
     assert cluster.play("build", *given(cluster, holdfast_extras="srv,mdns"), "--check").changed > 0
     other = [{"leader_api_addr": cluster.url("n1")}]
@@ -109,8 +108,8 @@ def test_a_new_secret_or_list_of_extras_is_a_reason_to_restart(cluster: LocalClu
     assert written.output.count(f'+    leader_api_addr = "{cluster.url("n1")}"') == len(NODES)
 
 
-def test_a_server_finds_its_cluster_by_itself(cluster: LocalCluster) -> None:
-    """Nothing but the role runs for it; then the playbook brings it in."""
+def test_a_server_discovers_its_cluster(cluster: LocalCluster) -> None:
+    """Only the role runs on the new server. The playbook then completes the join."""
     pki = str(cluster.ca_cert.parent)
     variables = {
         "holdfast_node_cluster_name": "{{ holdfast_cluster_name }}",

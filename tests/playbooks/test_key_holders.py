@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A cluster whose unseal shares are with three people: nobody else can read them. The tests build on one another."""
+"""Tests of a cluster whose unseal keys are encrypted for three key holders. The tests depend on each other and run in order."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ OTHERS = ("-e", "holdfast_leave_sealed=true")
 
 @pytest.fixture(scope="module")
 def cluster(tmp_path_factory: pytest.TempPathFactory) -> t.Iterator[LocalCluster]:
-    """One whose servers can encrypt for others."""
+    """Provide a cluster whose servers support PGP encryption."""
     found = LocalCluster(tmp_path_factory.mktemp("cluster"), build_archive(ROOT / ".state" / "cache", "pgp"))
     yield found
     if (found.state / "cluster").exists():
@@ -39,7 +39,7 @@ def people() -> t.Iterator[list[Keeper]]:
 
 @pytest.fixture(scope="module")
 def shares(cluster: LocalCluster, people: list[Keeper]) -> dict[str, pathlib.Path]:
-    """A build that ends with an initialised, sealed server; then each keeper takes a share, and the controller keeps the token."""
+    """Build until the first server is initialised and sealed. Give each key holder a key, and leave the token on the controller."""
     keys = {"holdfast_pgp_keys": [str(keeper.public_key) for keeper in people]}
     output = " ".join(cluster.play("build", "-e", json.dumps(keys)).output.split())
     assert "is sealed: 0 of 3 shares. Give each key holder their encrypted share" in output
@@ -54,7 +54,7 @@ def shares(cluster: LocalCluster, people: list[Keeper]) -> dict[str, pathlib.Pat
 
 
 def unseal(cluster: LocalCluster, people: list[Keeper], shares: dict[str, pathlib.Path], servers: int) -> None:
-    """Each of the keepers in turn, on a controller that has the CA and his own share."""
+    """Have each key holder unseal in turn, on a controller that has only the CA and that holder's key."""
     for number, keeper in enumerate(people, 1):
         given = ("-e", f"holdfast_shares_file={shares[keeper.name]}", "-e", "holdfast_partial=true")
         with pytest.MonkeyPatch.context() as here:
@@ -63,7 +63,9 @@ def unseal(cluster: LocalCluster, people: list[Keeper], shares: dict[str, pathli
         assert output.count(f"{number} of 3 shares") == (servers if number < len(people) else 0)
 
 
-def test_the_first_server_and_then_those_that_join(cluster: LocalCluster, people: list[Keeper], shares: dict[str, pathlib.Path]) -> None:
+def test_key_holders_unseal_the_first_server_and_then_the_joining_ones(
+    cluster: LocalCluster, people: list[Keeper], shares: dict[str, pathlib.Path]
+) -> None:
     unseal(cluster, people, shares, servers=1)
     cluster.play("build", *OTHERS)
     assert [cluster.get("sys/seal-status", name)["sealed"] for name in NAMES] == [False, True, True]
@@ -73,7 +75,7 @@ def test_the_first_server_and_then_those_that_join(cluster: LocalCluster, people
 
 
 def test_a_change_restarts_one_server_after_the_other(cluster: LocalCluster, people: list[Keeper], shares: dict[str, pathlib.Path]) -> None:
-    """The second waits until the keepers have unsealed the first: here they do not come in time."""
+    """The second server waits until the key holders unseal the first. In this test, the wait times out."""
     change = ("-e", "holdfast_node_log_format=standard", "-e", "holdfast_wait_timeout=3")
     assert "is not restarted" in " ".join(cluster.play("build", *OTHERS, *change, fails=True).output.split())
     unseal(cluster, people, shares, servers=1)

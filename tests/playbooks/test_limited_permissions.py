@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Each playbook with a token of the policies that are meant for it. The tests build on one another."""
+"""Tests of each playbook with a token that has only the intended policies. The tests depend on each other and run in order."""
 
 from __future__ import annotations
 
@@ -18,16 +18,16 @@ def built(cluster: LocalCluster) -> None:
     cluster.play("build")
     assert cluster.play("policies").changed == 1
     assert cluster.play("policies").changed == 0
-    given(cluster, "restore")  # before the snapshot: a restore takes tokens away that came later
+    given(cluster, "restore")  # Create this token before the snapshot, because a restore removes newer tokens.
 
 
 def there(cluster: LocalCluster) -> set[str]:
-    """The servers that were not removed."""
+    """Return the servers that have not been removed."""
     return {path.name for path in (cluster.state / "cluster" / "lib").iterdir()}
 
 
 def given(cluster: LocalCluster, *jobs: str) -> tuple[str, str]:
-    """A variable with a token for these kinds of work."""
+    """Return playbook arguments with a token that has the policies for `jobs`."""
     path = cluster.state / f"token-{'-'.join(jobs)}"
     if not path.exists():
         body = {"policies": [f"holdfast-{job}" for job in jobs], "no_default_policy": True, "no_parent": True}
@@ -37,8 +37,8 @@ def given(cluster: LocalCluster, *jobs: str) -> tuple[str, str]:
     return "-e", f"holdfast_token_file={path}"
 
 
-def test_another_root_token(cluster: LocalCluster) -> None:
-    """As docs/tokens-and-policies.md has it: the first one is revoked, and the unseal shares make another one."""
+def test_the_unseal_keys_generate_a_new_root_token(cluster: LocalCluster) -> None:
+    """The test follows docs/tokens-and-policies.md and revokes the first root token."""
     option = given(cluster, "root-token")[1]
     keeper = {"X-Vault-Token": pathlib.Path(option.partition("=")[2]).read_text()}
     kept = json.loads(cluster.shares_file.read_text())
@@ -63,8 +63,8 @@ def test_another_root_token(cluster: LocalCluster) -> None:
     cluster.shares_file.write_text(json.dumps({**kept, "root_token": new}))
 
 
-def test_metrics(cluster: LocalCluster) -> None:
-    """As docs/monitoring.md has it: every server answers Prometheus, whose token can do nothing else."""
+def test_the_metrics_token_reads_only_metrics(cluster: LocalCluster) -> None:
+    """Every server responds to Prometheus, as docs/monitoring.md describes."""
     token = pathlib.Path(given(cluster, "metrics")[1].partition("=")[2]).read_text()
     session, headers = cluster.session(), {"X-Vault-Token": "", "Authorization": f"Bearer {token}"}
     for name in there(cluster):
@@ -73,7 +73,7 @@ def test_metrics(cluster: LocalCluster) -> None:
         assert session.get(f"{cluster.url(name)}/v1/sys/mounts", headers=headers, timeout=20).status_code == 403
 
 
-def test_status_and_snapshot(cluster: LocalCluster) -> None:
+def test_snapshot_needs_more_than_the_status_policy(cluster: LocalCluster) -> None:
     cluster.play("status", *given(cluster, "status"))
     snapshot = ("-e", f"holdfast_snapshot_file={cluster.state}/a.snap")
     cluster.play("snapshot", *given(cluster, "snapshot"), *snapshot)
@@ -81,8 +81,8 @@ def test_status_and_snapshot(cluster: LocalCluster) -> None:
     assert "permission denied" in refused.output
 
 
-def test_what_cannot_be_finished_is_not_begun(cluster: LocalCluster) -> None:
-    """All certificates were new, or all servers, before anybody said that the token may not end it."""
+def test_missing_permissions_are_detected_before_any_change(cluster: LocalCluster) -> None:
+    """The check must come before any certificate or server is replaced."""
     pki = cluster.ca_cert.parent
     before = [path.read_bytes() for path in sorted(pki.iterdir()) if path.is_file()]
     token = given(cluster, "members", "snapshot")
@@ -95,7 +95,7 @@ def test_what_cannot_be_finished_is_not_begun(cluster: LocalCluster) -> None:
     assert [path.read_bytes() for path in sorted(pki.iterdir()) if path.is_file()] == before
 
 
-def test_rekey(cluster: LocalCluster) -> None:
+def test_rekey_needs_its_own_policy(cluster: LocalCluster) -> None:
     refused = cluster.play("rekey", *given(cluster, "members"), fails=True)
     assert "permission denied" in refused.output
     before = cluster.shares_file.read_text()
@@ -104,8 +104,8 @@ def test_rekey(cluster: LocalCluster) -> None:
     cluster.play("snapshot", *given(cluster, "snapshot"), "-e", f"holdfast_snapshot_file={cluster.state}/a.snap")
 
 
-def test_members(cluster: LocalCluster) -> None:
-    """Also what becomes a non-voter, and a voter again."""
+def test_the_members_policy_allows_membership_changes(cluster: LocalCluster) -> None:
+    """This includes demoting a voter and promoting it again."""
     token = given(cluster, "members")
     cluster.play("grow", *token, nodes=5)
     other = cluster.state / "other.yml"
@@ -118,7 +118,7 @@ def test_members(cluster: LocalCluster) -> None:
     cluster.play("shrink", *token, "-e", f"holdfast_remove={leader},{'n5' if leader != 'n5' else 'n4'}", nodes=5)
 
 
-def test_restore(cluster: LocalCluster) -> None:
+def test_the_restore_policy_allows_a_restore(cluster: LocalCluster) -> None:
     gone = ",".join({"n1", "n2", "n3", "n4", "n5"} - there(cluster))
     options = (*given(cluster, "restore"), "-e", f"holdfast_snapshot_file={cluster.state}/a.snap", "-e", f"holdfast_remove={gone}")
     cluster.play("restore", *options, nodes=5)

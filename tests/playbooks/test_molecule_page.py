@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The scenario of docs/molecule.md works as it stands there."""
+"""A test that runs the scenario in docs/molecule.md verbatim."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ pytestmark = pytest.mark.gate
 FILES = ("molecule", "inventory", "prepare", "cleanup", "converge")
 
 
-def test_the_page(tmp_path: pathlib.Path, archive: str) -> None:
+def test_the_documented_scenario_passes(tmp_path: pathlib.Path, archive: str) -> None:
     scenario = tmp_path / "molecule" / "default"
     scenario.mkdir(parents=True)
     blocks = re.findall(r"(?ms)^```yaml\n(.*?)^```", (ROOT / "docs" / "molecule.md").read_text())

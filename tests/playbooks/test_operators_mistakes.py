@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What an operator may get wrong: each mistake is told in one sentence, and nothing has changed. The tests build on one another."""
+"""Tests of operator mistakes. Each must produce a short error and change nothing. The tests depend on each other and run in order."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ OPENBAO = ROOT / "tests" / "unit" / "plugins" / "fixtures" / "openbao-2.6.2.snap
 
 
 def said(cluster: LocalCluster, playbook: str, *arguments: str) -> str:
-    """What a playbook that must fail says, on one line."""
+    """Run a playbook that must fail, and return its output on one line."""
     return " ".join(cluster.play(playbook, *arguments, fails=True).output.split())
 
 
@@ -52,7 +52,7 @@ def stored(cluster: LocalCluster) -> str:
 
 @pytest.mark.parametrize("check", [("--check",), ()], ids=["check", "run"])
 def test_restore_with_shares_that_do_not_open_the_snapshot(cluster: LocalCluster, tmp_path: pathlib.Path, check: tuple[str, ...]) -> None:
-    """The natural mistake: the cluster's own file for the snapshot of another one."""
+    """A likely mistake is to pass this cluster's key file with another cluster's snapshot."""
     snapshot = tmp_path / "other.snap"
     snapshot.write_bytes(packed(Seal.make(5, 3).state("holdfast"), "another"))
     option = ("-e", f"holdfast_snapshot_file={snapshot}", *check)
@@ -66,14 +66,14 @@ def test_restore_with_shares_that_do_not_open_the_snapshot(cluster: LocalCluster
     assert [cluster.get("sys/seal-status", name)["sealed"] for name in ("n1", "n2", "n3")] == [False] * 3
 
 
-def test_restore_of_a_snapshot_of_openbao(cluster: LocalCluster) -> None:
+def test_restore_refuses_an_openbao_snapshot(cluster: LocalCluster) -> None:
     shares = OPENBAO.parent / f"{OPENBAO.name}.json"
     option = ("-e", f"holdfast_snapshot_file={OPENBAO}", "-e", f"holdfast_restore_shares_file={shares}")
     assert "is a snapshot of OpenBao or Vault" in said(cluster, "restore", *option)
     assert stored(cluster) == "kept"
 
 
-def test_a_forced_restore_saves_what_was_there(cluster: LocalCluster) -> None:
+def test_a_forced_restore_backs_up_the_current_state(cluster: LocalCluster) -> None:
     first = cluster.state / "first.snap"
     cluster.play("snapshot", "-e", f"holdfast_snapshot_file={first}")
     store(cluster, "newer")
@@ -89,7 +89,7 @@ def test_a_forced_restore_saves_what_was_there(cluster: LocalCluster) -> None:
 
 
 def test_build_with_a_certificate_that_is_not_valid_yet(cluster: LocalCluster) -> None:
-    """It is never copied over a good one, whoever made it."""
+    """It must never overwrite a valid certificate, regardless of who issued it."""
     pki, there = cluster.ca_cert.parent, cluster.state / "cluster" / "etc" / "n2" / "tls.pem"
     good = (pki / "n2.pem").read_bytes()
     place = certificate.CertificatePaths(str(pki / "n2.pem"), str(pki / "n2.key"), str(cluster.ca_cert), str(pki / "ca.key"))
@@ -101,14 +101,14 @@ def test_build_with_a_certificate_that_is_not_valid_yet(cluster: LocalCluster) -
     (pki / "n2.pem").write_bytes(good)
 
 
-def test_new_certificates_where_the_ca_is_not(cluster: LocalCluster, tmp_path: pathlib.Path) -> None:
+def test_certificate_rotation_is_refused_without_the_ca(cluster: LocalCluster, tmp_path: pathlib.Path) -> None:
     text = said(cluster, "rotate_certificates", "-e", f"holdfast_pki_dir={tmp_path}/none")
     assert f"{tmp_path}/none/ca.pem is not on this controller, so there is nothing to rotate. Nothing was changed." in text
     assert not (tmp_path / "none").exists()
 
 
-def test_nobody_has_renewed_the_certificates(cluster: LocalCluster) -> None:
-    """All of them have expired, so the servers cannot be asked anything: build brings new ones, and no server restarts."""
+def test_build_replaces_expired_certificates_without_a_restart(cluster: LocalCluster) -> None:
+    """All certificates have expired, so the servers' API is unusable until they are replaced."""
     pki, etc, before = cluster.ca_cert.parent, cluster.state / "cluster" / "etc", [cluster.pid(name) for name in ("n1", "n2", "n3")]
     long_ago = datetime.datetime.now(datetime.timezone.utc) - datetime.timedelta(days=40)
     for name in ("n1", "n2", "n3"):
@@ -125,7 +125,7 @@ def test_nobody_has_renewed_the_certificates(cluster: LocalCluster) -> None:
     assert [cluster.pid(name) for name in ("n1", "n2", "n3")] == before
 
 
-def test_status_of_what_cannot_be_read(cluster: LocalCluster, tmp_path: pathlib.Path) -> None:
+def test_status_reports_an_unreadable_membership(cluster: LocalCluster, tmp_path: pathlib.Path) -> None:
     cluster.play("status")
     refused = tmp_path / "init.json"
     refused.write_text(json.dumps({"root_token": "s.another"}))
@@ -144,7 +144,7 @@ def test_status_of_what_cannot_be_read(cluster: LocalCluster, tmp_path: pathlib.
 
 
 def test_shrink_of_a_host_that_cannot_be_reached(cluster: LocalCluster, tmp_path: pathlib.Path) -> None:
-    """It leaves the membership, and what is left on it is told; a wipe that fails on a host that answers is an error."""
+    """The server is removed from the cluster, and its remaining files are reported. A failed wipe on a reachable host is an error."""
     if shutil.which("ssh") is None:
         cluster.play("shrink", "-e", "holdfast_remove=n3")  # The next tests expect two servers.
         pytest.skip("ssh is not installed")
@@ -168,7 +168,7 @@ def test_shrink_of_a_host_that_cannot_be_reached(cluster: LocalCluster, tmp_path
 
 
 def test_status_without_a_leader(cluster: LocalCluster) -> None:
-    """Of the two that are left, one stops."""
+    """One of the two remaining servers stops."""
     cluster.stop("n2")
     output = said(cluster, "status")
     assert "the cluster has no leader that any address knows" in output

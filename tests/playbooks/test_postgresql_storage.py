@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""One cluster whose data is in PostgreSQL, from its first build to its end. The tests build on one another, in this order."""
+"""End-to-end tests of a cluster that stores its data in PostgreSQL. The tests depend on each other and run in order."""
 
 from __future__ import annotations
 
@@ -56,7 +56,7 @@ def assert_no_secret(cluster: LocalCluster, output: str) -> None:
         assert secret not in output
 
 
-def test_refused_before_anything_is_there(cluster: LocalCluster) -> None:
+def test_invalid_settings_are_refused_before_the_first_build(cluster: LocalCluster) -> None:
     wrong = {"holdfast_postgresql_url": "", "holdfast_auto_join": "provider=dns host=localhost"}
     refused = cluster.play("build", "--check", "-e", json.dumps(wrong), fails=True)
     for text in ("holdfast_postgresql_url is missing", "a server finds its cluster through the database"):
@@ -64,7 +64,7 @@ def test_refused_before_anything_is_there(cluster: LocalCluster) -> None:
     assert refused.changed == 0
 
 
-def test_build(cluster: LocalCluster) -> None:
+def test_build_creates_a_cluster_on_postgresql(cluster: LocalCluster) -> None:
     built = cluster.play("build", "--diff", "-vvv")
     assert cluster.members() == dict.fromkeys(NODES, True)
     assert_no_secret(cluster, built.output)
@@ -85,7 +85,7 @@ def test_data_is_not_moved_to_another_storage(cluster: LocalCluster) -> None:
     assert refused.changed == 0
 
 
-def test_snapshot(cluster: LocalCluster) -> None:
+def test_snapshot_saves_a_private_file_once(cluster: LocalCluster) -> None:
     path = cluster.state / "saved" / "a.dump"
     option = ("-e", f"holdfast_snapshot_file={path}")
     saved = cluster.play("snapshot", *option, "-vvv")
@@ -96,13 +96,13 @@ def test_snapshot(cluster: LocalCluster) -> None:
     assert [entry.name for entry in path.parent.iterdir()] == ["a.dump"]
 
 
-def test_grow(cluster: LocalCluster) -> None:
+def test_new_servers_read_the_existing_data(cluster: LocalCluster) -> None:
     assert cluster.play("grow", nodes=5).changed > 0
     assert cluster.members() == dict.fromkeys((*NODES, "n4", "n5"), True)
     assert fetch(cluster, "n5") == "before"
 
 
-def test_restore(cluster: LocalCluster) -> None:
+def test_restore_brings_back_the_saved_state(cluster: LocalCluster) -> None:
     store(cluster, "after")
     restored = cluster.play("restore", "-e", f"holdfast_snapshot_file={cluster.state / 'saved' / 'a.dump'}", "-vvv", nodes=5)
     assert_no_secret(cluster, restored.output)
@@ -113,7 +113,7 @@ def test_restore(cluster: LocalCluster) -> None:
     assert fetch(cluster, "n4") == "later"
 
 
-def test_shrink_with_the_leader(cluster: LocalCluster) -> None:
+def test_shrink_can_remove_the_leader(cluster: LocalCluster) -> None:
     leader = cluster.leader()
     other = "n4" if leader != "n4" else "n5"
     assert cluster.play("shrink", "-e", f"holdfast_remove={leader},{other}", nodes=5).changed > 0
@@ -123,7 +123,7 @@ def test_shrink_with_the_leader(cluster: LocalCluster) -> None:
 
 
 def test_a_cluster_is_built_on_a_restored_database(cluster: LocalCluster) -> None:
-    """Every server is lost, and the tables too."""
+    """All servers and the tables are lost."""
     shares = cluster.state / "saved" / "init.json"
     shutil.copy(cluster.shares_file, shares)
     cluster.clean()

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A keeper leaves, and later the cluster is to unseal itself. The tests build on one another, in this order."""
+"""Tests of a rekey after a key holder leaves, and of migration to auto-unseal and back. The tests depend on each other."""
 
 from __future__ import annotations
 
@@ -17,18 +17,18 @@ NAMES = ("n1", "n2", "n3")
 
 
 def kept(cluster: LocalCluster) -> str:
-    """What the cluster has stored, asked at each server."""
+    """Return the stored secret, as read from each server."""
     (found,) = {json.dumps(cluster.get("kv/a", name)["data"]) for name in NAMES}
     return found
 
 
 def seals(cluster: LocalCluster) -> set[tuple[str, bool, bool]]:
-    """Kind of the seal, whether it is sealed, and whether it is to get another one, of all servers."""
+    """Return the distinct combinations of seal type, sealed state and pending migration among the servers."""
     told = [cluster.session().get(f"{cluster.url(name)}/v1/sys/seal-status", timeout=20).json() for name in NAMES]
     return {(one["type"], one["sealed"], one["migration"]) for one in told}
 
 
-def test_a_keeper_leaves(cluster: LocalCluster) -> None:
+def test_rekey_replaces_the_unseal_keys(cluster: LocalCluster) -> None:
     old = json.loads(cluster.shares_file.read_text())
     before = {"-e": f"holdfast_snapshot_file={cluster.state}/before.snap"}
     cluster.play("snapshot", *next(iter(before.items())))
@@ -46,7 +46,7 @@ def test_a_keeper_leaves(cluster: LocalCluster) -> None:
 
 
 @pytest.mark.gate
-def test_a_snapshot_from_before_opens_with_the_shares_from_before(cluster: LocalCluster) -> None:
+def test_a_snapshot_from_before_the_rekey_opens_with_the_old_keys(cluster: LocalCluster) -> None:
     (former,) = pathlib.Path(cluster.state).glob("**/before-rekey-*.keys.json")
     wish = ("-e", f"holdfast_snapshot_file={cluster.state}/before.snap")
     said = " ".join(cluster.play("restore", *wish, fails=True).output.split())
@@ -56,12 +56,12 @@ def test_a_snapshot_from_before_opens_with_the_shares_from_before(cluster: Local
     cluster.play("rolling_restart")
 
 
-def test_the_servers_unseal_themselves_from_now_on(cluster: LocalCluster) -> None:
+def test_migration_to_a_static_seal(cluster: LocalCluster) -> None:
     cluster.variables = {"holdfast_seal": {"static": {}}}
     cluster.play("build")
     assert seals(cluster) == {("static", False, False)}
     assert cluster.play("build").changed == 0
-    for name in NAMES:  # as when the power fails; their supervisors start them again
+    for name in NAMES:  # Simulate a power failure. The supervisors restart the servers.
         os.kill(cluster.pid(name), signal.SIGKILL)
     deadline = time.monotonic() + 60
     while time.monotonic() < deadline:
@@ -74,7 +74,7 @@ def test_the_servers_unseal_themselves_from_now_on(cluster: LocalCluster) -> Non
 
 
 @pytest.mark.gate
-def test_they_have_unseal_shares_again(cluster: LocalCluster) -> None:
+def test_migration_back_to_a_shamir_seal(cluster: LocalCluster) -> None:
     cluster.variables = {"holdfast_seal": {"static": {"disabled": True}}}
     cluster.play("build")
     assert seals(cluster) == {("shamir", False, False)}

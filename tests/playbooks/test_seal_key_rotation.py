@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Mistakes with the static seal key, and a rotation that was cut off. test_sequences.py has whole rotations on each product."""
+"""Tests of mistakes with the static seal key and of interrupted rotations. test_sequences.py covers complete rotations."""
 
 from __future__ import annotations
 
@@ -58,7 +58,7 @@ def test_check_mode_changes_no_key(cluster: LocalCluster, key: pathlib.Path) -> 
 
 
 @pytest.mark.gate
-def test_a_rotation_that_was_cut_off_continues_with_its_key(cluster: LocalCluster, key: pathlib.Path) -> None:
+def test_an_interrupted_rotation_resumes_with_the_same_key(cluster: LocalCluster, key: pathlib.Path) -> None:
     old, new, real = key.read_text(), os.urandom(32).hex(), cluster.state / "safe.key"
     key.rename(key.with_name("previous.seal.key"))
     real.write_text(new)
@@ -73,8 +73,8 @@ def test_a_rotation_that_was_cut_off_continues_with_its_key(cluster: LocalCluste
 
 
 @pytest.mark.gate
-def test_a_rollback_during_a_rotation_leaves_the_server_open(cluster: LocalCluster, key: pathlib.Path) -> None:
-    """The server starts and takes up the new key, but the controller cannot talk to it."""
+def test_a_rollback_during_a_rotation_leaves_the_server_unsealed(cluster: LocalCluster, key: pathlib.Path) -> None:
+    """The server starts and adopts the new key, but the controller cannot connect to it."""
     mutual = {"tls_require_and_verify_client_cert": True, "tls_client_ca_file": str(cluster.ca_cert)}
     cluster.play("rekey", *ROTATE, "-e", json.dumps({"holdfast_node_listener_settings": mutual, "holdfast_wait_timeout": 20}), fails=True)
     assert not cluster.get("sys/seal-status")["sealed"]
@@ -82,8 +82,8 @@ def test_a_rollback_during_a_rotation_leaves_the_server_open(cluster: LocalClust
 
 
 @pytest.mark.gate
-def test_build_opens_a_server_that_lacks_its_key(cluster: LocalCluster, key: pathlib.Path) -> None:
-    """The server was rolled back to the previous key alone, as version 0.2.0 did."""
+def test_build_unseals_a_server_that_lacks_its_key(cluster: LocalCluster, key: pathlib.Path) -> None:
+    """The server has only the previous key, as after a rollback by version 0.2.0."""
     away = key.rename(cluster.state / "away.key")
     key.with_name("previous.seal.key").rename(key)
     cluster.stop("n1")

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A controller that lacks the cluster's keys or CA, and changes that could not be finished: refused before anything changes."""
+"""Tests that a build is refused before any change if the controller lacks the keys or the CA, or could not finish it."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ CHANGE = ("-e", "holdfast_node_log_format=standard")
 
 
 def state(cluster: LocalCluster) -> dict[str, t.Any]:
-    """All that a refused build must leave as it is: processes, files, seal state."""
+    """Return the state that a refused build must not change: processes, files and seal status."""
     base = cluster.state / "cluster"
     files = [path for place in ("etc", "opt", "pki") for path in (base / place).rglob("*") if path.is_file()]
     return {
@@ -32,7 +32,7 @@ def state(cluster: LocalCluster) -> dict[str, t.Any]:
 
 
 def sealed(cluster: LocalCluster) -> dict[str, bool]:
-    """Of each server, without a token and whatever CA the controller has."""
+    """Return whether each server is sealed, without using a token or the controller's CA."""
     found = {}
     for name in NAMES:
         answer = requests.get(f"{cluster.url(name)}/v1/sys/seal-status", verify=str(cluster.state / "ca.pem"), timeout=20)
@@ -41,7 +41,7 @@ def sealed(cluster: LocalCluster) -> dict[str, bool]:
 
 
 def said(cluster: LocalCluster, *arguments: str) -> str:
-    """What a build says that is refused; nothing changes, and check mode says the same."""
+    """Return the output of a refused build. Assert that nothing changed and that check mode reports the same error."""
     before = state(cluster)
     recap = cluster.play("build", *arguments, fails=True)
     assert recap.changed == 0
@@ -54,7 +54,7 @@ def said(cluster: LocalCluster, *arguments: str) -> str:
 
 @pytest.fixture
 def without(cluster: LocalCluster) -> t.Iterator[t.Callable[[str], None]]:
-    """Takes a directory of the controller away for the time of a test."""
+    """Provide a function that hides one of the controller's directories for the duration of a test."""
     away: list[str] = []
 
     def take(name: str) -> None:
@@ -67,12 +67,12 @@ def without(cluster: LocalCluster) -> t.Iterator[t.Callable[[str], None]]:
         os.rename(cluster.state / f"{name}.away", cluster.state / "cluster" / name)
 
 
-def test_build(cluster: LocalCluster) -> None:
+def test_the_first_controller_builds_the_cluster(cluster: LocalCluster) -> None:
     cluster.play("build")
     shutil.copy(cluster.ca_cert, cluster.state / "ca.pem")
 
 
-def test_a_pending_change_without_the_keys(cluster: LocalCluster, without: t.Callable[[str], None]) -> None:
+def test_a_pending_change_is_refused_without_the_keys(cluster: LocalCluster, without: t.Callable[[str], None]) -> None:
     without("secrets")
     assert "n1, n2, n3 to be restarted: this needs the unseal shares" in said(cluster, *CHANGE)
     assert cluster.play("build").changed == 0, "with nothing pending no key is needed"
@@ -84,8 +84,10 @@ def test_no_ca_is_made_for_a_cluster_that_has_one(cluster: LocalCluster, without
     assert not (cluster.state / "cluster" / "pki").exists()
 
 
-def test_the_values_that_awx_injects(cluster: LocalCluster, without: t.Callable[[str], None], monkeypatch: pytest.MonkeyPatch) -> None:
-    """A controller that has nothing of the cluster but the environment of the credential type."""
+def test_the_credentials_that_awx_injects_are_sufficient(
+    cluster: LocalCluster, without: t.Callable[[str], None], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """The controller has only the environment variables from the credential type."""
     token = json.loads(cluster.shares_file.read_text())["root_token"]
     without("secrets")
     without("pki")
@@ -100,8 +102,8 @@ def test_the_values_that_awx_injects(cluster: LocalCluster, without: t.Callable[
     assert "the token of the environment variable VAULT_TOKEN" in " ".join(cluster.play("status", fails=True).output.split())
 
 
-def test_token_and_shares_in_different_places(cluster: LocalCluster, tmp_path: pathlib.Path) -> None:
-    """Each place of the token; the shares lie alone, so that a build needs both."""
+def test_the_token_can_be_stored_apart_from_the_unseal_keys(cluster: LocalCluster, tmp_path: pathlib.Path) -> None:
+    """Each token source is tried. The key file contains no token, so a build needs both."""
     kept = json.loads(cluster.shares_file.read_text())
     shares, alone = tmp_path / "shares", tmp_path / "token"
     shares.write_text("\n".join(kept["keys"]))
@@ -118,12 +120,12 @@ def test_token_and_shares_in_different_places(cluster: LocalCluster, tmp_path: p
     assert cluster.play("build", *apart, "-e", f"holdfast_token_file={alone}", "-e", "holdfast_node_tls_min_version=tls12").changed > 0
 
 
-def test_two_servers_with_one_identity(cluster: LocalCluster) -> None:
+def test_duplicate_node_ids_are_refused(cluster: LocalCluster) -> None:
     assert "n1 (holdfast_node_id same) and n2 (holdfast_node_id same)" in said(cluster, "-e", "holdfast_node_id=same")
 
 
-def test_unseal_with_shares_alone(cluster: LocalCluster, without: t.Callable[[str], None], tmp_path: pathlib.Path) -> None:
-    """Without a token, and without the hosts: no task runs there."""
+def test_unseal_needs_only_the_unseal_keys(cluster: LocalCluster, without: t.Callable[[str], None], tmp_path: pathlib.Path) -> None:
+    """It needs no token and runs no task on the hosts."""
     shares = tmp_path / "shares"
     shares.write_text("\n".join(json.loads(cluster.shares_file.read_text())["keys"]))
     cluster.session().put(f"{cluster.url(cluster.leader())}/v1/sys/seal", timeout=20).raise_for_status()
@@ -137,10 +139,10 @@ def test_unseal_with_shares_alone(cluster: LocalCluster, without: t.Callable[[st
     assert sealed(cluster) == dict.fromkeys(NAMES, False)
 
 
-def test_left_sealed_on_purpose_one_at_a_time(cluster: LocalCluster) -> None:
-    """The second server waits for somebody to unseal the first, in vain; the next run unseals it and restarts the rest."""
+def test_leave_sealed_restarts_only_one_server(cluster: LocalCluster) -> None:
+    """The second server times out waiting for the first to be unsealed. The next run unseals it and restarts the rest."""
     before, leader = state(cluster)["pids"], cluster.leader()
-    first, second = (name for name in NAMES if name != leader)  # the leader comes last
+    first, second = (name for name in NAMES if name != leader)  # The leader restarts last.
     recap = cluster.play("build", *CHANGE, "-e", "holdfast_leave_sealed=true", "-e", "holdfast_wait_timeout=3", fails=True)
     assert f"{second} is not restarted" in " ".join(recap.output.split())
     now = state(cluster)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Servers of others, and servers that the inventory calls otherwise than their cluster does."""
+"""Tests with unmanaged servers, and with servers whose inventory names differ from their node IDs."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ pytestmark = pytest.mark.slow
 
 @contextlib.contextmanager
 def vault_at(port: int, directory: pathlib.Path) -> t.Iterator[None]:
-    """What Vault says of itself, with a certificate that nobody here knows."""
+    """Run a fake Vault that reports its status, with an untrusted certificate."""
 
     class Vault(BaseHTTPRequestHandler):
         def do_GET(self) -> None:
@@ -31,7 +31,7 @@ def vault_at(port: int, directory: pathlib.Path) -> t.Iterator[None]:
             self.wfile.write(body.encode())
 
         def log_message(self, *args: t.Any) -> None:
-            """Tests do not want a log."""
+            """Suppress the request log."""
 
     pem = directory / "vault.pem"
     words = ["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-days", "2", "-subj", "/CN=x"]
@@ -50,7 +50,7 @@ def vault_at(port: int, directory: pathlib.Path) -> t.Iterator[None]:
 
 
 def test_nothing_is_installed_beside_a_running_vault(cluster: LocalCluster, tmp_path: pathlib.Path) -> None:
-    """Our server would have waited for its port, and taken it at the next restart."""
+    """A holdfast server would wait for the port and take it when Vault next restarts."""
     with vault_at(int(cluster.url("n2").rpartition(":")[2]), tmp_path):
         for playbook in ("build", "upgrade", "rolling_restart"):
             recap = cluster.play(playbook, fails=True)
@@ -60,8 +60,8 @@ def test_nothing_is_installed_beside_a_running_vault(cluster: LocalCluster, tmp_
 
 
 @pytest.mark.usefixtures("filled")
-def test_hosts_with_other_names_than_their_servers(cluster: LocalCluster, tmp_path: pathlib.Path) -> None:
-    """All servers that nobody had named were removed, the leader among them."""
+def test_host_names_may_differ_from_node_ids(cluster: LocalCluster, tmp_path: pathlib.Path) -> None:
+    """A server must not be removed just because no inventory host has its node ID as a name."""
     text = (ROOT / "inventories/local.yml").read_text()
     for number in (1, 2, 3):
         text = text.replace(f"n{number}: {{", f"vault{number}: {{holdfast_node_instance: n{number}, ")

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""One cluster that grows and shrinks. The tests build on one another, in this order."""
+"""Tests that grow and shrink one cluster. The tests depend on each other and run in order."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ def fetch(cluster: LocalCluster, server: str) -> str:
     return str(cluster.get("kv/a", server)["data"]["v"])
 
 
-def test_grow(cluster: LocalCluster) -> None:
+def test_grow_adds_two_voters(cluster: LocalCluster) -> None:
     assert cluster.play("grow", "--check", nodes=5).changed > 0
     assert not (cluster.state / "cluster" / "etc" / "n4").exists()
     assert cluster.play("grow", nodes=5).changed > 0
@@ -23,7 +23,7 @@ def test_grow(cluster: LocalCluster) -> None:
     assert cluster.play("grow", nodes=5).changed == 0
 
 
-def test_shrink_with_the_leader(cluster: LocalCluster) -> None:
+def test_shrink_can_remove_the_leader(cluster: LocalCluster) -> None:
     leader = cluster.leader()
     other = "n4" if leader != "n4" else "n5"
     option = ("-e", f"holdfast_remove={leader},{other}")

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A cluster that unseals itself from its first day to its last."""
+"""Tests of a cluster that uses a static seal for its whole lifecycle."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from local_cluster import LocalCluster
 pytestmark = pytest.mark.slow
 
 
-def test_the_key_is_kept_before_there_is_a_cluster_and_stays_with_its_last_snapshot(cluster: LocalCluster) -> None:
+def test_the_seal_key_is_stored_before_init_and_archived_with_the_last_snapshot(cluster: LocalCluster) -> None:
     cluster.variables = {"holdfast_seal": {"static": {}}}
     assert cluster.play("build", "--check").changed > 0
     recap = cluster.play("build", "-vvv", "--diff")

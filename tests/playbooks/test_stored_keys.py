@@ -77,7 +77,7 @@ def test_a_snapshot_from_before_a_rekey_needs_its_keys(program: str, seal: str, 
             with pytest.raises(ModuleFailed, match="holdfast_restore_shares_file") as refused:
                 run_module(raft_snapshot.main, {**restore, **more})
             assert more or str(old) in str(refused.value)
-        if seal != "transit":  # Its recovery keys cannot be tried on a file.
+        if seal != "transit":  # A transit seal's recovery keys cannot be verified against a snapshot file.
             with pytest.raises(ModuleFailed, match="nothing was sent"):
                 run_module(raft_snapshot.main, {**restore, "force": True, "shares_file": str(server.keys)})
         assert server.makes_a_root_token(server.shares())
@@ -113,8 +113,8 @@ def test_the_root_key_is_replaced_on_request(program: str, tmp_path: pathlib.Pat
         assert len({before, root_key()} - {None}) == 2
 
 
-def test_a_proof_is_no_backup(tmp_path: pathlib.Path) -> None:
-    """Every build would silence the alert about an old snapshot."""
+def test_verifying_keys_does_not_count_as_a_backup(tmp_path: pathlib.Path) -> None:
+    """Otherwise every build would silence the alert about an old snapshot."""
 
     def saved() -> float:
         return float(
@@ -131,7 +131,7 @@ def test_a_proof_is_no_backup(tmp_path: pathlib.Path) -> None:
 
 
 @pytest.mark.parametrize("program", PRODUCTS)
-def test_products_are_told_apart(program: str, tmp_path: pathlib.Path) -> None:
+def test_each_product_is_identified_correctly(program: str, tmp_path: pathlib.Path) -> None:
     """The names in the fake snapshots of the unit tests are compared with those of the real server, too."""
     with SingleServer(program, tmp_path) as server:
         kind = kind_of(server.request("GET", "sys/seal-status").json())
@@ -197,7 +197,7 @@ def test_the_playbooks_name_the_keys_and_prove_them(tmp_path: pathlib.Path) -> N
 
 
 @pytest.mark.slow
-def test_a_key_file_that_is_encrypted_with_ansible_vault(tmp_path: pathlib.Path) -> None:
+def test_a_key_file_encrypted_with_ansible_vault_works(tmp_path: pathlib.Path) -> None:
     with SingleServer(HOLDFAST, tmp_path) as server:
         shares, plain = server.shares(), tmp_path / "plain.json"
         plain.write_text(json.dumps(json.loads(server.keys.read_text())))

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A configuration that does not work costs one server a moment, and the others nothing. The tests build on one another."""
+"""Tests that a bad configuration interrupts at most one server, briefly. The tests depend on each other and run in order."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ NAMES = ("n1", "n2", "n3")
 
 
 def processes(cluster: LocalCluster) -> dict[str, int]:
-    """The PID of each server."""
+    """Return each server's process ID."""
     run = cluster.state / "cluster" / "run"
     return {name: json.loads((run / name / "state.json").read_text())["pid"] for name in NAMES}
 
@@ -30,7 +30,7 @@ def settings(**values: str) -> tuple[str, str]:
     return "-e", json.dumps({"holdfast_node_settings": values})
 
 
-def test_what_the_node_refuses_restarts_nothing(cluster: LocalCluster) -> None:
+def test_an_invalid_configuration_restarts_nothing(cluster: LocalCluster) -> None:
     before, running = configurations(cluster), processes(cluster)
     text = " ".join(cluster.play("build", *settings(default_lease_ttl="soon"), fails=True).output.split())
     assert "could not be switched to its new configuration or version, and runs with the old ones" in text
@@ -38,7 +38,7 @@ def test_what_the_node_refuses_restarts_nothing(cluster: LocalCluster) -> None:
     assert (configurations(cluster), processes(cluster)) == (before, running)
 
 
-def test_what_does_not_start_goes_back(cluster: LocalCluster) -> None:
+def test_a_configuration_that_fails_to_start_is_rolled_back(cluster: LocalCluster) -> None:
     before, running = configurations(cluster), processes(cluster)
     text = " ".join(cluster.play("build", *settings(pid_file="/proc/nowhere/pid"), fails=True).output.split())
     assert "could not be switched" in text
@@ -50,7 +50,7 @@ def test_what_does_not_start_goes_back(cluster: LocalCluster) -> None:
         assert cluster.get("kv/a", name)["data"] == {"v": "kept"}, "none is sealed"
 
 
-def test_a_server_that_dies_meanwhile_has_not_got_the_new_files(cluster: LocalCluster) -> None:
+def test_a_server_that_dies_during_the_run_keeps_its_old_files(cluster: LocalCluster) -> None:
     running = processes(cluster)
     os.kill(running["n3"], signal.SIGKILL)
     deadline = time.monotonic() + 60
@@ -64,7 +64,7 @@ def test_a_server_that_dies_meanwhile_has_not_got_the_new_files(cluster: LocalCl
     assert cluster.get("kv/a", "n3")["data"] == {"v": "kept"}
 
 
-def test_what_works_is_kept(cluster: LocalCluster) -> None:
+def test_a_working_configuration_is_kept(cluster: LocalCluster) -> None:
     running = processes(cluster)
     path = str(cluster.state / "pid")
     good = settings(pid_file=path)

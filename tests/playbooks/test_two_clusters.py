@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Two clusters in one inventory: what is done to one never removes a server of the other. The tests build on one another."""
+"""Tests that with two clusters in one inventory, managing one never removes the other's servers. The tests depend on each other."""
 
 from __future__ import annotations
 
@@ -15,8 +15,11 @@ pytestmark = pytest.mark.gate
 
 
 class TwoClusters(LocalCluster):
-    """C(alpha) has n1 and n3, C(beta) has n2; C(gamma), which is never built, has n4 and the directories of alpha. C(retired): what stands
-    in the group of retired hosts."""
+    """An inventory with several clusters.
+
+    `alpha` has n1 and n3, and `beta` has n2. `gamma` has n4, shares alpha's directories and is never built. `retired` holds the group of
+    retired hosts.
+    """
 
     retired: t.ClassVar[dict[str, dict[str, str]]] = {}
 
@@ -55,21 +58,21 @@ def both(tmp_path_factory: pytest.TempPathFactory, archive: str) -> t.Iterator[T
         found.play("clean", *group(name, "-e", f"holdfast_clean={name}"))
 
 
-def test_only_what_has_left_this_cluster_is_wiped(both: TwoClusters) -> None:
+def test_only_servers_removed_from_this_cluster_are_wiped(both: TwoClusters) -> None:
     for name in ("alpha", "beta"):
         assert f"cluster/{name}/env && " in both.play("build", *group(name)).output
     pids = {name: both.pid(name) for name in ("n1", "n2", "n3")}
     refused = both.play("shrink", *group("alpha", "-e", "holdfast_remove=n2"), fails=True)
     assert "not of the cluster alpha, whose group is alpha, but of another one" in " ".join(refused.output.split())
-    # Without what the first play has found.
+    # Skip the first play, so that its results are missing.
     both.play("shrink", *group("alpha", "-e", "holdfast_remove=n3", "--start-at-task", "Try to reach the host"), fails=True)
-    both.retired["n2"] = {}  # it has lost the variables of its group, so only the host knows
+    both.retired["n2"] = {}  # It no longer has its group's variables, so only the host knows its cluster.
     both.play("shrink", *group("alpha"))
     assert {name: both.pid(name) for name in pids} == pids
 
 
-def test_the_keys_of_another_cluster_stay(both: TwoClusters) -> None:
-    """A build of gamma is refused, for the place of its shares is taken; to clean it is what comes to mind then."""
+def test_clean_keeps_the_keys_of_another_cluster(both: TwoClusters) -> None:
+    """Building gamma is refused because its key file is in use, so an operator may try to clean it next."""
     home = both.state / "cluster" / "alpha"
     before = sorted(home.rglob("*"))
     assert "holds unseal shares already (those of https://" in " ".join(both.play("build", *group("gamma"), fails=True).output.split())

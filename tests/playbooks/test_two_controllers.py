@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Restarts while something else takes servers away: another run, of which this controller cannot know, or an operator's own tasks."""
+"""Tests of restarts while another controller's run or the operator's own tasks stop servers."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ def built(cluster: LocalCluster) -> None:
 
 
 class Watch:
-    """Asks all servers, again and again, which of them answer."""
+    """A poller that records which servers respond."""
 
     def __init__(self, cluster: LocalCluster) -> None:
         self.silent: list[set[str]] = []
@@ -47,7 +47,7 @@ class Watch:
         while not self._ended.wait(0.05):
             began = time.monotonic()
             silent = {name for name, url in self._urls.items() if not self._answers(url)}
-            if time.monotonic() - began < 0.5:  # else they were not all asked at one moment
+            if time.monotonic() - began < 0.5:  # A slower round is not a consistent view of all servers.
                 self.silent.append(silent)
 
     def _answers(self, url: str) -> bool:
@@ -58,7 +58,7 @@ class Watch:
 
 
 def test_two_controllers_never_restart_two_servers_at_once(cluster: LocalCluster, tmp_path: pathlib.Path) -> None:
-    """AWX runs two jobs of different templates at the same time, each in a container of its own, where no lock of the other is seen."""
+    """AWX runs jobs of different templates concurrently in separate containers, so they cannot see each other's local locks."""
     before = {name: cluster.pid(name) for name in NAMES}
     other = tmp_path / "home"
     for name in ("secrets", "pki"):
@@ -75,8 +75,8 @@ def test_two_controllers_never_restart_two_servers_at_once(cluster: LocalCluster
     assert {len(silent) for silent in watch.silent} == {0, 1}
 
 
-def test_another_run_that_goes_on_restarting(cluster: LocalCluster, tmp_path: pathlib.Path) -> None:
-    """Its turn counts, though all servers answer: the one that it restarts is about to go down."""
+def test_the_restart_lock_of_another_run_blocks_restarts(cluster: LocalCluster, tmp_path: pathlib.Path) -> None:
+    """The lock applies even though all servers respond, because the other run is about to stop one."""
     before, leader = {name: cluster.pid(name) for name in NAMES}, cluster.leader()
     turn = ["sh", str(ROOT / "playbooks" / "tasks" / "files" / "turn.sh"), str(cluster.state / "cluster" / "etc" / leader / "turn")]
     ended = threading.Event()
@@ -99,8 +99,8 @@ def test_another_run_that_goes_on_restarting(cluster: LocalCluster, tmp_path: pa
     assert {name: cluster.pid(name) for name in NAMES} == before
 
 
-def test_a_leader_whose_host_cannot_be_reached(cluster: LocalCluster, tmp_path: pathlib.Path) -> None:
-    """There can be no turns then. The play ended there, and was green."""
+def test_restarts_proceed_when_the_leaders_host_is_unreachable(cluster: LocalCluster, tmp_path: pathlib.Path) -> None:
+    """The restart lock is unavailable then. The play must not report success without restarting."""
     leader = cluster.leader()
     name = next(name for name in NAMES if name != leader)
     before = cluster.pid(name)
@@ -110,8 +110,8 @@ def test_a_leader_whose_host_cannot_be_reached(cluster: LocalCluster, tmp_path: 
     assert cluster.pid(name) != before
 
 
-def test_a_server_that_is_lost_while_tasks_run_before_a_restart(cluster: LocalCluster, tmp_path: pathlib.Path) -> None:
-    """They take minutes, and what was seen before them counted: the last majority was restarted."""
+def test_a_server_lost_during_the_operators_tasks_blocks_the_restart(cluster: LocalCluster, tmp_path: pathlib.Path) -> None:
+    """These tasks can take minutes, so the quorum must be checked again after them."""
     before, leader = {name: cluster.pid(name) for name in NAMES}, cluster.leader()
     first, lost = (name for name in NAMES if name != leader)
     task = {"name": "Lose another one", "ansible.builtin.command": [sys.executable, str(ROOT / "tools" / "local_cluster.py")]}

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""From one release of Vault to the next, and where the way back ends."""
+"""A test of an upgrade between Vault releases, including the point after which rollback is unsafe."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ import pytest
 from live_server import OLDER, VERSION, installed, release
 from local_cluster import LocalCluster
 
-# So that the first leader does not start with it.
+# This keeps the original leader from starting with the new release.
 BROKEN = "{{ {'default_lease_ttl': '24h', 'max_lease_ttl': '1h'} if inventory_hostname == 'n1' else {} }}"
 
 
@@ -36,7 +36,7 @@ def test_the_last_leader_fails_and_stays_down_until_it_is_corrected(tmp_path: pa
         assert f"is Vault {OLDER}, but the leader runs {VERSION}" in " ".join(cluster.play("build", fails=True).output.split())
         cluster.variables = {"holdfast_release": after}
         cluster.play("build")
-        assert cluster.members("n2") == {"n1": True, "n2": True, "n3": True}  # n1 does not know at once who leads
+        assert cluster.members("n2") == {"n1": True, "n2": True, "n3": True}  # n1 does not learn the leader immediately.
     finally:
         cluster.variables = {}
         cluster.clean()

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A plugin of pytest with which hvac's tests start no server, and ask the one at CLIENTS_ADDRESS with CLIENTS_TOKEN."""
+"""A pytest plugin that points hvac's tests at CLIENTS_ADDRESS with CLIENTS_TOKEN instead of starting a server."""
 
 from __future__ import annotations
 
