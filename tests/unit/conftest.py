@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Makes ansible_collections.holdfast.raft importable, wherever the checkout is."""
+"""Test setup that makes ansible_collections.holdfast.raft importable from any checkout location."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ import typing as t
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 
-# The directory above ansible_collections.
+# The parent directory of ansible_collections.
 COLLECTIONS = ROOT.parents[2] if ROOT.parts[-3:] == ("ansible_collections", "holdfast", "raft") else ROOT / "build"
 
 if importlib.util.find_spec("ansible_collections") is None:
@@ -22,7 +22,7 @@ if importlib.util.find_spec("ansible_collections") is None:
 
 
 def program(*place: str) -> t.Any:
-    """A file of the checkout that belongs to no package, as a module."""
+    """Import a standalone script from the checkout and return it as a module."""
     spec = importlib.util.spec_from_file_location(pathlib.Path(place[-1]).stem, ROOT.joinpath(*place))
     assert spec is not None
     assert spec.loader is not None

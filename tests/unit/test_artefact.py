@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What `make dist` packs: the README is its page, so what that links to must be in it."""
+"""Tests of the artefact's contents. The README is its front page, so everything that it links to must be included."""
 
 from __future__ import annotations
 
@@ -31,8 +31,8 @@ def content(artefact: pathlib.Path) -> dict[str, bytes]:
     return found
 
 
-def test_what_lies_about_in_a_checkout_is_not_packed(tmp_path: pathlib.Path, capsys: pytest.CaptureFixture[str]) -> None:
-    """Such as the inventory that the README has everybody write, with a token in it."""
+def test_untracked_files_are_not_packed(tmp_path: pathlib.Path, capsys: pytest.CaptureFixture[str]) -> None:
+    """For example, the README tells users to write an inventory, which may contain a token."""
     wheel = "roles/holdfast_node/files/holdfast-0.1.0-py3-none-any.whl"
     for name in ("galaxy.yml", "README.md", "plugins/modules/a.py", wheel, "production.yml", "group_vars/all.yml", "docs/.page.swp"):
         (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
@@ -45,7 +45,7 @@ def test_what_lies_about_in_a_checkout_is_not_packed(tmp_path: pathlib.Path, cap
     assert "production.yml" in capsys.readouterr().err
 
 
-def test_every_page_links_to_what_is_packed(packed: dict[str, bytes]) -> None:
+def test_every_page_links_only_to_packed_files(packed: dict[str, bytes]) -> None:
     broken, links = [], 0
     for name, content in packed.items():
         if name.endswith(".md"):

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A comment or docstring that names a page names one that is here, and a part that it has. Pages are named as seen from docs/."""
+"""A check that pages and sections cited in comments and docstrings exist. Page names are relative to docs/."""
 
 from __future__ import annotations
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What asks for the name of the cluster: whole playbooks, on a host that has nothing."""
+"""Tests of the playbooks that require the cluster's name as confirmation, run on an empty host."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ REFUSED = {"clean": "would be lost; to confirm", "decommission": "would be gone 
 
 @pytest.fixture
 def inventory(tmp_path: pathlib.Path) -> tuple[str, str]:
-    """One server that was never built, of a cluster whose name is a number."""
+    """Provide an inventory with one unbuilt server, in a cluster whose name is a number."""
     directories = {f"holdfast_node_{name}_dir": str(tmp_path / name) for name in ("config", "data", "run", "log")}
     variables = {
         **directories,
@@ -36,8 +36,8 @@ def inventory(tmp_path: pathlib.Path) -> tuple[str, str]:
 
 
 @pytest.mark.parametrize(("name", "variable"), [("clean", "clean"), ("decommission", "confirm"), ("restore", "confirm")])
-def test_a_name_that_is_a_number(inventory: tuple[str, str], tmp_path: pathlib.Path, name: str, variable: str) -> None:
-    """It came as a number from the inventory and as text from the command line, and never was the same."""
+def test_a_numeric_cluster_name_can_be_confirmed(inventory: tuple[str, str], tmp_path: pathlib.Path, name: str, variable: str) -> None:
+    """The name is a number in the inventory but a string on the command line."""
     (tmp_path / "a.snap").touch()
     given = ("--check", "-e", f"holdfast_snapshot_file={tmp_path}/a.snap")
     assert REFUSED[name] in play(name, *inventory, *given, "-e", f"holdfast_{variable}=2025", home=tmp_path)[1]
@@ -48,7 +48,7 @@ def test_a_name_that_is_a_number(inventory: tuple[str, str], tmp_path: pathlib.P
 
 @pytest.mark.parametrize("name", ["clean", "decommission"])
 @pytest.mark.parametrize("confirmation", ["", "nope"])
-def test_no_way_round_the_confirmation(inventory: tuple[str, str], tmp_path: pathlib.Path, name: str, confirmation: str) -> None:
+def test_the_confirmation_cannot_be_bypassed(inventory: tuple[str, str], tmp_path: pathlib.Path, name: str, confirmation: str) -> None:
     data = tmp_path / "data" / "default"
     data.mkdir(parents=True)
     given = ("-e", f"holdfast_{'clean' if name == 'clean' else 'confirm'}={confirmation}", "--start-at-task", "Remove the node")
@@ -58,14 +58,14 @@ def test_no_way_round_the_confirmation(inventory: tuple[str, str], tmp_path: pat
     assert data.exists()
 
 
-def test_keys_are_not_kept_in_a_container_of_awx(
+def test_keys_are_not_stored_in_an_awx_container(
     inventory: tuple[str, str], tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """After the restore of another cluster's snapshot they alone are valid."""
+    """After another cluster's snapshot is restored, its keys are the only valid ones."""
     monkeypatch.setenv("AWX_PRIVATE_DATA_DIR", "/runner")
     for name in ("a.snap", "keys.json"):
         (tmp_path / name).touch()
-    # As a workflow hands the snapshot on.
+    # A workflow passes the snapshot to the next job like this.
     given = ("-e", f"holdfast_result_snapshot={tmp_path}/a.snap", "-e", f"holdfast_restore_shares_file={tmp_path}/keys.json")
     text = play("restore", *inventory, *given, "-e", "holdfast_snapshot_file=", home=tmp_path)[1]
     assert "init.json would be written inside an execution environment" in text

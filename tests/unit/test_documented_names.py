@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Every ansible-playbook command of the documentation names a playbook that there is, with variables that it knows."""
+"""Checks that every documented ansible-playbook command names an existing playbook and known variables."""
 
 from __future__ import annotations
 
@@ -24,10 +24,10 @@ def commands(page: pathlib.Path) -> t.Iterator[list[str]]:
 
 
 @pytest.mark.parametrize("page", PAGES, ids=lambda page: str(page.relative_to(ROOT)))
-def test_it_can_be_run(page: pathlib.Path) -> None:
+def test_documented_commands_use_existing_playbooks_and_valid_variables(page: pathlib.Path) -> None:
     for command in commands(page):
         playbook = next((word for word in command if word.startswith("holdfast.raft.")), "")
-        if not playbook:  # one that lies beside the page
+        if not playbook:  # The playbook is a file next to the page.
             assert any((page.parent / word).exists() for word in command if word.endswith(".yml")), command
             continue
         assert (ROOT / "playbooks" / f"{playbook.removeprefix('holdfast.raft.')}.yml").exists(), command
@@ -36,7 +36,7 @@ def test_it_can_be_run(page: pathlib.Path) -> None:
         assert faults(given) == [], command
 
 
-def test_there_are_commands() -> None:
+def test_documented_commands_are_found() -> None:
     assert sum(len(list(commands(page))) for page in PAGES) > 20
 
 
@@ -45,6 +45,6 @@ def test_every_playbook_is_in_the_readme() -> None:
     assert [path.stem for path in (ROOT / "playbooks").glob("*.yml") if f"`{path.stem}`" not in rows] == []
 
 
-def test_every_playbook_has_its_place_in_the_documentation() -> None:
+def test_every_playbook_appears_in_a_documented_command() -> None:
     typed = {word for page in PAGES if page.parent.name == "docs" for command in commands(page) for word in command}
     assert {f"holdfast.raft.{path.stem}" for path in (ROOT / "playbooks").glob("*.yml")} <= typed

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Files that are written from one source are as it says."""
+"""A check that generated files are up to date with their sources."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from ansible_collections.holdfast.raft.tests.unit.conftest import ROOT
 
 
 @pytest.mark.parametrize("tool", ["role_docs", "server_docs", "cli_docs", "awx_jobs"])
-def test_nothing_is_stale(tool: str) -> None:
+def test_generated_files_are_up_to_date(tool: str) -> None:
     done = subprocess.run(
         [sys.executable, "-m", f"tools.generate.{tool}", "--check"], cwd=ROOT, capture_output=True, text=True, check=False
     )

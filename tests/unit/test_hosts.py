@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The frame of the scenarios on real hosts, as far as it needs no host: their files, and how the detector judges."""
+"""Tests of the host scenario framework that need no hosts: the scenario files and the detector's evaluation."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ def ledger(*writes: tuple[str, str, float, float]) -> Ledger:
 
 
 @pytest.mark.parametrize("name", scenario.names())
-def test_every_step_of_a_scenario_can_be_done(name: str) -> None:
+def test_every_scenario_step_is_valid(name: str) -> None:
     assert scenario.load(name).steps
 
 
@@ -35,7 +35,7 @@ def test_each_scenario_says_why_it_cannot_run(monkeypatch: pytest.MonkeyPatch, c
     assert last == "0 passed, 0 failed, 2 skipped"
 
 
-def test_a_machine_that_has_no_debian_to_install(monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]) -> None:
+def test_scenarios_are_skipped_without_a_debian_image(monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]) -> None:
     def none(_suite: str) -> pathlib.Path:
         raise images.NoImages("apt names no mirror")
 
@@ -45,7 +45,9 @@ def test_a_machine_that_has_no_debian_to_install(monkeypatch: pytest.MonkeyPatch
     assert capsys.readouterr().out.startswith("build: skipped, apt names no mirror\n")
 
 
-def test_a_machine_without_the_program_of_others(monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]) -> None:
+def test_scenarios_are_skipped_without_an_openbao_or_vault_binary(
+    monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
     monkeypatch.setattr(program, "missing", lambda: "")
     monkeypatch.setattr(program, "image", lambda suite: suite)
     monkeypatch.setattr(program, "live_program", lambda _release: ("", "no BAO_BIN"))
@@ -62,7 +64,7 @@ def test_an_upgrade_needs_two_programs(monkeypatch: pytest.MonkeyPatch, capsys: 
     assert capsys.readouterr().out.startswith("life: skipped, no BAO_BIN_OLDER names the program of an earlier release")
 
 
-def test_how_many_servers_were_away_at_one_time() -> None:
+def test_simultaneously_unavailable_servers_are_counted() -> None:
     found = Ledger()
     for away in ([], ["n1"], ["n2"], ["n1", "n3"], []):
         found.looked(away)
@@ -70,7 +72,7 @@ def test_how_many_servers_were_away_at_one_time() -> None:
 
 
 @pytest.mark.parametrize("entry", [{"dance": "vault1"}, {"_judge": 1}, {"play": "build", "chnaged": 0}])
-def test_a_step_that_cannot_be_done(entry: dict[str, object]) -> None:
+def test_an_invalid_step_is_refused(entry: dict[str, object]) -> None:
     with pytest.raises(ValueError, match=r"dance|_judge|chnaged"):
         scenario.step(entry)
 
@@ -81,7 +83,7 @@ def test_an_outage_is_when_no_server_takes_a_write() -> None:
     assert found.gaps(since=5) == [(3, 7), (7, 8)], "the outage was not over then"
 
 
-def test_an_outage_from_when_the_last_server_was_unsealed(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_an_outage_can_count_from_the_last_unseal(monkeypatch: pytest.MonkeyPatch) -> None:
     found = ledger(("a", "n1", 0, 1), ("b", "n1", 9, 10), ("c", "n1", 10, 11))
     for now, server, sealed in ((5, "n1", True), (8, "n2", True), (9, "n1", False)):
         monkeypatch.setattr("time.monotonic", lambda now=now: now)
@@ -89,7 +91,7 @@ def test_an_outage_from_when_the_last_server_was_unsealed(monkeypatch: pytest.Mo
     assert found.gaps(since=0, unsealed=True) == [(8, 10), (10, 11)]
 
 
-def test_what_is_wrong_with_the_keys() -> None:
+def test_lost_and_unreadable_keys_are_reported() -> None:
     found = ledger(("a", "n1", 0, 1), ("b", "n2", 4, 5), ("c", "n1", 8, 9))
     assert found.faults({"a", "b", "c", "unacknowledged"}, 20) == []
     assert found.faults({"a"}, 4.5) == [], "the others were acknowledged after the question"

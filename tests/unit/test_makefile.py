@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""C(make clean) never takes the data away from below a process that runs."""
+"""Tests that `make clean` never deletes the data of a running server."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ def clean(checkout: pathlib.Path, *arguments: str, **environment: str) -> subpro
 
 
 def running(state: pathlib.Path) -> pathlib.Path:
-    """What a supervised node leaves while it runs."""
+    """Create the state file of a running supervised server."""
     path = state / "run" / "n1" / "state.json"
     path.parent.mkdir(parents=True)
     path.write_text("{}")
@@ -29,7 +29,7 @@ def running(state: pathlib.Path) -> pathlib.Path:
 
 
 def tools(checkout: pathlib.Path) -> pathlib.Path:
-    """An ansible-playbook that only writes down what it was called with, then removes what clean.yml would."""
+    """Create a fake ansible-playbook that records its arguments and removes the same files as clean.yml."""
     called = checkout / "called"
     program = checkout / ".venv" / "bin" / "ansible-playbook"
     program.parent.mkdir(parents=True)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What ansible-doc shows of every module: related modules, examples that the module takes, and a sample of all that it returns."""
+"""Checks that each module's documentation has related modules, valid examples and a sample for every return value."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ def documented() -> dict[str, t.Any]:
 
 
 def without_sample(returns: dict[str, t.Any], place: str = "") -> list[str]:
-    """The return values that show nothing."""
+    """Return the names of the return values that have no sample."""
     found = [place + name for name, value in returns.items() if "sample" not in value and "contains" not in value]
     for name, value in returns.items():
         found += without_sample(value.get("contains", {}), f"{place}{name}.")

@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Before ansible-core 2.19 a template's result is a text: a number stays one, and what looks like a dictionary becomes one."""
+"""Checks for templates that behave differently before ansible-core 2.19.
+
+In those versions, a template's result is a string. A number stays a string, and a string that looks like a dictionary becomes one.
+"""
 
 from __future__ import annotations
 
@@ -19,11 +22,11 @@ from tools.release import checks
 
 FILES = sorted(path for place in ("playbooks", "roles", "awx") for path in (ROOT / place).rglob("*.yml"))
 NUMERIC = (nodes.Sub, nodes.Mul, nodes.Div, nodes.FloorDiv, nodes.Mod, nodes.Pow)
-TEXTS = ("stdin", "content")  # options that may get the text of a JSON file
+TEXTS = ("stdin", "content")  # Options that may receive the contents of a JSON file.
 
 
 def expressions(value: t.Any, key: str = "") -> t.Iterator[tuple[str, str]]:
-    """Every template below C(value), with the key that it is for; conditions are templates without braces."""
+    """Yield every template in `value` with its key. Conditions are templates without braces."""
     if isinstance(value, dict):
         for name, inner in value.items():
             yield from expressions(inner, str(name))
@@ -35,7 +38,7 @@ def expressions(value: t.Any, key: str = "") -> t.Iterator[tuple[str, str]]:
 
 
 def faults(key: str, text: str) -> list[str]:
-    """What would go wrong in one template."""
+    """Return the problems that a template would have on older versions."""
     tree, found = jinja2.Environment().parse(text), []
     for node in tree.find_all((nodes.Compare, nodes.Neg, *NUMERIC)):
         if isinstance(node, nodes.Compare):
@@ -46,7 +49,8 @@ def faults(key: str, text: str) -> list[str]:
             numbers, sides = True, list(node.iter_child_nodes())
         found += [f"{side.name} may be a text: add | int" for side in sides if numbers and isinstance(side, nodes.Name)]
     outermost = next(tree.find_all(nodes.Output)).nodes[0]
-    known = isinstance(outermost, nodes.Call) and all(isinstance(given, nodes.Const) for given in outermost.args)  # a file of ours
+    # One of the collection's own files.
+    known = isinstance(outermost, nodes.Call) and all(isinstance(given, nodes.Const) for given in outermost.args)
     if key in TEXTS and not known and not (isinstance(outermost, nodes.Filter) and outermost.name == "string"):
         found.append(f"{key} may become a dictionary: add | string")
     return found
@@ -65,16 +69,16 @@ def faults(key: str, text: str) -> list[str]:
         ("stdin", "{{ lookup('file', path) | string }}", 0),
     ],
 )
-def test_what_is_a_fault(key: str, text: str, wrong: int) -> None:
+def test_incompatible_templates_are_detected(key: str, text: str, wrong: int) -> None:
     assert len(faults(key, text)) == wrong
 
 
-def test_the_oldest_one_is_told_to_ansible_and_tested() -> None:
+def test_the_oldest_supported_version_is_declared_and_tested() -> None:
     oldest = min(checks.CORES, key=checks.number)
     assert yaml.safe_load((ROOT / "meta" / "runtime.yml").read_text())["requires_ansible"] == f">={oldest}.0"
 
 
 @pytest.mark.parametrize("path", FILES, ids=lambda path: str(path.relative_to(ROOT)))
-def test_templates(path: pathlib.Path) -> None:
+def test_all_templates_work_on_old_versions(path: pathlib.Path) -> None:
     found = [fault for key, text in expressions(yaml.safe_load(path.read_text())) for fault in faults(key, text)]
     assert not found

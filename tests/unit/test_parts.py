@@ -40,7 +40,9 @@ def run(place: pathlib.Path, *arguments: str, **variables: str) -> subprocess.Co
         (["--jobs=2", "good", "bad"], {"KEEP_GOING": "1"}, ["passed", "failed"], 1),
     ],
 )
-def test_results(tmp_path: pathlib.Path, arguments: list[str], variables: dict[str, str], statuses: list[str], code: int) -> None:
+def test_target_results_and_exit_status_are_reported(
+    tmp_path: pathlib.Path, arguments: list[str], variables: dict[str, str], statuses: list[str], code: int
+) -> None:
     done = run(tmp_path, *arguments, **variables)
     assert (re.findall(r"(?m) min  (.+)$", done.stdout), done.returncode) == (statuses, code)
     assert ("fine\n" in done.stdout) == ("passed" in statuses)
@@ -56,7 +58,7 @@ def test_results(tmp_path: pathlib.Path, arguments: list[str], variables: dict[s
         ("", ["only root can start machines", "curl is not installed"]),
     ],
 )
-def test_skips(tmp_path: pathlib.Path, allowed: str | None, unexpected: list[str]) -> None:
+def test_unlisted_skips_fail_the_run(tmp_path: pathlib.Path, allowed: str | None, unexpected: list[str]) -> None:
     (tmp_path / "allowed").write_text(allowed or "")
     done = run(tmp_path, "hosts", "units", **({} if allowed is None else {"ALLOWED_SKIPS": "allowed"}))
     summary, _heading, refused = done.stdout.partition("\nSkipped:\n")[2].partition("Install what they need:")

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What all playbooks have in common."""
+"""Checks of the rules that all playbooks must follow."""
 
 from __future__ import annotations
 
@@ -16,15 +16,15 @@ HOSTS = re.compile(
 )
 
 
-def test_the_patterns_of_plays_read_no_variable_of_the_inventory() -> None:
-    """There is no host yet, so holdfast_restart=false of an inventory was ignored, and all servers restarted."""
+def test_host_patterns_use_no_inventory_variables() -> None:
+    """Patterns are evaluated without a host, so a setting such as holdfast_restart=false in the inventory would be ignored."""
     for path in PLAYBOOKS:
         for play in yaml.safe_load(path.read_text()):
             assert "hosts" not in play or HOSTS.fullmatch(play["hosts"]), f"{path.name}: {play['name']}"
 
 
-def test_what_runs_on_the_controller_never_becomes_another_user() -> None:
-    """The variable ansible_become of an inventory is stronger than the keyword become, and localhost has it too."""
+def test_controller_tasks_never_become_another_user() -> None:
+    """An inventory's ansible_become overrides the become keyword, and also applies to localhost."""
     files = [path for place in ("playbooks", "roles", "awx") for path in (ROOT / place).rglob("*.yml")]
     found = [
         (path.name, after)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A Python that is missing is named, and costs nothing."""
+"""A test that missing Python versions are reported and do not fail the run."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ PROGRAM = pathlib.Path(__file__).resolve().parents[2] / "tools" / "ci" / "python
 
 
 def test_each_missing_python_is_named(tmp_path: pathlib.Path) -> None:
-    """One is on PATH in name only, as those of a version manager are."""
+    """One version is on PATH only as a broken shim, as with a version manager."""
     own = f"{sys.version_info.major}.{sys.version_info.minor}"
     others = [version for version in ("3.11", "3.12", "3.13", "3.14") if version != own]
     name = tmp_path / f"python{others[0]}"

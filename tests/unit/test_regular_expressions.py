@@ -17,7 +17,7 @@ POSSESSIVE_GROUP = re.compile(r"(?<![\\(])\)(?:[*+?]|\{[\d,]+\})\+")
 
 
 def possessive_groups(source: str) -> list[int]:
-    """Return the line numbers of string literals that have one."""
+    """Return the line numbers of string literals with a possessive quantifier on a group."""
     literals = [node for node in ast.walk(ast.parse(source)) if isinstance(node, ast.Constant) and isinstance(node.value, (str, bytes))]
     return [node.lineno for node in literals if POSSESSIVE_GROUP.search(str(node.value))]
 
@@ -26,12 +26,12 @@ def possessive_groups(source: str) -> list[int]:
     ("literal", "lines"),
     [("r'(?:ab)*+'", [1]), ("rb'(a)++'", [1]), ("f'({x}){{1,2}}+'", [1]), ("r'[ab]*+'", []), (r"r'\)*+'", []), ("r'(ab)*'", [])],
 )
-def test_the_search(literal: str, lines: list[int]) -> None:
+def test_possessive_groups_are_detected(literal: str, lines: list[int]) -> None:
     assert possessive_groups(literal) == lines
 
 
 @pytest.mark.parametrize("folder", ["node/src", "plugins", "roles"])
-def test_the_source_has_none(folder: str) -> None:
+def test_the_source_has_no_possessive_groups(folder: str) -> None:
     sources = sorted((ROOT / folder).rglob("*.py"))
     assert sources
     assert [f"{path}:{line}" for path in sources for line in possessive_groups(path.read_text(encoding="utf-8"))] == []

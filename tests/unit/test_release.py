@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A release names its repository, and never the one that stands there until then."""
+"""Tests that a release names its real repository instead of the placeholder."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ def test_the_repository_is_named() -> None:
     assert "example.com" not in text
 
 
-def test_what_is_not_committed_is_named(tmp_path: pathlib.Path) -> None:
+def test_uncommitted_files_are_listed(tmp_path: pathlib.Path) -> None:
     for name in ("galaxy.yml", "a", "b"):
         (tmp_path / name).write_text("one")
     identity = ["-c", "user.name=a", "-c", "user.email=a@b"]
@@ -30,6 +30,6 @@ def test_what_is_not_committed_is_named(tmp_path: pathlib.Path) -> None:
 
 
 @pytest.mark.parametrize("address", ["", "https://example.com/holdfast/raft", "http://code.test/a", "https://code.test", "code.test/a"])
-def test_what_is_no_public_repository_is_refused(address: str) -> None:
+def test_a_url_that_is_not_a_public_repository_is_refused(address: str) -> None:
     with pytest.raises(ValueError, match="is no public repository"):
         program("tools", "release/prepare.py").named("repository: x\n", address)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Runs on different controllers restart one server at a time: playbooks/tasks/files/turn.sh, on the host of the leader."""
+"""Tests of the restart lock, playbooks/tasks/files/turn.sh. It runs on the leader's host and serialises restarts across controllers."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ def place(tmp_path: pathlib.Path) -> pathlib.Path:
     return tmp_path / "turn"
 
 
-def test_only_one_of_many_has_it(place: pathlib.Path) -> None:
+def test_only_one_concurrent_run_gets_the_lock(place: pathlib.Path) -> None:
     runs = [start(place, f"job {number}") for number in range(8)]
     said = [(run.communicate()[0].strip(), run.returncode) for run in runs]
     assert sorted(status for _text, status in said) == [0, *[75] * 7]
@@ -42,14 +42,14 @@ def test_only_one_of_many_has_it(place: pathlib.Path) -> None:
 
 
 @pytest.mark.parametrize("content", ["1 other\nother restarts n1\n", f"{10**11} other\nbefore the clock was set\n", "", "$(exit 3) x", "1"])
-def test_what_is_over_is_in_nobodys_way(place: pathlib.Path, content: str) -> None:
-    """A run that was killed gives nothing back."""
+def test_an_expired_lock_does_not_block(place: pathlib.Path, content: str) -> None:
+    """A killed run never releases its lock."""
     place.write_text(content)
     assert take(place, "job") == (0, "")
 
 
-def test_who_has_waited_is_told(place: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """What was seen before may no longer be so."""
+def test_a_run_learns_that_it_had_to_wait(place: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Its earlier observations may be out of date."""
     monkeypatch.setattr(sys.modules[__name__], "TEXT", TEXT.replace("sleep 1", 'touch "$1.awaited"; sleep 0.1'))
     assert take(place, "other") == (0, "")
     waiting = start(place, "job", patience=LONG)

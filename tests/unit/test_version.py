@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A release has one version."""
+"""Checks that all files declare the same version."""
 
 from __future__ import annotations
 
@@ -15,12 +15,12 @@ sys.path.append(str(ROOT))
 from tools.release import version
 
 
-def test_all_places_name_the_same() -> None:
+def test_all_files_declare_the_same_version() -> None:
     assert len(set(version.versions(ROOT).values())) == 1
 
 
 @pytest.mark.parametrize("place", version.PLACES)
-def test_a_place_that_was_forgotten_is_named(place: str, tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_file_with_another_version_is_reported(place: str, tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> None:
     for name in version.PLACES:
         (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
         shutil.copy(ROOT / name, tmp_path / name)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A build of the fake cluster's servers, as the playbook asks raft_preflight about it."""
+"""A helper that calls raft_preflight for the fake cluster, as the build playbook does."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ LEADER_LAST = ["n2", "n3", "n1"]
 
 
 class Build:
-    """A build of the lab's servers, as the playbook asks about it."""
+    """The raft_preflight inputs for a build of the lab's servers."""
 
     def __init__(self, lab: Lab, cluster: FakeCluster, directory: pathlib.Path) -> None:
         self.lab, self.cluster = lab, cluster
@@ -46,7 +46,7 @@ class Build:
         return run_module(raft_preflight.main, params, check)
 
     def refused(self) -> str:
-        """The sentence; nothing was sent that could change a server."""
+        """Return the error message, and assert that no request could have changed a server."""
         with pytest.raises(ModuleFailed) as caught:
             self.run()
         assert not [path for node in self.lab.nodes.values() for method, path in node.requests if method != "GET"]

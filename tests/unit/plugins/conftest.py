@@ -20,7 +20,7 @@ CONNECTION = ("BAO_ADDR", "VAULT_ADDR", "BAO_TOKEN", "VAULT_TOKEN", "BAO_CACERT"
 
 
 class ModuleFailed(Exception):
-    """fail_json was called; C(result) is what it was called with."""
+    """An error that represents a call to fail_json. `result` holds its arguments."""
 
     def __init__(self, result: dict[str, t.Any]) -> None:
         super().__init__(result["msg"])
@@ -34,7 +34,7 @@ class ModuleEnded(Exception):
 
 
 def run_module(main: t.Callable[[], None], params: dict[str, t.Any], check: bool = False) -> dict[str, t.Any]:
-    """The result of a module run in this process; raises ModuleFailed."""
+    """Run a module in this process and return its result, or raise ModuleFailed."""
 
     def end(self: basic.AnsibleModule, **result: t.Any) -> t.NoReturn:
         raise ModuleEnded(basic.remove_values(result, self.no_log_values))
@@ -57,7 +57,7 @@ def run_module(main: t.Callable[[], None], params: dict[str, t.Any], check: bool
 
 
 def in_time(holds: t.Callable[[], bool], seconds: float = 50.0) -> bool:
-    """Whether something comes to hold; far more time than it needs is given, for machines that are busy."""
+    """Wait for a condition and return whether it became true. The timeout is generous, to allow for busy machines."""
     deadline = time.monotonic() + seconds
     while not holds() and time.monotonic() < deadline:
         time.sleep(0.02)
@@ -72,13 +72,13 @@ def no_environment(monkeypatch: pytest.MonkeyPatch) -> None:
 
 @pytest.fixture(scope="session")
 def tls(tmp_path_factory: pytest.TempPathFactory) -> pathlib.Path:
-    """A directory with ca.pem, server.pem (127.0.0.1 and localhost), named.pem (holdfast.test only) and their keys."""
+    """Provide a directory with ca.pem, server.pem (127.0.0.1 and localhost), named.pem (holdfast.test only) and their keys."""
     return make_tls(tmp_path_factory.mktemp("tls"))
 
 
 @pytest.fixture
 def lab(tls: pathlib.Path) -> t.Iterator[Lab]:
-    """A place where fake servers run; all are stopped afterwards."""
+    """Provide a lab for fake servers, and stop them all afterwards."""
     place = Lab(tls)
     yield place
     place.stop()

@@ -1,9 +1,10 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A cluster in memory that answers over real TLS as OpenBao 2.6 does.
+"""An in-memory cluster that responds like OpenBao 2.6 over real TLS.
 
 test_fake_cluster.py compares it with recordings, and tests/playbooks/test_fakes.py with running servers of each product.
 
-It knows only what the modules use: init, seal, join, membership, autopilot, leadership, snapshots. Faults are attributes.
+It implements only the endpoints that the modules use: init, seal, join, membership, autopilot, leadership and snapshots. Tests inject
+faults by setting attributes.
 """
 
 from __future__ import annotations
@@ -45,12 +46,12 @@ class Member:
     voter: bool = False
     permanent: bool = False
     healthy: bool = True
-    rounds: int = 2  # readings of the configuration until a learner becomes a voter
-    hidden: int = 0  # readings of autopilot's state until it lists the member
+    rounds: int = 2  # Configuration reads until a learner becomes a voter.
+    hidden: int = 0  # Autopilot state reads until the member is listed.
 
 
 class FakeCluster:
-    """What the servers of one cluster share."""
+    """The state that a cluster's servers share."""
 
     registry: t.ClassVar[dict[str, FakeCluster]] = {}
 
@@ -61,8 +62,8 @@ class FakeCluster:
         self.seal = Seal.make(shares, threshold)
         self.shares = self.seal.shares
         self.token = f"s.{uuid.uuid4().hex[:24]}"
-        self.newer_tokens: set[str] = set()  # those that a restore takes away
-        self.about_token: dict[str, t.Any] = {}  # what auth/token/lookup-self says, where the policy allows it
+        self.newer_tokens: set[str] = set()  # Tokens that a restore removes.
+        self.about_token: dict[str, t.Any] = {}  # The response of auth/token/lookup-self, if the policy allows it.
         self.members: dict[str, Member] = {}
         self.leader = ""
         self.index = 10
@@ -75,24 +76,24 @@ class FakeCluster:
             "min_quorum": 0,
             "server_stabilization_time": "10s",
         }
-        self.former: list[str] = []  # keys before the present one
-        self.holdfast = False  # else OpenBao
+        self.former: list[str] = []  # Previous keys.
+        self.holdfast = False  # False imitates OpenBao.
         self.vault = False
-        self.forgetful = False  # sys/ha-status has lost the servers that are sealed, as it does after some seconds
-        self.silent_readings = 0  # how often autopilot/state still answers 404
+        self.forgetful = False  # If set, sys/ha-status omits sealed servers, as it really does after a few seconds.
+        self.silent_readings = 0  # The remaining number of 404 responses from autopilot/state.
         self.transferable = True
-        self.format = 1  # what holdfast writes
-        self.authorities = [{"sha256": "0" * 64, "not_before": "2026-01-01T00:00:00Z"}]  # of the cluster port
+        self.format = 1  # The data format that holdfast writes.
+        self.authorities = [{"sha256": "0" * 64, "not_before": "2026-01-01T00:00:00Z"}]  # The cluster port's CAs.
         self.policies: dict[str, str] = {}
-        self.capabilities = ["root"]  # what sys/capabilities-self answers for every path
+        self.capabilities = ["root"]  # The response of sys/capabilities-self for every path.
         self.asked_for_capabilities = False
-        self.denied: set[str] = set()  # paths that the policies of the token do not allow
-        self.authorized: list[tuple[str, str]] = []  # requests with the right token
+        self.denied: set[str] = set()  # Paths that the token's policies deny.
+        self.authorized: list[tuple[str, str]] = []  # Requests that had a valid token.
         self.calls: list[str] = []
-        self.dr_tokens: list[str] = []  # those that came with removals
+        self.dr_tokens: list[str] = []  # DR operation tokens that were sent with removals.
 
     def replace_shares(self) -> list[str]:
-        """Other unseal shares for the same data; returns the old ones."""
+        """Rekey the cluster and return the old unseal keys."""
         old = FakeCluster.__new__(FakeCluster)
         old.__dict__.update(self.__dict__)
         self.registry[old.key_id] = old
@@ -102,7 +103,7 @@ class FakeCluster:
         return old.shares
 
     def reading(self) -> None:
-        """Autopilot's progress, one round per reading."""
+        """Advance autopilot by one round. Each read counts as a round."""
         for member in self.members.values():
             if not member.voter and not member.permanent and member.healthy:
                 member.rounds -= 1
@@ -115,7 +116,7 @@ class FakeCluster:
 
 
 class FakeNode:
-    """One server. Its attributes may be changed while it runs."""
+    """A fake server. Tests may change its attributes while it runs."""
 
     def __init__(self, lab: Lab, node_id: str, certificate: str = "server", mutual: bool = False) -> None:
         self.lab, self.node_id = lab, node_id
@@ -124,18 +125,18 @@ class FakeNode:
         self.given: list[str] = []
         self.requests: list[tuple[str, str]] = []
         self.seal_type = "shamir"
-        self.sealed_reads = 0  # how often seal-status still says sealed after the last share (a joiner without data)
-        self.loses_non_voter = True  # as OpenBao under Shamir
-        self.rounds, self.hidden = 2, 0  # of the member that it becomes
-        self.extensions = True  # promote and demote exist
-        self.holdfast = False  # else OpenBao, which has no join-status and takes no two ways to find a leader
-        self.trying = 0  # attempts of a join that goes on in the background; 0: none does
-        self.joins: list[dict[str, t.Any]] = []  # what it was asked to join
+        self.sealed_reads = 0  # How often seal-status still reports sealed after the last key, like a joining server without data.
+        self.loses_non_voter = True  # OpenBao does this with a Shamir seal.
+        self.rounds, self.hidden = 2, 0  # Initial values for its Member after it joins.
+        self.extensions = True  # If set, the server supports promote and demote.
+        self.holdfast = False  # False imitates OpenBao, which lacks join-status and rejects an address combined with auto_join.
+        self.trying = 0  # The number of attempts of a background join, or 0 if there is none.
+        self.joins: list[dict[str, t.Any]] = []  # The join requests that it received.
         self.redirect_to = ""
         self.cut_download = False
         self.drop_init_answer = False
-        self.stuck_at: float = math.inf  # the last entry of the log that it gets
-        self.after_force_unsealable = 0  # how often the snapshot's shares are refused at first
+        self.stuck_at: float = math.inf  # The last log index that it receives.
+        self.after_force_unsealable = 0  # How often it rejects the snapshot's keys before accepting them.
         self.server = ThreadingHTTPServer(("127.0.0.1", 0), _handler(self))
         self.server.daemon_threads = True
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
@@ -162,7 +163,7 @@ class FakeNode:
         self.server.shutdown()
         self.server.server_close()
 
-    # --- answers -----------------------------------------------------------------------------------------------------
+    # Request handlers
 
     def answer(self, method: str, path: str, token: str, raw: bytes) -> Reply:
         self.requests.append((method, path))
@@ -186,7 +187,7 @@ class FakeNode:
             return 200, self.leader()
         if token != self.cluster.token and token not in self.cluster.newer_tokens:
             return 403, ["permission denied"]
-        if path == "sys/capabilities-self":  # what the policy default allows
+        if path == "sys/capabilities-self":  # The default policy allows this.
             self.cluster.asked_for_capabilities = True
             if not self.cluster.capabilities:
                 return 403, ["permission denied"]
@@ -214,7 +215,7 @@ class FakeNode:
         if self.pending and self.seal_type != "shamir":
             self.sealed_reads -= 1
             if self.sealed_reads < 0:
-                self._open()  # by itself, when it has the data
+                self._open()  # It unseals itself once it has the data.
         sealed = self.sealed
         if not self.sealed and self.sealed_reads > 0:
             self.sealed_reads -= 1
@@ -380,7 +381,7 @@ class FakeNode:
         away = sorted(i for i, member in cluster.members.items() if not member.healthy)
         rotating = len(cluster.authorities) > 1
         if rotating and not away:
-            del cluster.authorities[:-1]  # seen once
+            del cluster.authorities[:-1]  # The old CAs are reported only once.
         return 200, {"data": {"authorities": list(cluster.authorities), "rotating": rotating, "waiting_for": away if rotating else []}}
 
     def _servers(self) -> list[dict[str, t.Any]]:
@@ -458,7 +459,7 @@ class FakeNode:
         cluster.state, cluster.index = parts["state.bin"], cluster.index + 2
         cluster.newer_tokens.clear()
         if key_id in cluster.former:
-            cluster.key_id = key_id  # the servers can read it with the keys that they have
+            cluster.key_id = key_id  # The servers can decrypt the snapshot with their current keys.
         elif key_id != cluster.key_id:
             source = FakeCluster.registry[key_id]
             cluster.key_id, cluster.threshold, cluster.token, cluster.cluster_id = key_id, source.threshold, source.token, key_id
@@ -468,19 +469,19 @@ class FakeNode:
 
 
 class Lab:
-    """The servers of a test."""
+    """The fake servers of one test."""
 
     def __init__(self, tls: pathlib.Path) -> None:
         self.tls = tls
         self.nodes: dict[str, FakeNode] = {}
 
     def node(self, node_id: str, certificate: str = "server", mutual: bool = False) -> FakeNode:
-        """A new, empty server; C(mutual): it wants a client certificate."""
+        """Start an uninitialised server. With `mutual`, it requires a client certificate."""
         self.nodes[node_id] = FakeNode(self, node_id, certificate, mutual)
         return self.nodes[node_id]
 
     def cluster(self, *node_ids: str) -> FakeCluster:
-        """A cluster of unsealed voters, led by the first."""
+        """Start a cluster of unsealed voters, with the first as leader."""
         nodes = [self.node(node_id) for node_id in node_ids]
         cluster = FakeCluster(5, 3)
         for node in nodes:
@@ -490,7 +491,7 @@ class Lab:
         return cluster
 
     def params(self, cluster: FakeCluster | None = None, **extra: t.Any) -> dict[str, t.Any]:
-        """Options that reach the servers of C(cluster)."""
+        """Return module options for reaching the servers of `cluster`."""
         result = {"ca_cert": str(self.tls / "ca.pem"), "timeout": 5, **extra}
         if cluster is not None:
             result.setdefault("token", cluster.token)
@@ -545,6 +546,6 @@ def _handler(node: FakeNode) -> type[BaseHTTPRequestHandler]:
         do_GET = do_PUT = do_POST = do_DELETE = _serve
 
         def log_message(self, *args: t.Any) -> None:
-            """Tests do not want a log."""
+            """Suppress the request log."""
 
     return Handler

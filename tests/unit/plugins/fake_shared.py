@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Fake servers with C(ha_storage): their values are in one database, and Raft has the members only."""
+"""Fake servers with `ha_storage`, which share one database for data and use Raft only for membership."""
 
 from __future__ import annotations
 
@@ -11,11 +11,11 @@ FORMED = "could not bootstrap clustered storage: error bootstrapping cluster: cl
 
 
 class SharedNode(FakeNode):
-    """It is initialised as soon as the database is, and belongs to a Raft cluster only when that lists it."""
+    """A server that is initialised as soon as the database is, but is a Raft member only if the cluster lists it."""
 
-    seals = 0  # how often it was sealed
-    tells_index = True  # as holdfast does; OpenBao does not
-    stale = False  # it was started before another server initialised the database, and has not looked since
+    seals = 0  # The number of times that it was sealed.
+    tells_index = True  # holdfast reports its index in this mode, but OpenBao does not.
+    stale = False  # If set, it has not yet noticed that another server initialised the database.
 
     @property
     def initialized(self) -> bool:
@@ -75,7 +75,7 @@ class SharedNode(FakeNode):
 
 
 def shared(lab: Lab, *node_ids: str) -> list[SharedNode]:
-    """New servers on one initialised database: sealed, and in no Raft cluster."""
+    """Start sealed servers that share an initialised database and belong to no Raft cluster."""
     cluster = lab.cluster("gone")
     lab.nodes.pop("gone").stop()
     cluster.members.clear()
@@ -87,7 +87,7 @@ def shared(lab: Lab, *node_ids: str) -> list[SharedNode]:
 
 
 def formed(lab: Lab, *node_ids: str) -> list[SharedNode]:
-    """The same, the first of them unsealed and the only member."""
+    """Start servers as `shared` does, with the first one unsealed and the only Raft member."""
     nodes = shared(lab, *node_ids)
     nodes[0].sealed = False
     assert nodes[0].bootstrap()[0] == 200

@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A Shamir seal, the state of a young cluster and a snapshot of it, as OpenBao or holdfast lay them out (names from real snapshots).
+"""Builders for a Shamir seal, a new cluster's state and its snapshot, in the layout of OpenBao or holdfast.
 
-tests/playbooks/test_stored_keys.py compares the names with those of running servers."""
+The entry names come from real snapshots. tests/playbooks/test_stored_keys.py compares them with those of running servers.
+"""
 
 from __future__ import annotations
 
@@ -31,12 +32,12 @@ NAMES = {
         "core/raft/tls",
         "core/cluster/local/info",
     ),
-    "none": (),  # what a snapshot made from nothing must have, and no more
+    "none": (),  # Only the entries that every snapshot must have.
 }
 
 
 def archive(state: bytes, sealed_by: str, index: int = 7) -> bytes:
-    """A snapshot; C(sealed_by) stands for the seal key."""
+    """Return a snapshot archive. `sealed_by` represents the seal key."""
     servers = [{"Suffrage": 0, "ID": "n1", "Address": "127.0.0.1:8201"}]
     meta = json.dumps({"Version": 1, "Index": index, "Term": 2, "Size": len(state), "Configuration": {"Servers": servers}}).encode()
     sums = "".join(f"{hashlib.sha256(data).hexdigest()}  {name}\n" for name, data in (("meta.json", meta), ("state.bin", state)))
@@ -56,7 +57,7 @@ def archive(state: bytes, sealed_by: str, index: int = 7) -> bytes:
 
 @dataclasses.dataclass
 class Seal:
-    """C(shares) (base64) are of a key-encryption key, C(threshold) of which restore it; C(blob) is what that key protects."""
+    """A Shamir seal. Any `threshold` of the base64 `shares` recover the key-encryption key, which protects `blob`."""
 
     shares: list[str]
     threshold: int
@@ -77,7 +78,7 @@ class Seal:
 
 
 def record(name: str, value: bytes) -> bytes:
-    """One record of state.bin."""
+    """Encode one record of state.bin."""
     key = name.encode()
     body = b"\x0a" + varint(len(key)) + key + b"\x12" + varint(len(value)) + value
     return varint(len(body)) + body
@@ -92,7 +93,7 @@ def varint(number: int) -> bytes:
 
 
 def split(secret: bytes, shares: int, threshold: int) -> list[bytes]:
-    """Shamir shares over GF(2^8), x last."""
+    """Split a secret into Shamir shares over GF(2^8), with the x coordinate as the last byte."""
     polynomials = [[byte, *os.urandom(threshold - 1)] for byte in secret]
     return [bytes([_at(p, x) for p in polynomials] + [x]) for x in random.sample(range(1, 256), shares)]
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Release files as the makers of OpenBao and Vault publish them, with a program that only looks like one."""
+"""Builders for files in the format of OpenBao and Vault releases, with a fake binary."""
 
 from __future__ import annotations
 
@@ -13,13 +13,13 @@ X86_64, AARCH64 = 62, 183
 
 
 def program(source: str = "github.com/openbao/openbao", version: str = "2.6.2", processor: int = X86_64) -> bytes:
-    """With the header of a real one, and the words by which it is told."""
+    """Return a fake binary with a real header and the strings that identify the product."""
     head = b"\x7fELF\x02\x01\x01" + bytes(9) + b"\x02\x00" + processor.to_bytes(2, "little")
-    return head + random.Random(1).randbytes(1_048_550) + f"\0{source}\0{version}\0".encode()  # more than is read at once
+    return head + random.Random(1).randbytes(1_048_550) + f"\0{source}\0{version}\0".encode()  # Larger than one read.
 
 
 def packed(path: pathlib.Path, files: dict[str, bytes]) -> pathlib.Path:
-    """C(files) in a .tar.gz, .zip or .deb, as the name of C(path) says."""
+    """Pack `files` into a .tar.gz, .zip or .deb, depending on the suffix of `path`."""
     if path.suffix == ".zip":
         with zipfile.ZipFile(path, "w", zipfile.ZIP_DEFLATED) as target:
             for name, content in files.items():

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What a module takes from holdfast_api, and where it runs then (plugins/action/raft_info.py)."""
+"""Tests of the options that modules inherit from holdfast_api, and of where they then run (plugins/action/raft_info.py)."""
 
 from __future__ import annotations
 
@@ -32,7 +32,8 @@ SHARES = {"shares_file": "/init.json", "shares_command": []}
     ("module", "given", "found"),
     [
         ("raft_info", {}, {"url": ["https://a"], "ca_cert": "/ca.pem", **TOKEN}),
-        ("raft_info", {"token": ""}, {"url": ["https://a"], "ca_cert": "/ca.pem", "token": ""}),  # a stranger gets no other one either
+        # An explicitly empty token is not replaced.
+        ("raft_info", {"token": ""}, {"url": ["https://a"], "ca_cert": "/ca.pem", "token": ""}),
         ("raft_gate", {"url": "https://b"}, {"url": "https://b", "ca_cert": "/ca.pem", **TOKEN}),
         ("raft_unseal", {}, {"url": ["https://a"], "ca_cert": "/ca.pem", **SHARES}),
         ("raft_unseal", {"shares": ["x"]}, {"url": ["https://a"], "ca_cert": "/ca.pem", "shares": ["x"]}),
@@ -40,11 +41,11 @@ SHARES = {"shares_file": "/init.json", "shares_command": []}
         ("raft_bootstrap", {"ca_cert": ""}, {"ca_cert": "", **SHARES}),
     ],
 )
-def test_what_a_task_does_not_name(module: str, given: dict[str, t.Any], found: dict[str, t.Any]) -> None:
+def test_omitted_options_come_from_holdfast_api(module: str, given: dict[str, t.Any], found: dict[str, t.Any]) -> None:
     assert completed(module, given, API) == found
 
 
-def test_every_module_of_the_group_is_bound_to_it() -> None:
+def test_every_module_in_the_group_uses_the_action_plugin() -> None:
     runtime = yaml.safe_load((ROOT / "meta" / "runtime.yml").read_text())
     bound = {name for name, about in runtime["plugin_routing"]["modules"].items() if about == {"action_plugin": "holdfast.raft.raft_info"}}
     assert {*bound, "raft_info"} == set(runtime["action_groups"]["raft"])
@@ -54,8 +55,8 @@ def test_every_module_of_the_group_is_bound_to_it() -> None:
 @pytest.mark.parametrize(
     "more", [{}, {"delegate_to": "localhost"}, {"vars": {"holdfast_api": False}}], ids=["controller", "delegated", "no"]
 )
-def test_where_it_runs(tmp_path: pathlib.Path, more: dict[str, t.Any]) -> None:
-    """On the controller, though the host cannot be reached, and its Python and its rights are others."""
+def test_modules_run_on_the_controller(tmp_path: pathlib.Path, more: dict[str, t.Any]) -> None:
+    """This works even if the host is unreachable and has its own Python and privilege settings."""
     file = tmp_path / "init.json"
     file.write_text("no shares")
     task = {"holdfast.raft.raft_unseal": {"wait_timeout": 1}, "ignore_errors": True, "ignore_unreachable": True, "register": "done", **more}

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Certificates in forms that are no text, as the controller reads them for a host."""
+"""Tests of how the controller handles certificates in binary formats."""
 
 from __future__ import annotations
 
@@ -17,8 +17,7 @@ from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import run_mo
 
 
 @pytest.mark.parametrize("dry", [True, False])
-def test_der(tmp_path: pathlib.Path, dry: bool) -> None:
-    """The reason was that of a decoder of texts."""
+def test_a_der_certificate_is_refused_with_a_conversion_command(tmp_path: pathlib.Path, dry: bool) -> None:
     run_module(holdfast_pki.main, {"path": str(tmp_path), "servers": [{"host": "n1", "names": ["DNS:n1"]}]})
     certificate = load_certificate(str(tmp_path / "n1.pem"))
     assert certificate is not None

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What Ansible shows of a join and of a removal, and what ansible-runner keeps of it for AWX: no secret, at C(-vvv) either."""
+"""Tests that Ansible's output and ansible-runner's events contain no secret for joins and removals, even with `-vvv`."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ EXPRESSION = 'provider=aws region=eu secret_access_key=planted-key/1 session_tok
 
 
 def tasks(lab: Lab, shares: list[str]) -> list[dict[str, t.Any]]:
-    """Joins that are predicted, refused, failed, unfinished and done, and a removal; all options of secrets in variables."""
+    """Return tasks for predicted, refused, failed, unfinished and successful joins, and a removal. All secrets are in variables."""
     join = {
         "url": lab.nodes["n2"].url,
         "node_id": "n2",

@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The policies that the playbook of the same name writes: what the modules of each kind of work ask for, and nothing more.
-(tests/playbooks/test_limited_permissions.py runs the playbooks with them.)"""
+"""Tests that each policy of the policies playbook allows exactly the requests that its modules send.
+
+tests/playbooks/test_limited_permissions.py runs the playbooks with these policies.
+"""
 
 from __future__ import annotations
 
@@ -29,12 +31,12 @@ from ansible_collections.holdfast.raft.tests.unit.plugins.fake_state import Seal
 
 OPERATIONS = {"GET": "read", "PUT": "update", "POST": "update", "DELETE": "delete"}
 SUDO = {"sys/seal", "sys/step-down", "sys/audit"}
-# A refusal is as good: the question is whether the server answers, or whether the token is to be renewed, which the policy default allows.
+# These requests may be denied. They only check that a server responds, or look at token renewal, which the default policy allows.
 NEEDLESS = {("sys/mounts", "read"), ("auth/token/lookup-self", "read")}
 
 
 class Work:
-    """All kinds of it, on a cluster of three and a server that joins."""
+    """The operations that each policy covers, on a cluster of three servers and one joining server."""
 
     def __init__(self, lab: Lab, place: pathlib.Path) -> None:
         self.lab, self.cluster, self.place = lab, lab.cluster("n1", "n2", "n3"), place
@@ -50,7 +52,7 @@ class Work:
         self.run(raft_snapshot, path=str(self.place / "a.snap"))
 
     def restore(self) -> None:
-        self.cluster.holdfast = False  # of the archive's layout, too
+        self.cluster.holdfast = False  # This also selects the archive's layout.
         self.status()
         self.snapshot()
         restored = {"state": "restored", "wait_timeout": 15}
@@ -91,7 +93,7 @@ class Work:
 
 
 def rights(job: str) -> set[tuple[str, str]]:
-    """What a policy allows."""
+    """Return the paths and capabilities that a policy allows."""
     text = (ROOT / "playbooks" / "files" / "policies" / f"{job}.hcl").read_text()
     rules = re.findall(r'path "([^"]+)" \{\s+capabilities = \[([^]]*)\]', text)
     return {(path, word) for path, words in rules for word in re.findall(r'"(\w+)"', words)}
@@ -103,7 +105,7 @@ def asked(cluster: FakeCluster) -> set[tuple[str, str]]:
 
 
 @pytest.mark.parametrize("job", ["status", "snapshot", "restore", "members", "upgrade", "certificates", "seal"])
-def test_sufficient_and_no_more(lab: Lab, tmp_path: pathlib.Path, job: str) -> None:
+def test_each_policy_is_sufficient_and_minimal(lab: Lab, tmp_path: pathlib.Path, job: str) -> None:
     work = Work(lab, tmp_path)
     getattr(work, job)()
     optional = {("sys/capabilities-self", "update")} if work.cluster.asked_for_capabilities else set()  # The policy default has it, too.

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The playbooks of daily work on servers in memory: no way back may be shut behind anybody."""
+"""Tests on fake servers that routine playbooks never leave the operator without a way to recover."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ elif kept.exists():
 
 
 class Controller:
-    """What a controller has of a cluster, and its playbooks."""
+    """A controller with a cluster's files, which runs the playbooks."""
 
     def __init__(self, lab: Lab, home: pathlib.Path) -> None:
         self.lab, self.home, self.cluster = lab, home, lab.cluster("n1", "n2", "n3")
@@ -79,14 +79,14 @@ def here(lab: Lab, tmp_path: pathlib.Path) -> Controller:
 
 
 def opened(here: Controller, keys: pathlib.Path) -> None:
-    """Whether C(keys), which only their owner may read, open the state that was saved before the restore."""
+    """Assert that only the owner can read `keys`, and that they open the backup taken before the restore."""
     assert keys.stat().st_mode & 0o777 == 0o600
     params = {"path": here.backup(), "state": "checked", "shares_file": str(keys), "url": ["https://127.0.0.1:1"]}
     assert not run_module(raft_snapshot.main, params)["changed"]
 
 
-def test_the_keys_of_the_state_before_are_kept(here: Controller) -> None:
-    """The program was given the new ones in their place, and the state that had just been saved was lost with them."""
+def test_the_keys_for_the_pre_restore_backup_are_kept(here: Controller) -> None:
+    """The key command receives the new keys. Without a copy of the old ones, the backup would be unusable."""
     program, kept = here.home / "custody", here.home / "kept"
     program.write_text(CUSTODY.format(python=sys.executable, path=str(kept)))
     program.chmod(0o755)
@@ -103,8 +103,8 @@ def test_the_keys_of_the_state_before_are_kept(here: Controller) -> None:
     opened(here, keys)
 
 
-def test_into_a_new_cluster_after_the_old_one_was_lost(here: Controller) -> None:
-    """The inventory names a token of the old cluster still, and the new one knows only that which its build has kept."""
+def test_restore_into_a_new_cluster_after_losing_the_old_one(here: Controller) -> None:
+    """The inventory still has the old cluster's token, but the new cluster knows only the token that its build stored."""
     lost = here.lab.cluster("m1")
     here.variables["holdfast_token_file"] = str(here.home / "token")
     (here.home / "token").write_text(lost.token)
@@ -117,8 +117,8 @@ def test_into_a_new_cluster_after_the_old_one_was_lost(here: Controller) -> None
     opened(here, here.backup_keys())
 
 
-def test_the_place_of_another_cluster_is_taken_with_one_word(here: Controller) -> None:
-    """On OpenBao and Vault, which act on real databases."""
+def test_restoring_another_clusters_snapshot_needs_take_over(here: Controller) -> None:
+    """This applies to OpenBao and Vault, whose secrets engines modify real databases."""
     lost = here.lab.cluster("m1")
     for cluster, name in ((here.cluster, b"here"), (lost, b"lost")):
         cluster.state = record("core/cluster/local/info", name) + cluster.state
@@ -133,8 +133,8 @@ def test_the_place_of_another_cluster_is_taken_with_one_word(here: Controller) -
     assert here.cluster.token == lost.token
 
 
-def test_a_restore_that_leaves_nobody_a_token(here: Controller) -> None:
-    """It ended well, and nobody could go back."""
+def test_a_restore_that_leaves_no_valid_token_fails(here: Controller) -> None:
+    """Without a token, the operator cannot undo the restore."""
     path = here.saved(here.cluster, "a.snap")
     (here.home / "token").write_text("s.new")
     here.cluster.newer_tokens.add("s.new")
@@ -145,8 +145,8 @@ def test_a_restore_that_leaves_nobody_a_token(here: Controller) -> None:
     assert here.backup() in text
 
 
-def test_no_cluster_ends_while_nobody_here_can_open_its_last_snapshot(here: Controller) -> None:
-    """The controller had a token, and no unseal shares. A program was believed to keep them."""
+def test_decommission_is_refused_without_keys_for_the_last_snapshot(here: Controller) -> None:
+    """The controller has a token but no unseal keys. A configured key command is not proof that they exist."""
     (here.home / "token").write_text(here.cluster.token)
     here.variables["holdfast_token_file"] = str(here.home / "token")
     here.keys.unlink()
@@ -156,8 +156,8 @@ def test_no_cluster_ends_while_nobody_here_can_open_its_last_snapshot(here: Cont
     assert "Remove the node" not in text
 
 
-def test_a_policy_that_refuses_is_not_passed_by(here: Controller) -> None:
-    """The root token that lies beside the shares took the place of one that may not restore."""
+def test_a_denied_token_is_not_replaced_by_the_root_token(here: Controller) -> None:
+    """The root token in the key file must not override a token that may not restore."""
     path = here.saved(here.cluster, "a.snap")
     here.variables["holdfast_token"] = here.cluster.token
     here.cluster.about_token = {"ttl": 0, "period": 0}
@@ -168,16 +168,15 @@ def test_a_policy_that_refuses_is_not_passed_by(here: Controller) -> None:
     assert "does not know the token" not in text
 
 
-def test_the_end_of_a_cluster_whose_keys_are_here(here: Controller) -> None:
-    """Nothing is removed: in check mode."""
+def test_decommission_proceeds_when_the_keys_are_available(here: Controller) -> None:
+    """The test uses check mode, so nothing is removed."""
     saved = here.saved(here.cluster, "last.snap")
     status, text = here.play("decommission", "--check", holdfast_confirm="holdfast", holdfast_snapshot_file=saved)
     assert "Have the node absent" in text
     assert status == 0, text
 
 
-def test_old_snapshots_of_a_cluster_with_a_slash_in_its_name(here: Controller) -> None:
-    """None was ever removed."""
+def test_old_snapshots_are_pruned_when_the_cluster_name_has_a_slash(here: Controller) -> None:
     here.snapshots.joinpath("prod").mkdir(parents=True)
     stem = f"eu-{here.cluster.cluster_id[:8]}"
     for name in (f"{stem}-20260101T000000Z.snap", f"{stem}-20260102T000000Z.snap", "mine.snap"):
@@ -189,16 +188,16 @@ def test_old_snapshots_of_a_cluster_with_a_slash_in_its_name(here: Controller) -
     assert not kept[0].startswith(f"{stem}-2026010")
 
 
-def test_certificates_of_a_ca_that_the_system_knows(here: Controller, monkeypatch: pytest.MonkeyPatch) -> None:
-    """One variable says so."""
+def test_certificates_from_a_system_ca_are_trusted(here: Controller, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Setting `holdfast_pki` to false is sufficient."""
     monkeypatch.setenv("SSL_CERT_FILE", here.variables.pop("holdfast_ca_cert"))
     status, text = here.play("seal", "--check", holdfast_pki=False)
     assert status == 0, text
 
 
 @pytest.mark.parametrize("holdfast", [True, False])
-def test_a_removed_server_that_goes_on_answering(here: Controller, holdfast: bool) -> None:
-    """OpenBao does not seal it."""
+def test_a_removed_server_that_keeps_responding_causes_a_warning(here: Controller, holdfast: bool) -> None:
+    """OpenBao does not seal a removed server."""
     here.cluster.holdfast = holdfast
     given = {"holdfast_remove": "n3", "holdfast_wipe": False}
     status, text = here.play("shrink", **given)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What brings the node to a host: the archive's builder, and the installer. (The plays use both for real.)"""
+"""Tests of the server archive's builder and installer. The playbook tests use both for real installations."""
 
 from __future__ import annotations
 
@@ -57,7 +57,7 @@ def built(builder: types.ModuleType, tmp_path: pathlib.Path, monkeypatch: pytest
     return t.cast("dict[str, t.Any]", builder.build(["cp311-x86_64-glibc2.36"], tmp_path, SOURCE, False))
 
 
-def test_archive(builder: types.ModuleType, built: dict[str, t.Any], tmp_path: pathlib.Path) -> None:
+def test_the_archive_has_the_installer_lock_and_wheels(builder: types.ModuleType, built: dict[str, t.Any], tmp_path: pathlib.Path) -> None:
     assert built["changed"]
     with tarfile.open(built["path"]) as tar:
         names = tar.getnames()
@@ -86,7 +86,7 @@ def test_the_wheel_has_all_of_the_source(builder: types.ModuleType, tmp_path: pa
     assert builder.digest(builder.wheel_files(next(tmp_path.glob("holdfast-*.whl")))) == builder.digest(builder.source_files(SOURCE))
 
 
-def test_a_collection_without_the_source(builder: types.ModuleType, tmp_path: pathlib.Path) -> None:
+def test_a_missing_server_source_is_reported(builder: types.ModuleType, tmp_path: pathlib.Path) -> None:
     with pytest.raises(builder.Failed, match=r"source is missing in .*: install the collection again"):
         builder.build([], tmp_path, tmp_path / "node", True)
 
@@ -104,7 +104,7 @@ def test_an_archive_with_extras(builder: types.ModuleType, built: dict[str, t.An
         builder.build(*wish, ["nonsense"])
 
 
-def test_what_is_no_archive(builder: types.ModuleType, tmp_path: pathlib.Path) -> None:
+def test_an_invalid_archive_is_refused(builder: types.ModuleType, tmp_path: pathlib.Path) -> None:
     (tmp_path / "text").write_text("x")
     tarfile.open(tmp_path / "empty", "w").close()
     for name in ("text", "empty"):
@@ -117,7 +117,7 @@ def test_what_is_no_archive(builder: types.ModuleType, tmp_path: pathlib.Path) -
     assert "Traceback" not in done.stderr
 
 
-def test_the_lock_with_extras(builder: types.ModuleType) -> None:
+def test_locks_with_extras_have_no_duplicate_packages(builder: types.ModuleType) -> None:
     base = builder.locked([])
     both = builder.locked(["mdns", "srv", "srv"])
     assert both.startswith(base)
@@ -139,7 +139,7 @@ def test_another_target_is_another_archive_of_the_same_version(
     assert not os.path.exists(other["path"]), "check builds nothing"
 
 
-def test_the_lock_pins_what_the_node_needs() -> None:
+def test_the_lock_pins_the_servers_dependencies() -> None:
     lock = (FILES / "requirements.lock").read_text()
     pinned = dict(re.findall(r"(?m)^([A-Za-z0-9_-]+)==([^ ]+) \\$", lock))
     wanted = re.search(r"(?ms)^dependencies = \[(.*?)^\]", (SOURCE / "pyproject.toml").read_text())
@@ -163,7 +163,7 @@ def test_a_host_without_the_wheels_is_left_as_it_was(tmp_path: pathlib.Path) -> 
     assert json.loads(checked.stdout)["changed"] is True
 
 
-def test_old_versions_go_but_the_last_and_those_in_use(tmp_path: pathlib.Path) -> None:
+def test_old_versions_are_removed_except_the_last_and_those_in_use(tmp_path: pathlib.Path) -> None:
     install = load("install")
     for name in ("1-abi", "2-abi", "3-abi", "4-abi", "other"):
         (tmp_path / name / "bin").mkdir(parents=True)
@@ -174,7 +174,7 @@ def test_old_versions_go_but_the_last_and_those_in_use(tmp_path: pathlib.Path) -
     with subprocess.Popen([tmp_path / "1-abi" / "bin" / "server", "60"]) as server:
         try:
             while b"server" not in pathlib.Path(f"/proc/{server.pid}/cmdline").read_bytes():
-                time.sleep(0.01)  # it is being executed
+                time.sleep(0.01)  # Wait for the program to start.
             install.prune(tmp_path, [tmp_path / "4-abi", tmp_path / "3-abi"])
         finally:
             server.kill()
@@ -183,10 +183,10 @@ def test_old_versions_go_but_the_last_and_those_in_use(tmp_path: pathlib.Path) -
     assert not (tmp_path / "1-abi").exists()
 
 
-def test_a_relative_source_is_the_directory_and_no_package_of_that_name(
+def test_a_relative_source_is_a_directory_and_not_a_package_name(
     builder: types.ModuleType, tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """The directory is called "node", and so is a package in the index."""
+    """The directory is named "node", as is an unrelated package in the index."""
     asked: list[tuple[str, ...]] = []
     monkeypatch.setattr(builder, "pip", lambda *arguments: asked.append(arguments))
     monkeypatch.setattr(builder, "bundled_wheels", lambda *_: [])
@@ -225,7 +225,7 @@ ERROR: No matching distribution found for a==1
         ("", "it said nothing"),
     ],
 )
-def test_why_pip_failed(builder: types.ModuleType, said: str, cause: str) -> None:
+def test_the_cause_of_a_pip_failure_is_extracted(builder: types.ModuleType, said: str, cause: str) -> None:
     assert builder.cause(said) == cause
 
 
@@ -270,8 +270,8 @@ def test_settings_of_pip_that_are_for_other_packages(builder: types.ModuleType, 
     assert builder.surroundings()["PIP_INDEX_URL"] == "given"
 
 
-def test_an_interpreter_without_pip(builder: types.ModuleType, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Environments of pipx and uv have none."""
+def test_an_interpreter_without_pip_is_handled(builder: types.ModuleType, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Environments created by pipx and uv have no pip."""
     assert builder.interpreter("/place") == sys.executable
     monkeypatch.setattr(importlib.util, "find_spec", lambda _name: None)
     monkeypatch.setattr(sys, "executable", "/bin/true")

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The role node from a checkout, and with an interpreter, whose paths have a blank."""
+"""A test of the holdfast_node role with spaces in the paths of the checkout and the interpreter."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ import sys
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 
 
-def test_the_host_is_looked_at(tmp_path: pathlib.Path) -> None:
+def test_the_role_inspects_a_host_with_spaces_in_paths(tmp_path: pathlib.Path) -> None:
     place = tmp_path / "my clones"
     (place / "ansible_collections" / "holdfast").mkdir(parents=True)
     (place / "ansible_collections" / "holdfast" / "raft").symlink_to(ROOT)

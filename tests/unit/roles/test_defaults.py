@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A role that is used as it is passes its own argument specification."""
+"""Tests that each role's defaults satisfy its own argument specification."""
 
 from __future__ import annotations
 
@@ -26,8 +26,8 @@ def test_the_defaults_are_valid(role: str) -> None:
 
 
 @pytest.mark.parametrize(("role", "spec"), [("holdfast_node", holdfast_node.SPEC), ("holdfast_pki", store.SPEC)])
-def test_a_text_that_is_empty_was_not_given(role: str, spec: dict[str, dict[str, t.Any]]) -> None:
-    """With -e holdfast_node_data_dir=$UNSET a server looked for its data in another directory, and began as a new one."""
+def test_an_empty_string_counts_as_unset(role: str, spec: dict[str, dict[str, t.Any]]) -> None:
+    """For example, `-e holdfast_node_data_dir=$UNSET` must not start the server on a different, empty directory."""
     (task,) = yaml.safe_load((ROOT / "roles" / role / "tasks" / "main.yml").read_text())
     given = task[f"holdfast.raft.{role}"]
     defaults = yaml.safe_load((ROOT / "roles" / role / "defaults" / "main.yml").read_text())

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The supervisor of hosts without systemd, with real processes."""
+"""Tests of the supervisor for hosts without systemd, using real processes."""
 
 from __future__ import annotations
 
@@ -96,8 +96,8 @@ def test_starts_once_and_stops(supervised: Supervised) -> None:
     assert not (supervised.run_dir / "state.json").exists()
 
 
-def test_the_environment_of_a_file(supervised: Supervised) -> None:
-    """Read anew at every start, and there or not."""
+def test_the_environment_file_is_read_at_every_start(supervised: Supervised) -> None:
+    """The file is optional."""
     value = 'a "b" $c `d` \\ e'
     supervised.environment.write_text(environment_file({"GIVEN": value, "HOLDFAST_CONFIG_HASH": "wrong"}))
     pid = supervised.result("start")["pid"]
@@ -107,7 +107,7 @@ def test_the_environment_of_a_file(supervised: Supervised) -> None:
     until(lambda: "started abc ''\n" in supervised.log.read_text())
 
 
-def test_what_is_killed_comes_back(supervised: Supervised) -> None:
+def test_a_killed_process_is_restarted(supervised: Supervised) -> None:
     pid = supervised.result("start")["pid"]
     os.kill(pid, signal.SIGKILL)
     until(lambda: supervised.log.read_text().count("started") == 2)
@@ -115,7 +115,7 @@ def test_what_is_killed_comes_back(supervised: Supervised) -> None:
     assert supervised.result("start")["changed"] is False
 
 
-def test_what_ends_at_once_is_told_with_its_last_words(supervised: Supervised) -> None:
+def test_an_immediate_exit_is_reported_with_the_last_output(supervised: Supervised) -> None:
     done = supervised.call("start", sys.executable, "-c", "import sys; sys.exit('no such key: storrage')")
     assert done.returncode != 0
     assert "no such key: storrage" in done.stderr
@@ -124,15 +124,15 @@ def test_what_ends_at_once_is_told_with_its_last_words(supervised: Supervised) -
     assert supervised.result("start")["changed"]
 
 
-def test_what_cannot_be_run_is_told_at_once(supervised: Supervised) -> None:
+def test_an_unrunnable_program_is_reported_immediately(supervised: Supervised) -> None:
     done = supervised.call("start", "/nowhere/holdfast")
     assert done.returncode != 0
     assert "/nowhere/holdfast cannot be started" in done.stderr
     assert supervised.result("start")["changed"]
 
 
-def test_a_full_disk_ends_no_supervisor(supervised: Supervised) -> None:
-    """What it cannot note, it does without."""
+def test_the_supervisor_survives_a_full_disk(supervised: Supervised) -> None:
+    """It continues without the files that it cannot write."""
     pid = supervised.result("start")["pid"]
     blocked = supervised.run_dir / "state.new"
     blocked.mkdir()
@@ -145,8 +145,8 @@ def test_a_full_disk_ends_no_supervisor(supervised: Supervised) -> None:
 
 
 @pytest.mark.root(reason="only root can run the command under another account")
-def test_directories_of_the_other_account_are_refused(supervised: Supervised) -> None:
-    """It could have the supervisor run, write or give away anything."""
+def test_directories_owned_by_the_servers_account_are_refused(supervised: Supervised) -> None:
+    """That account could otherwise make the supervisor run, write or chown arbitrary files."""
     nobody = pwd.getpwnam("nobody").pw_uid
     command = (sys.executable, "-c", "pass")
     arguments = [sys.executable, "-I", str(SUPERVISE), "start", "--run", str(supervised.run_dir), "--log", str(supervised.log)]
@@ -157,7 +157,7 @@ def test_directories_of_the_other_account_are_refused(supervised: Supervised) ->
         assert f"{directory} belongs to nobody" in done.stderr
 
 
-def test_the_log_is_no_link(supervised: Supervised, tmp_path: pathlib.Path) -> None:
+def test_a_symlinked_log_is_refused(supervised: Supervised, tmp_path: pathlib.Path) -> None:
     other = tmp_path / "other"
     other.touch()
     supervised.log.symlink_to(other)
@@ -165,13 +165,13 @@ def test_the_log_is_no_link(supervised: Supervised, tmp_path: pathlib.Path) -> N
     assert not other.read_text()
 
 
-def test_a_port_in_use(supervised: Supervised) -> None:
+def test_a_port_in_use_is_refused(supervised: Supervised) -> None:
     with socket.create_server(("127.0.0.1", supervised.port)):
         done = supervised.call("start")
     assert "something else listens" in done.stderr
 
 
-# Listens on the port and says that it is ready, as a child of what is supervised, which itself ends with an error.
+# A child that listens on the port and reports readiness, while the supervised process itself fails.
 IMPOSTOR = f"""
 import os, socket, subprocess, sys, time
 {NOTIFY}
@@ -199,7 +199,7 @@ def test_another_process_that_answers_does_not_make_it_ready(supervised: Supervi
     assert supervised.result("start")["changed"], "a corrected configuration starts"
 
 
-def test_ready_is_said_of_the_process_that_runs_now(supervised: Supervised) -> None:
+def test_readiness_refers_to_the_current_process(supervised: Supervised) -> None:
     pid = supervised.result("start")["pid"]
     assert supervised.state["ready"]
     supervised.server.write_text("import time\nprint('started again', flush=True)\ntime.sleep(60)\n")
@@ -208,7 +208,7 @@ def test_ready_is_said_of_the_process_that_runs_now(supervised: Supervised) -> N
     assert supervised.state["ready"] is False
 
 
-def test_reload(supervised: Supervised) -> None:
+def test_reload_signals_only_a_running_process(supervised: Supervised) -> None:
     assert supervised.result("reload") == {"changed": False}
     supervised.result("start")
     assert supervised.result("reload") == {"changed": True}
@@ -222,7 +222,7 @@ def test_nothing_outlives_its_supervisor(supervised: Supervised) -> None:
     assert supervised.result("start")["changed"]
 
 
-def test_again_is_what_was_ready_last(supervised: Supervised) -> None:
+def test_again_restarts_the_last_command_that_became_ready(supervised: Supervised) -> None:
     assert "does not say what ran before" in supervised.call("again").stderr
     supervised.result("start")
     supervised.result("stop")
@@ -232,7 +232,7 @@ def test_again_is_what_was_ready_last(supervised: Supervised) -> None:
     assert supervised.result("again")["changed"] is False, "it runs"
 
 
-def test_a_check_runs_to_its_end_with_the_environment(supervised: Supervised) -> None:
+def test_a_check_runs_to_completion_with_the_environment(supervised: Supervised) -> None:
     supervised.environment.write_text(environment_file({"GIVEN": "soon"}))
     code = "import os, sys; sys.exit('default_lease_ttl: ' + os.environ['GIVEN'])"
     wrong = supervised.call("check", "--environment", str(supervised.environment), "--", sys.executable, "-c", code)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The filters of the playbooks."""
+"""Tests of the filters that the playbooks use."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._role.package import
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, run_module
 
 
-def test_members() -> None:
+def test_members_are_derived_from_host_variables() -> None:
     hostvars: dict[str, dict[str, t.Any]] = {
         "a": {},
         "b": {"ansible_host": "10.0.0.2", "holdfast_node_id": "raft2", "holdfast_node_non_voter": "true"},
@@ -38,13 +38,13 @@ def test_members() -> None:
 
 
 @pytest.mark.parametrize("value", [Undefined(name="hostvars"), "https://{{ ansible_default_ipv4.address }}:8200"])
-def test_an_address_that_needs_facts_or_other_hosts(value: t.Any) -> None:
-    """How ansible-core hands it over, since 2.19 and before. The play ended with 'hostvars' is undefined."""
+def test_an_address_that_cannot_be_templated_is_reported(value: t.Any) -> None:
+    """The cases show how ansible-core passes such a value before and since 2.19."""
     with pytest.raises(AnsibleFilterError, match="holdfast_node_api_addr of the host a cannot be read"):
         members({"a": {"holdfast_node_api_addr": value}}, ["a"])
 
 
-def test_what_a_certificate_is_for() -> None:
+def test_certificate_names_are_derived_from_host_variables() -> None:
     hostvars: dict[str, dict[str, t.Any]] = {
         "a": {"holdfast_node_api_addr": "https://10.0.0.1:8200", "holdfast_pki_subject_alt_names": ["DNS:x", "DNS:localhost"]},
         "b": {"ansible_host": "2001:db8::11"},
@@ -58,12 +58,12 @@ def test_what_a_certificate_is_for() -> None:
     ]
 
 
-def test_survey() -> None:
+def test_survey_collects_the_facts_of_each_host() -> None:
     found = {"running": True, "has_data": True, "restart": True, "ca": "CA", "certificate": "CERTIFICATE"}
     hostvars: dict[str, dict[str, t.Any]] = {
         "a": {"_holdfast_node_seen": found},
         "b": {"_holdfast_node_seen": {"running": False, "has_data": False, "restart": False, "ca": "", "certificate": ""}},
-        "c": {"_holdfast_node_seen": found},  # of an earlier play; it takes no part now
+        "c": {"_holdfast_node_seen": found},  # Left from an earlier play. This host is not in the run.
     }
     seen = {entry["host"]: entry for entry in survey(hostvars, ["a", "b", "c"], ["a", "b"])}
     names = ("present", "running", "state", "restart", "ca", "certificate")
@@ -76,19 +76,19 @@ def test_survey() -> None:
     ("value", "expected"),
     [("n4, n5", ["n4", "n5"]), ("n4 n5,", ["n4", "n5"]), ("", []), (None, []), (["n4", " n5 "], ["n4", "n5"]), ([], [])],
 )
-def test_names(value: t.Any, expected: list[str]) -> None:
+def test_lists_of_names_are_parsed(value: t.Any, expected: list[str]) -> None:
     assert names(value) == expected
 
 
-def test_absolute(tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_paths_are_made_absolute(tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path)
     monkeypatch.setenv("HOME", "/home/ada")
     given = ["a.snap", "../b", "~/c", "/d/e", "", None]
     assert [absolute(path) for path in given] == [f"{tmp_path}/a.snap", f"{tmp_path.parent}/b", "/home/ada/c", "/d/e", "", ""]
 
 
-def test_a_home_that_is_not_known(monkeypatch: pytest.MonkeyPatch, tmp_path: pathlib.Path) -> None:
-    """An account without a name, as containers have: keys went to a directory called ~, wherever the run began."""
+def test_an_unknown_home_directory_is_refused(monkeypatch: pytest.MonkeyPatch, tmp_path: pathlib.Path) -> None:
+    """In containers, an account may have no name. Keys must not end up in a relative directory named `~`."""
 
     def nobody(uid: int) -> t.NoReturn:
         raise KeyError(uid)
@@ -121,14 +121,14 @@ def test_a_home_that_is_not_known(monkeypatch: pytest.MonkeyPatch, tmp_path: pat
         ("[::1]", "https://[::1]:8200"),
     ],
 )
-def test_url(given: str, expected: str) -> None:
+def test_urls_are_normalised(given: str, expected: str) -> None:
     assert url(given) == url(expected) == expected
     (member,) = members({"a": {"holdfast_node_api_addr": given}}, ["a"])
     assert member["url"] == expected
     assert member["cluster_addr"] == url(expected, int(expected.rsplit(":")[-1]) + 1, keep=False)
 
 
-def test_an_ipv6_host_without_more(tmp_path: pathlib.Path) -> None:
+def test_an_ipv6_host_gets_bracketed_default_addresses(tmp_path: pathlib.Path) -> None:
     (member,) = members({"a": {"ansible_host": "2001:db8::11"}}, ["a"])
     assert (member["url"], member["cluster_addr"]) == ("https://[2001:db8::11]:8200", "https://[2001:db8::11]:8201")
     assert [listener(member["url"]), listener("https://10.0.0.1:1"), listener("n1", 5)] == ["[::]:8200", "0.0.0.0:1", "0.0.0.0:5"]
@@ -144,13 +144,13 @@ def test_wrong_variables_of_the_inventory_are_refused_with_their_host(values: di
 
 
 @pytest.mark.parametrize("default", [True, False])
-def test_a_switch_that_is_empty_was_not_given(default: bool) -> None:
+def test_an_empty_boolean_counts_as_unset(default: bool) -> None:
     assert [flag(value, default) for value in ("", " ", None)] == [default] * 3
     assert [flag(value, default) for value in (False, "no", "false", 0)] == [False] * 4
     assert [flag(value, default) for value in (True, "yes", "true", 1)] == [True] * 4
 
 
-def test_variables_that_are_for_the_roles_alone() -> None:
+def test_role_only_variables_are_refused_in_playbooks() -> None:
     hostvars = {"n1": {"holdfast_node_tls_cert_src": "/no/such.pem", "holdfast_node_storage": ""}}
     assert members(hostvars, ["n1"])
     with pytest.raises(AnsibleFilterError, match="host n1: holdfast_node_tls_cert_src is for the role alone, use holdfast_tls_cert"):
@@ -158,13 +158,13 @@ def test_variables_that_are_for_the_roles_alone() -> None:
 
 
 @pytest.mark.parametrize("host", ["tresor-Übung", "a b", "x" * 65, "-a", "vault/0"])
-def test_a_node_id_is_any_text(host: str) -> None:
+def test_a_node_id_can_be_any_string(host: str) -> None:
     assert members({host: {}}, [host])[0]["node_id"] == host
 
 
 @pytest.mark.parametrize("host", ["a\tb", "x" * 256, "ü" * 128])
-def test_a_host_whose_name_is_no_node_id(host: str) -> None:
-    """The server was installed and started before anybody said so."""
+def test_a_host_name_that_is_an_invalid_node_id_is_refused(host: str) -> None:
+    """The error must come before the server is installed and started."""
     with pytest.raises(AnsibleFilterError, match="give it a holdfast_node_id of 1 to 255 bytes"):
         members({host: {}}, [host])
     assert members({host: {"holdfast_node_id": "n1"}}, [host])[0]["node_id"] == "n1"
@@ -183,14 +183,14 @@ def test_a_host_whose_name_is_no_node_id(host: str) -> None:
         (("@/srv/a b.yml", "holdfast_cluster_name=one"), " -e '@/srv/a b.yml' -e holdfast_cluster_name=one"),
     ],
 )
-def test_the_next_run_finds_the_same_cluster(monkeypatch: pytest.MonkeyPatch, given: tuple[str, ...], wanted: str) -> None:
+def test_suggested_commands_select_the_same_cluster(monkeypatch: pytest.MonkeyPatch, given: tuple[str, ...], wanted: str) -> None:
     monkeypatch.setattr(context, "CLIARGS", {"extra_vars": given})
     assert options(["/srv/a b", "hosts"]) == " -i '/srv/a b' -i hosts" + wanted
     assert options(None) == wanted
 
 
 @pytest.mark.parametrize("name", ["holdfast.raft.status", "playbooks/status.yml", "/srv/status.yaml", "status"])
-def test_which_playbook_runs(monkeypatch: pytest.MonkeyPatch, name: str) -> None:
-    """It told whoever had called holdfast.raft.status to call it."""
+def test_the_running_playbook_is_identified(monkeypatch: pytest.MonkeyPatch, name: str) -> None:
+    """The summary uses this to avoid suggesting the playbook that is already running."""
     monkeypatch.setattr(context, "CLIARGS", {"args": ("other.yml", name)})
     assert command_line.playbook() == "status"

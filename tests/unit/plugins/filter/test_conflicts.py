@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What two servers of an inventory cannot both have."""
+"""Tests of settings that two servers in an inventory must not share."""
 
 from __future__ import annotations
 
@@ -114,25 +114,25 @@ SAME: dict[str, tuple[Hosts, str]] = {
 
 
 @pytest.mark.parametrize("name", FINE)
-def test_fine(name: str) -> None:
+def test_distinct_settings_do_not_conflict(name: str) -> None:
     assert found(FINE[name]) == []
 
 
 @pytest.mark.parametrize("name", SAME)
-def test_both_hosts_are_named(name: str) -> None:
+def test_a_conflict_names_both_hosts(name: str) -> None:
     hosts, text = SAME[name]
     for given in (hosts, dict(reversed(hosts.items()))):
         sentences = found(given)
         assert any(text in sentence and "a (" in sentence and "b (" in sentence for sentence in sentences), sentences
 
 
-def test_one_host_with_one_port_for_both() -> None:
+def test_the_api_and_cluster_ports_must_differ() -> None:
     assert found({"a": local(1, holdfast_node_cluster_listen_address="127.0.0.1:8210")}) == [
         "a (holdfast_node_listen_address 127.0.0.1:8210, holdfast_node_cluster_listen_address 127.0.0.1:8210)"
     ]
 
 
-def test_one_installation_with_different_extras() -> None:
+def test_a_shared_installation_must_have_the_same_extras() -> None:
     shared = found({"a": local(1, holdfast_extras="aws"), "b": local(2, holdfast_node_extras=["aws"]), "c": local(3)})
     assert shared == ["a and c (holdfast_node_prefix /opt/holdfast, with different holdfast_extras)"]
     assert found({"a": {"holdfast_extras": ["aws"]}, "b": {}}) == [], "two machines"

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The inventory of a live cluster, as ansible-inventory prints it."""
+"""Tests of the inventory plugin, using the output of ansible-inventory."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ HIDDEN = ("ANSIBLE_INVENTORY", "ANSIBLE_CONFIG")
 
 
 def listed(place: pathlib.Path, *files: str, **environment: str) -> tuple[dict[str, t.Any], str]:
-    """The inventory of these files below C(place), and what was said."""
+    """Return the inventory from these files in `place`, and the command's messages."""
     program = pathlib.Path(sys.executable).parent / "ansible-inventory"
     given = {name: value for name, value in os.environ.items() if name not in HIDDEN}
     ours = {"ANSIBLE_COLLECTIONS_PATH": str(COLLECTIONS), "ANSIBLE_HOME": str(place), "ANSIBLE_INVENTORY_ANY_UNPARSED_IS_FAILED": "1"}
@@ -45,13 +45,13 @@ class Source:
         self.content: dict[str, t.Any] = {"plugin": "holdfast.raft.cluster", "url": [node.url for node in lab.nodes.values()]}
 
     def listed(self, name: str = "a.holdfast.yml", *others: str) -> tuple[dict[str, t.Any], str]:
-        """The inventory (with that of C(others), files that are there), and what was said."""
+        """Return the inventory, merged with the existing files in `others`, and the command's messages."""
         (self.place / name).write_text(yaml.safe_dump(self.content))
         return listed(self.place, *others, name, **self.environment)
 
 
 def plain(value: t.Any) -> t.Any:
-    """What comes from outside is marked, so that it is never a template."""
+    """Remove the unsafe marker that keeps external values from being templated."""
     return value["__ansible_unsafe"] if isinstance(value, dict) else value
 
 
@@ -80,7 +80,7 @@ def test_members_and_groups(source: Source) -> None:
     assert (variables["ansible_host"], variables["ansible_user"], variables["holdfast_sealed"]) == ("127.0.0.1", "admin", False)
 
 
-def test_what_cannot_be_read_is_an_error_unless_it_may_be(source: Source) -> None:
+def test_an_unreadable_cluster_is_an_error_unless_allowed(source: Source) -> None:
     source.environment["VAULT_TOKEN"] = "s.wrong"
     found, said = source.listed()
     assert found == {}
@@ -95,8 +95,8 @@ def test_what_cannot_be_read_is_an_error_unless_it_may_be(source: Source) -> Non
 
 
 @pytest.mark.parametrize("denied", [True, False])
-def test_members_whose_addresses_the_cluster_does_not_tell(source: Source, denied: bool) -> None:
-    """It lists those that are unsealed, to a token that may ask. Playbooks asked port 8200 of the others."""
+def test_unreported_member_addresses_are_inferred(source: Source, denied: bool) -> None:
+    """The cluster reports only unsealed members' addresses, and only to a permitted token. The others may not use port 8200."""
     cluster = source.lab.nodes["n1"].cluster
     assert cluster is not None
     cluster.forgetful, cluster.denied = True, {"sys/ha-status"} if denied else set()
@@ -109,8 +109,8 @@ def test_members_whose_addresses_the_cluster_does_not_tell(source: Source, denie
     assert ("capability read on sys/ha-status, which the policy holdfast-status gives it" in said) is denied
 
 
-def test_the_cluster_tells_nothing_but_its_leader(source: Source) -> None:
-    """To a token that may read the membership alone."""
+def test_the_inventory_works_with_only_the_leaders_address(source: Source) -> None:
+    """The token may read only the membership."""
     cluster = source.lab.nodes["n1"].cluster
     assert cluster is not None
     cluster.denied = {"sys/ha-status", "sys/storage/raft/autopilot/state"}
@@ -122,8 +122,8 @@ def test_the_cluster_tells_nothing_but_its_leader(source: Source) -> None:
     assert "read on sys/storage/raft/autopilot/state, which the policy" in said
 
 
-def test_all_are_sealed(source: Source) -> None:
-    """No playbook unseals them with this inventory: it has no hosts without a leader."""
+def test_a_fully_sealed_cluster_reports_how_to_unseal_it(source: Source) -> None:
+    """Without a leader the inventory has no hosts, so no playbook can use it to unseal them."""
     for node in source.lab.nodes.values():
         node.sealed = True
     found, said = source.listed()
@@ -139,12 +139,12 @@ def test_a_cache_serves_without_the_cluster(source: Source) -> None:
     assert source.listed()[0] == first
 
 
-def test_other_files_are_not_for_this_plugin(source: Source) -> None:
+def test_other_inventory_files_are_ignored(source: Source) -> None:
     assert "holdfast" not in source.listed("a.yml")[0].get("all", {}).get("children", [])
 
 
-def test_the_environment_counts_as_for_the_modules(source: Source) -> None:
-    """BAO_ before VAULT_, and an empty variable is none."""
+def test_environment_variables_work_as_in_the_modules(source: Source) -> None:
+    """BAO_ takes precedence over VAULT_, and an empty variable counts as unset."""
     urls = source.content.pop("url")
     right = {"ADDR": ",".join(urls), "TOKEN": source.environment["VAULT_TOKEN"], "CACERT": source.environment["VAULT_CACERT"]}
     wrong = {"ADDR": "https://127.0.0.1:1", "TOKEN": "s.other", "CACERT": "/nowhere"}
@@ -156,8 +156,8 @@ def test_the_environment_counts_as_for_the_modules(source: Source) -> None:
         assert set(found["holdfast"]["hosts"]) == {"n1", "n2", "n3"}, said
 
 
-def test_a_cache_is_of_one_cluster(source: Source) -> None:
-    """One file serves several, where the environment names them."""
+def test_each_cluster_has_its_own_cache(source: Source) -> None:
+    """One inventory file can serve several clusters if the environment selects them."""
     source.content.update(cache=True, cache_plugin="ansible.builtin.jsonfile", cache_connection=str(source.place / "cache"))
     source.environment["BAO_ADDR"] = source.content.pop("url")[0]
     assert source.listed()[0]["holdfast"]["hosts"]
@@ -165,7 +165,7 @@ def test_a_cache_is_of_one_cluster(source: Source) -> None:
     assert "the members of the cluster cannot be read" in source.listed()[1]
 
 
-def test_members_of_two_clusters_with_one_name(source: Source) -> None:
+def test_duplicate_host_names_across_clusters_are_reported(source: Source) -> None:
     of_this_plugin, own = {"holdfast_role": "voter"}, {"holdfast_node_api_addr": "127.0.0.1"}
     (source.place / "other.yml").write_text(
         yaml.safe_dump({"other": {"hosts": {"n1": {**of_this_plugin, "holdfast_node_api_addr": "https://other:8200"}, "n2": own}}})

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Every playbook, with inventories that have nothing for it; no host is ever asked."""
+"""Tests of the playbooks with inventories that select no hosts. No host is contacted."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ INVENTORY = "servers:\n  hosts:\n    n1: {ansible_connection: local}\nholdfast:\
 
 def play(name: str, *arguments: str, home: pathlib.Path) -> tuple[int, str]:
     program = str(pathlib.Path(sys.executable).parent / "ansible-playbook")
-    paths = str(ROOT / "build")  # where conftest.py has linked this checkout, unless it lies below ansible_collections
+    paths = str(ROOT / "build")  # conftest.py links the checkout here, unless it is already inside ansible_collections.
     if ROOT.parts[-3:] == ("ansible_collections", "holdfast", "raft"):
         paths = str(ROOT.parents[2])
     environment = {**os.environ, "ANSIBLE_HOME": str(home), "ANSIBLE_NOCOLOR": "1", "ANSIBLE_COLLECTIONS_PATH": paths}
@@ -31,8 +31,8 @@ def play(name: str, *arguments: str, home: pathlib.Path) -> tuple[int, str]:
 
 
 @pytest.mark.parametrize("name", PLAYBOOKS)
-def test_no_host_in_the_group(name: str, tmp_path: pathlib.Path) -> None:
-    """An empty group; a wrong name goes the same way."""
+def test_an_empty_group_is_an_error(name: str, tmp_path: pathlib.Path) -> None:
+    """A misspelt group name takes the same code path."""
     inventory = tmp_path / "hosts.yml"
     inventory.write_text(INVENTORY % "")
     status, text = play(name, "-i", str(inventory), home=tmp_path)
@@ -52,7 +52,7 @@ def test_no_host_in_the_group(name: str, tmp_path: pathlib.Path) -> None:
     ],
     ids=["wrong name", "no inventory", "limit", "limit to a group", "limit to others"],
 )
-def test_what_leaves_no_host(arguments: tuple[str, ...], text: str, tmp_path: pathlib.Path) -> None:
+def test_arguments_that_select_no_host_are_an_error(arguments: tuple[str, ...], text: str, tmp_path: pathlib.Path) -> None:
     (tmp_path / "hosts.yml").write_text(INVENTORY % "n1:")
     status, output = play("status", *arguments, home=tmp_path)
     assert status != 0
@@ -60,7 +60,7 @@ def test_what_leaves_no_host(arguments: tuple[str, ...], text: str, tmp_path: pa
 
 
 @pytest.mark.parametrize("limit", ["n1", "servers", "all:!m1", "n1,m1"])
-def test_a_limit_that_leaves_one(limit: str, tmp_path: pathlib.Path) -> None:
+def test_a_limit_that_selects_one_host_is_accepted(limit: str, tmp_path: pathlib.Path) -> None:
     (tmp_path / "hosts.yml").write_text(INVENTORY % "n1:")
     status, output = play("status", "-i", "hosts.yml", "--limit", limit, "--list-hosts", home=tmp_path)
     assert status == 0, output
@@ -68,7 +68,7 @@ def test_a_limit_that_leaves_one(limit: str, tmp_path: pathlib.Path) -> None:
 
 
 def test_every_play_names_its_strategy() -> None:
-    """The tasks of one server wait for those of another: with ANSIBLE_STRATEGY=free they would not."""
+    """One server's tasks must wait for another's, which ANSIBLE_STRATEGY=free would prevent."""
     for path in (ROOT / "playbooks").glob("*.yml"):
         for play in yaml.safe_load(path.read_text()):
             assert "ansible.builtin.import_playbook" in play or play["strategy"] == "linear", path
@@ -78,7 +78,7 @@ def test_every_play_names_its_strategy() -> None:
     ("version", "old"),
     [("2.14.18", True), ("2.16.3", True), ("2.17.0b1", False), ("2.17.14", False), ("2.21.5", False), ("3.0.0", False)],
 )
-def test_which_ansible_core_is_too_old(version: str, old: bool) -> None:
+def test_an_outdated_ansible_core_is_detected(version: str, old: bool) -> None:
     needed = yaml.safe_load((ROOT / "meta" / "runtime.yml").read_text())["requires_ansible"]
     assert bool(cluster_hosts.outdated(version, needed)) is old
 
@@ -86,14 +86,15 @@ def test_which_ansible_core_is_too_old(version: str, old: bool) -> None:
 @pytest.mark.parametrize(
     ("plans", "pattern"),
     [
-        ({"a": {"made": 1, "restarting": ["2001:db8::12", "a"]}}, "2001:db8::12,a"),  # with colons between them they matched nothing
+        ({"a": {"made": 1, "restarting": ["2001:db8::12", "a"]}}, "2001:db8::12,a"),  # Colons cannot separate IPv6 addresses.
         ({"a": {"made": 1, "restarting": []}}, "all:!all"),
-        ({"a": {"made": 1, "restarting": ["a"]}, "b": {"made": 2, "restarting": ["b"]}}, "b"),  # a could not be reached since
+        # Host a became unreachable after the first plan.
+        ({"a": {"made": 1, "restarting": ["a"]}, "b": {"made": 2, "restarting": ["b"]}}, "b"),
         ({"a": {"changed": False, "skipped": True}}, "all:!all"),  # import_playbook with a condition
-        ({}, "all:!all"),  # a play of somebody else's, named by --tags or --start-at-task, comes after ours
+        ({}, "all:!all"),  # --tags or --start-at-task selected the user's own later play.
     ],
 )
-def test_the_hosts_of_a_plan(plans: dict[str, dict[str, t.Any]], pattern: str) -> None:
+def test_the_host_pattern_comes_from_the_latest_plan(plans: dict[str, dict[str, t.Any]], pattern: str) -> None:
     known = {"groups": {"holdfast": ["a", "b"]}, "hostvars": {host: {"holdfast_plan": plans.get(host)} for host in ("a", "b")}}
     found = cluster_hosts.LookupModule(loader=None).run(["holdfast"], known, planned="restarting")
     assert found == [pattern]

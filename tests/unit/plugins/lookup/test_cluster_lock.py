@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Two playbooks that change one cluster: the second begins when the first has ended, also when that was killed."""
+"""Tests that a second playbook on the same cluster waits until the first finishes or is killed."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ SAYS = "Another playbook is changing the cluster"
 
 
 class Plays:
-    """Plays on one lock, whose only task waits for the file C(go)."""
+    """A launcher for plays that share one lock. Their only task waits for the file `go`."""
 
     def __init__(self, place: pathlib.Path) -> None:
         self.place = place
@@ -31,7 +31,7 @@ class Plays:
         (place / "play.yml").write_text(json.dumps([{"hosts": "a,b", "gather_facts": False, "tasks": [task]}]))
 
     def through(self, link: pathlib.Path) -> None:
-        """The next ones reach the directory by another path."""
+        """Make later plays reach the directory through a symlink."""
         link.symlink_to(self.place)
         play = self.place / "play.yml"
         play.write_text(play.read_text().replace(f"cluster_lock', '{self.place}'", f"cluster_lock', '{link}'"))
@@ -68,14 +68,14 @@ def plays(tmp_path: pathlib.Path) -> t.Iterator[Plays]:
 
 
 @pytest.mark.parametrize("killed", [False, True])
-def test_the_second_waits(plays: Plays, killed: bool) -> None:
+def test_the_second_playbook_waits_for_the_first(plays: Plays, killed: bool) -> None:
     first = plays.start()
     plays.until(first, "TASK [Wait]")
-    if not killed:  # a link to the directory was another lock
+    if not killed:  # A symlink to the directory must lead to the same lock.
         plays.through(plays.place / "link")
     second = plays.start()
     plays.until(second, SAYS)
-    if killed:  # alone, so that its workers live on
+    if killed:  # Kill only the main process, so that its workers survive.
         os.kill(first.pid, signal.SIGKILL)
         plays.until(second, "TASK [Wait]")
     (plays.place / "go").touch()

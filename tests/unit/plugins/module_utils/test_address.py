@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Where members are that their cluster does not tell."""
+"""Tests of inferring API addresses that the cluster does not report."""
 
 from __future__ import annotations
 
@@ -25,18 +25,18 @@ KNOWN = ("https://10.0.0.1:8200", "10.0.0.1:8201")
         ("10.0.0.1:9", [], None),
     ],
 )
-def test_one_member_whose_address_is_not_told(lost: str, urls: list[str], found: str | None) -> None:
+def test_one_unreported_address_is_inferred(lost: str, urls: list[str], found: str | None) -> None:
     assert located({"n1": KNOWN, "n2": ("", lost)}, urls, lambda host: NAMES.get(host, set())).get("n2") == found
 
 
-def test_no_address_is_told() -> None:
+def test_addresses_are_inferred_when_none_is_reported() -> None:
     members = {f"n{number}": ("", f"10.0.0.{number}:8201") for number in (1, 2)}
     assert located(members, ["http://10.0.0.1:82"], lambda _host: set()) == {"n1": "http://10.0.0.1:82", "n2": "http://10.0.0.2:82"}
     assert located(members, ["https://balancer:443"], lambda _host: set()) == {}
 
 
-def test_members_on_one_machine() -> None:
-    """Their ports differ, and are as far from one another."""
+def test_addresses_are_inferred_for_members_on_one_machine() -> None:
+    """Their API ports have the same offsets as their cluster ports."""
     members = {f"n{port}": (f"http://127.0.0.1:{port}", f"127.0.0.1:{port + 100}") for port in (8200, 8201, 8202, 8203)}
     for lost, urls in (({"n8202"}, []), ({"n8201", "n8202"}, ["http://localhost:8202", "http://localhost:8201"])):
         told = {name: ("" if name in lost else api, cluster) for name, (api, cluster) in members.items()}

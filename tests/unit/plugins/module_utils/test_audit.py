@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Audit devices as people write them."""
+"""Tests of parsing and comparing audit device definitions."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftE
 FILE = {"type": "file", "options": {"file_path": "/var/log/vault-audit/requests.log", "log_raw": True}}
 
 
-def test_the_form_of_the_api() -> None:
+def test_a_device_is_converted_to_an_api_request() -> None:
     (device,) = devices_in([FILE])
     assert device == Device("file", "file", "", {"file_path": "/var/log/vault-audit/requests.log", "log_raw": "true"})
     assert device.directory == "/var/log/vault-audit"
@@ -31,7 +31,7 @@ def test_the_form_of_the_api() -> None:
         ({"type": "syslog", "options": None}, False),
     ],
 )
-def test_a_device_that_is_there(known: dict[str, t.Any], like: bool) -> None:
+def test_a_device_is_compared_with_an_existing_one(known: dict[str, t.Any], like: bool) -> None:
     assert devices_in([FILE])[0].is_like(known) is like
 
 
@@ -48,7 +48,7 @@ def test_a_device_that_is_there(known: dict[str, t.Any], like: bool) -> None:
         ([{"type": "file", "options": {"file_path": "/var/log/my secret/audit"}}], "a character that is special to systemd"),
     ],
 )
-def test_what_cannot_be_meant(given: t.Any, text: str) -> None:
+def test_invalid_devices_are_refused(given: t.Any, text: str) -> None:
     with pytest.raises(RaftError, match=text) as refused:
         devices_in(given)
     assert "secret" not in str(refused.value)

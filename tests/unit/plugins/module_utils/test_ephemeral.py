@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What outlives the container of an AWX job, by its table of mounts."""
+"""Tests that use the mount table to decide which paths outlive an AWX job's container."""
 
 from __future__ import annotations
 
@@ -38,12 +38,12 @@ TABLE = r"""
         ("/tmp/a.snap", False),
     ],
 )
-def test_only_a_mount_lasts(path: str, lasts: bool) -> None:
+def test_only_mounted_paths_persist(path: str, lasts: bool) -> None:
     assert _ephemeral.is_mounted(path, TABLE) is lasts
     assert not _ephemeral.is_mounted(path, "")
 
 
-def test_only_a_job_is_asked(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_the_check_applies_only_inside_a_job(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(_ephemeral, "ENTRYPOINT", "/absent")
     for sign in _ephemeral.EPHEMERAL_SIGNS:
         monkeypatch.delenv(sign, raising=False)

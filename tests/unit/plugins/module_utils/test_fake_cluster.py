@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The fake cluster answers as a real OpenBao did: same status, same keys, same texts."""
+"""Tests that the fake cluster matches recorded OpenBao responses in status, fields and messages."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ def answer(node: FakeNode, method: str, path: str, body: dict[str, t.Any] | None
     return node.answer(method, path, token, b"" if body is None else json.dumps(body).encode())
 
 
-def test_states(lab: Lab, transcripts: list[dict[str, t.Any]]) -> None:
+def test_init_and_seal_responses_match_the_recording(lab: Lab, transcripts: list[dict[str, t.Any]]) -> None:
     node = lab.node("n1")
     assert answer(node, "GET", "sys/seal-status")[1] == recorded(transcripts, "uninitialised", "", "GET", "sys/seal-status")[1]
     status, reply = answer(node, "PUT", "sys/init", {"secret_shares": 5, "secret_threshold": 3})
@@ -49,7 +49,9 @@ def test_states(lab: Lab, transcripts: list[dict[str, t.Any]]) -> None:
         ("", "remove-peer", {}),
     ],
 )
-def test_membership_calls(lab: Lab, transcripts: list[dict[str, t.Any]], note: str, path: str, body: dict[str, str]) -> None:
+def test_membership_responses_match_the_recording(
+    lab: Lab, transcripts: list[dict[str, t.Any]], note: str, path: str, body: dict[str, str]
+) -> None:
     cluster = lab.cluster("n1", "n2")
     scenario = "cluster" if path == "promote" else "remove-peer"
     entry = next(
@@ -69,7 +71,7 @@ def test_configuration_has_the_same_fields(lab: Lab, transcripts: list[dict[str,
     assert set(ours) == set(real)
 
 
-def test_snapshot_of_another_cluster(lab: Lab, transcripts: list[dict[str, t.Any]]) -> None:
+def test_the_error_for_another_clusters_snapshot_matches_the_recording(lab: Lab, transcripts: list[dict[str, t.Any]]) -> None:
     cluster, other = lab.cluster("n1"), lab.cluster("m1")
     snapshot = lab.nodes["m1"].answer("GET", f"{RAFT}/snapshot", other.token, b"")[1]
     status, errors = lab.nodes["n1"].answer("POST", f"{RAFT}/snapshot", cluster.token, snapshot)

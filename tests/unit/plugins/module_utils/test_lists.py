@@ -9,7 +9,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftE
 from ansible_collections.holdfast.raft.plugins.module_utils._lists import tidy
 
 
-def test_blanks_go_where_they_mean_nothing() -> None:
+def test_insignificant_whitespace_is_stripped() -> None:
     params = {
         "node_ids": ["n1", " n2"],
         "pgp_key_files": ["/a", " ~/b"],

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Which product a server is, and which versions the playbooks install."""
+"""Tests of product detection and of the versions that the playbooks will install."""
 
 from __future__ import annotations
 
@@ -30,13 +30,13 @@ NEW, OLD = "sys/rotate/root", "sys/rekey"
         ("1.15.6", {"build_date": "2024-02-28T00:00:00Z"}, "Vault", OLD),
     ],
 )
-def test_seal_status(version: str, more: dict[str, t.Any], product: str, path: str) -> None:
+def test_the_product_is_detected_from_the_seal_status(version: str, more: dict[str, t.Any], product: str, path: str) -> None:
     status = {"type": "shamir", "sealed": False, "version": version, "storage_type": "raft", **more}
     assert (getattr(kind_of(status), "name", ""), rekey_path(status)) == (product, path)
 
 
 @pytest.mark.parametrize(("server", "needed"), [("OpenBao 2.3.2", "2.4"), ("Vault 1.9.10", "1.10")])
-def test_a_release_that_is_too_old(server: str, needed: str) -> None:
+def test_a_release_that_is_too_old_is_refused(server: str, needed: str) -> None:
     check_oldest(["OpenBao 2.4.0", "OpenBao 2.10.0-beta1", "Vault 1.10.0+ent", "holdfast"])
     with pytest.raises(Refused, match=f"{server}, and a new cluster needs {needed} or later; nothing was changed"):
         check_oldest([server])

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What several tests of one module need."""
+"""Shared fixtures for the module tests."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from ansible_collections.holdfast.raft.tests.unit.plugins.fake_cluster import La
 
 @pytest.fixture(autouse=True)
 def prompt_autopilot(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Voters that it calls unhealthy are, though they answer here."""
+    """Accept autopilot's report of an unhealthy voter at once, even if that voter responds."""
     monkeypatch.setattr(membership, "LATE", 0.0)
 
 
@@ -28,5 +28,5 @@ def build(lab: Lab, tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> 
 
 @pytest.fixture(autouse=True)
 def no_command_of_this_machine(tmp_path_factory: pytest.TempPathFactory, monkeypatch: pytest.MonkeyPatch) -> None:
-    """The node's command line is linked elsewhere than in /usr/local/bin."""
+    """Link the server's command into a temporary directory instead of /usr/local/bin."""
     monkeypatch.setattr(instance, "COMMANDS", str(tmp_path_factory.mktemp("bin")))

@@ -1,6 +1,9 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Runs raft_bootstrap with the arguments on standard input; between preparing custody and the init it waits, in the directory
-named on the command line, until the other run of the race is there too or has ended."""
+"""A script that runs raft_bootstrap with arguments from standard input, racing another run.
+
+After preparing the key store and before initialising, it waits until the other run reaches the same point or exits. The runs synchronise
+through the directory named on the command line.
+"""
 
 from __future__ import annotations
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Plans of an inventory that a test writes in one line."""
+"""Helpers that build a plan from a one-line inventory."""
 
 from __future__ import annotations
 
@@ -14,7 +14,10 @@ HOME = "/home/ada"
 
 
 def plan(playbook: str = "build", limit: t.Sequence[str] = (), env: t.Mapping[str, str] | None = None, **given: t.Any) -> Plan:
-    """Of three servers in the group holdfast. C(hosts): other variables of hosts, C(groups): other groups; all else was given with -e."""
+    """Return a plan for three servers in the group holdfast.
+
+    `hosts` gives other host variables, and `groups` other groups. All remaining arguments act as extra variables (-e).
+    """
     hosts, groups = given.pop("hosts", HOSTS), given.pop("groups", {})
     check_mode = given.pop("check_mode", False)
     groups = {"holdfast": [host for host in hosts if not any(host in others for others in groups.values())], **groups}
@@ -32,7 +35,7 @@ def plan(playbook: str = "build", limit: t.Sequence[str] = (), env: t.Mapping[st
 
 
 class Servers:
-    """What modules return when a plan asks, and what they were asked for."""
+    """A fake module runner that returns preset results and records its calls."""
 
     def __init__(self, **answers: t.Any) -> None:
         self.answers, self.asked = answers, list[tuple[str, ModuleResult]]()

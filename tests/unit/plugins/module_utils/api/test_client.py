@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Transport over real sockets and TLS."""
+"""Tests of the API client over real sockets and TLS."""
 
 from __future__ import annotations
 
@@ -29,14 +29,14 @@ def settings(lab: Lab, **extra: object) -> Settings:
     return dataclasses.replace(Settings(ca_cert=str(lab.tls / "ca.pem"), timeout=5), **extra)  # type: ignore[arg-type]
 
 
-def test_get(lab: Lab) -> None:
+def test_get_returns_the_response_body(lab: Lab) -> None:
     node = lab.node("n1")
     answer = Client(node.url, settings(lab)).get("sys/seal-status")
     assert answer.body["initialized"] is False
     assert answer.data == answer.body
 
 
-def test_enveloped(lab: Lab) -> None:
+def test_data_is_unwrapped_from_its_envelope(lab: Lab) -> None:
     cluster = lab.cluster("n1")
     client = Client(lab.nodes["n1"].url, settings(lab, token=cluster.token))
     assert client.get("sys/storage/raft/configuration").data["config"]["servers"][0]["node_id"] == "n1"
@@ -66,7 +66,7 @@ def test_tls_is_checked(lab: Lab) -> None:
     assert Client(node.url, Settings(validate_certs=False, timeout=5)).get("sys/seal-status").status == 200
 
 
-def test_a_certificate_below_a_root_is_an_anchor_too(lab: Lab, tmp_path: pathlib.Path) -> None:
+def test_a_non_root_certificate_can_be_a_trust_anchor(lab: Lab, tmp_path: pathlib.Path) -> None:
     end = "-----END CERTIFICATE-----\n"
     (tmp_path / "anchor.pem").write_text((lab.tls / "server.pem").read_text().partition(end)[0] + end)
     client = Client(lab.node("n1").url, settings(lab, ca_cert=str(tmp_path / "anchor.pem")))
@@ -84,7 +84,7 @@ def test_tls_server_name(lab: Lab) -> None:
         Client(node.url, settings(lab, tls_server_name="other.test")).get("sys/seal-status")
 
 
-def test_nobody_there(lab: Lab) -> None:
+def test_a_refused_connection_is_reported_readably(lab: Lab) -> None:
     with socket.socket() as free:
         free.bind(("127.0.0.1", 0))
         port = free.getsockname()[1]
@@ -100,13 +100,13 @@ def test_nobody_there(lab: Lab) -> None:
         *("https://vault1..example.com", "https://.example.com:8200", f"https://{'a' * 64}.example:8200"),
     ],
 )
-def test_no_address(url: str, lab: Lab) -> None:
+def test_an_invalid_address_is_refused(url: str, lab: Lab) -> None:
     with pytest.raises(Unreachable, match="is not an API address"):
         Client(url, settings(lab))
 
 
-def test_a_host_that_only_the_transport_refuses(lab: Lab) -> None:
-    """Its characters are too many only as they are sent."""
+def test_a_host_name_that_the_transport_rejects_is_unreachable(lab: Lab) -> None:
+    """One of the names is too long only after it is encoded."""
     for host in ("\u00fc" * 62 + ".example", "*.example", "localhost."):
         with pytest.raises(Unreachable):
             Client(f"https://{host}:1", settings(lab)).get("sys/init")
@@ -118,7 +118,7 @@ def test_a_password_in_an_address_is_never_shown(lab: Lab) -> None:
     assert "secret" not in str(caught.value)
 
 
-def test_an_answer_that_never_comes(lab: Lab) -> None:
+def test_a_lost_response_raises_outcome_unknown(lab: Lab) -> None:
     node = lab.node("n1")
     node.drop_init_answer = True
     with pytest.raises(OutcomeUnknown):
@@ -126,7 +126,7 @@ def test_an_answer_that_never_comes(lab: Lab) -> None:
 
 
 def test_a_rate_limit_is_waited_out(lab: Lab, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Up to the deadline, and with the whole body again."""
+    """The client retries until the deadline and resends the whole body."""
     cluster = lab.cluster("n1")
     node, bodies = lab.nodes["n1"], list[bytes]()
 
@@ -146,7 +146,7 @@ def test_a_rate_limit_is_waited_out(lab: Lab, monkeypatch: pytest.MonkeyPatch) -
 
 
 @pytest.mark.parametrize(("asked", "pause"), [("", 1), ("7", 7), ("0", 0.1), ("Fri, 25 Dec 2026 10:00:00 GMT", 1)])
-def test_how_long_a_rate_limit_lasts(asked: str, pause: float) -> None:
+def test_the_rate_limit_delay_is_parsed(asked: str, pause: float) -> None:
     assert api_client._pause(asked) == pause
 
 
@@ -162,7 +162,7 @@ def test_redirects_are_followed_with_token_and_body(lab: Lab) -> None:
     assert lab.nodes["n1"].requests.count(("POST", "sys/storage/raft/snapshot")) == 1
 
 
-def test_redirects_end_somewhere(lab: Lab) -> None:
+def test_redirect_loops_and_redirects_to_http_are_refused(lab: Lab) -> None:
     one, two = lab.node("n1"), lab.node("n2")
     one.redirect_to, two.redirect_to = two.url, one.url
     with pytest.raises(Unreachable, match="redirects more than 3 times"):
@@ -172,20 +172,20 @@ def test_redirects_end_somewhere(lab: Lab) -> None:
         Client(one.url, settings(lab)).get("sys/init")
 
 
-def test_a_cut_off_download_is_an_error_or_shorter_but_never_silent(lab: Lab, tmp_path: pathlib.Path) -> None:
+def test_a_truncated_download_fails_or_is_detectably_short(lab: Lab, tmp_path: pathlib.Path) -> None:
     cluster = lab.cluster("n1")
     lab.nodes["n1"].cut_download = True
     whole = len(cluster.state)
     out = io.BytesIO()
     Client(lab.nodes["n1"].url, settings(lab, token=cluster.token)).download("sys/storage/raft/snapshot", out.write)
-    assert len(out.getvalue()) > whole / 4  # the transport cannot know; the archive check does (test_raft_snapshot)
+    assert len(out.getvalue()) > whole / 4  # The transport cannot detect this, but the archive check does (test_raft_snapshot).
 
 
 def test_the_token_is_not_shown() -> None:
     assert "s.secret" not in repr(Settings(token="s.secret"))
 
 
-def test_bodies() -> None:
+def test_only_json_objects_are_decoded() -> None:
     assert _decode(b"") == {}
     assert _decode(b'{"errors": ["a"]}\n{"errors": ["b"]}') == {"errors": ["a"]}
     assert _decode(b"<html>") is None
@@ -194,7 +194,7 @@ def test_bodies() -> None:
     assert _plain("plain") == "plain"
 
 
-def test_not_a_vault(lab: Lab) -> None:
+def test_a_response_that_is_not_json_is_an_error(lab: Lab) -> None:
     cluster = lab.cluster("n1")
     client = Client(lab.nodes["n1"].url, settings(lab, token=cluster.token))
     with pytest.raises(ApiError, match="not a JSON object"):

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Addresses that servers name: a token never goes from https to http, whoever named the address, and what worked goes on."""
+"""Tests that a token is never sent to an http address that a server reports, while operations that need no token still work."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ from ansible_collections.holdfast.raft.tests.unit.plugins.fake_cluster import Fa
 
 @dataclasses.dataclass
 class Plain:
-    """A listener without TLS that says yes to everything; C(heard): the tokens and bodies that came."""
+    """A plain HTTP listener that accepts every request. `heard` records the tokens and bodies that it received."""
 
     url: str
     heard: list[str]
@@ -37,7 +37,7 @@ def plain() -> t.Iterator[Plain]:
             body = self.rfile.read(int(self.headers.get("Content-Length") or 0)).decode("utf-8", "replace")
             heard.extend(text for text in (self.headers.get("X-Vault-Token"), body) if text)
             answer = {"initialized": True, "sealed": False, "ha_enabled": True, "is_self": True, "leader_address": found.url}
-            answer["raft_applied_index"] = 11  # as those behind it
+            answer["raft_applied_index"] = 11  # The same index as the servers behind it.
             content = json.dumps(answer).encode()
             self.send_response(200)
             self.send_header("Content-Length", str(len(content)))
@@ -47,7 +47,7 @@ def plain() -> t.Iterator[Plain]:
         do_GET = do_PUT = do_POST = _serve
 
         def log_message(self, *args: t.Any) -> None:
-            """Tests do not want a log."""
+            """Suppress the request log."""
 
     server = ThreadingHTTPServer(("127.0.0.1", 0), Handler)
     found = Plain(f"http://127.0.0.1:{server.server_address[1]}", heard)
@@ -59,7 +59,7 @@ def plain() -> t.Iterator[Plain]:
 
 @pytest.fixture
 def behind_tls(lab: Lab, plain: Plain, monkeypatch: pytest.MonkeyPatch) -> Lab:
-    """Three servers whose api_addr is http, as where something before them terminates TLS. The first leads."""
+    """Provide three servers with an http `api_addr`, as if a proxy terminated TLS. The first is the leader."""
     lab.cluster("n1", "n2", "n3")
     leader, nodes = FakeNode.leader, FakeNode._ha_nodes
     monkeypatch.setattr(FakeNode, "leader", lambda self: {**leader(self), "leader_address": plain.url})
@@ -82,14 +82,14 @@ def test_a_leader_at_http_gets_no_token(behind_tls: Lab, plain: Plain, names: tu
     assert plain.heard == []
 
 
-def test_the_leader_itself_is_asked_where_the_user_gave_it(behind_tls: Lab, plain: Plain, tmp_path: pathlib.Path) -> None:
-    """A standby would send a snapshot's reader on to http."""
+def test_the_leader_is_contacted_at_the_address_that_the_user_gave(behind_tls: Lab, plain: Plain, tmp_path: pathlib.Path) -> None:
+    """A standby would redirect the snapshot download to http."""
     assert run_module(raft_snapshot.main, params(behind_tls, "n2", "n1", path=str(tmp_path / "a.snap")))["changed"]
     assert plain.heard == []
 
 
 def test_members_at_http_are_asked_without_a_token(behind_tls: Lab, plain: Plain) -> None:
-    """One outside of the inventory still counts as serving; its seal state is no secret."""
+    """A member outside the inventory still counts as serving, because its seal status needs no token."""
     members = {name: behind_tls.nodes[name].url for name in ("n1", "n2")}
     result = run_module(raft_gate.main, params(behind_tls, "n1", "n2", members=members, node_id="n2", state="serving"))
     assert result["serving"] == {"n1": True, "n2": True, "n3": True}
@@ -98,8 +98,8 @@ def test_members_at_http_are_asked_without_a_token(behind_tls: Lab, plain: Plain
     assert plain.heard == []
 
 
-def test_what_the_user_gave_is_used(lab: Lab, plain: Plain) -> None:
-    """http all over, or just there: the user said so."""
+def test_an_http_address_from_the_user_is_used(lab: Lab, plain: Plain) -> None:
+    """The user chose http explicitly, for all addresses or for this one."""
     for given in ((plain.url,), ("https://127.0.0.1:1", f"{plain.url}/")):
         assert Cluster([plain.url], Settings(token="s.x", given=given, timeout=5)).leader().url == plain.url
         Client(plain.url, Settings(token="s.x", given=given, timeout=5)).put("sys/x", {})
@@ -107,14 +107,14 @@ def test_what_the_user_gave_is_used(lab: Lab, plain: Plain) -> None:
 
 
 @pytest.mark.parametrize("given", [(), ("https://127.0.0.1:1",), ("https://127.0.0.1:1", "http://127.0.0.1"), ("http://h", "https://h")])
-def test_what_the_user_did_not_give(plain: Plain, given: tuple[str, ...]) -> None:
+def test_a_discovered_http_address_is_refused(plain: Plain, given: tuple[str, ...]) -> None:
     client = Client(plain.url, Settings(token="s.x", given=given, timeout=5))
     with pytest.raises(Unreachable, match=r"the servers name http://.*a token is never sent over plain http .*; check api_addr"):
         client.put("sys/unseal", {"key": "secret"})
     assert plain.heard == []
 
 
-def test_a_redirect_to_http(lab: Lab, plain: Plain) -> None:
+def test_a_redirect_to_http_is_refused(lab: Lab, plain: Plain) -> None:
     cluster = lab.cluster("n1")
     lab.nodes["n1"].redirect_to = plain.url
     with pytest.raises(ModuleFailed, match=r"redirects to http://.*a token is never sent over plain http"):

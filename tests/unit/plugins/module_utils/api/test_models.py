@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Parsing of real answers, and the pure values."""
+"""Tests of the API's value objects and of parsing recorded responses."""
 
 from __future__ import annotations
 
@@ -39,7 +39,7 @@ def test_without_autopilot_nothing_is_guessed(transcripts: Transcripts) -> None:
     assert [role_of(s) for s in view.servers] == ["voter", "non_voter", "non_voter"]
 
 
-def test_nodes(transcripts: Transcripts) -> None:
+def test_node_status_is_parsed(transcripts: Transcripts) -> None:
     leader = parse_node(
         "http://127.0.0.1:18210",
         body(transcripts, "sys/seal-status", "leader"),

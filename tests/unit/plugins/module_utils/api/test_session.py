@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What one server says of itself."""
+"""Tests of reading a single server's status."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._seal.unseal import 
 
 
 class Standby:
-    """Of OpenBao 2.6.2, in a cluster that is to get another seal."""
+    """A fake OpenBao 2.6.2 standby during a seal migration."""
 
     url = "https://n2:8200"
 
@@ -28,14 +28,14 @@ class Standby:
         raise Sealed(self._said, 500, self.url, [self._said])
 
 
-def test_a_standby_that_cannot_say_its_seal_is_unsealed() -> None:
+def test_a_standby_that_cannot_report_its_seal_counts_as_unsealed() -> None:
     node = read_node(t.cast(t.Any, Standby('barrier seal type of "shamir" does not match loaded type of "static"')))
     assert (node.initialized, node.sealed, node.product, node.leader_address) == (True, False, "OpenBao", "https://n1:8200")
     with pytest.raises(ApiError, match="something else"):
         read_node(t.cast(t.Any, Standby("something else")))
 
 
-def test_it_says_so_of_the_last_share_too() -> None:
+def test_the_same_error_after_the_last_key_counts_as_unsealed() -> None:
     given = []
 
     class Sealed:

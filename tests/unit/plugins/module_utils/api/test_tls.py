@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What TLS trusts and shows: only what the options say, judged at once."""
+"""Tests that only the options determine the trusted CAs and the client certificate, and that they are validated early."""
 
 from __future__ import annotations
 
@@ -30,12 +30,12 @@ def answers(url: str, **options: t.Any) -> bool:
 
 @pytest.fixture
 def elsewhere(tmp_path: pathlib.Path) -> str:
-    """Another CA."""
+    """Return the path of an unrelated CA."""
     return str(make_tls(tmp_path) / "ca.pem")
 
 
 @pytest.mark.parametrize("name", BUNDLES)
-def test_the_environment_does_not_say_what_is_trusted(lab: Lab, elsewhere: str, name: str, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_the_environment_does_not_affect_trusted_cas(lab: Lab, elsewhere: str, name: str, monkeypatch: pytest.MonkeyPatch) -> None:
     node, own = lab.node("n1"), str(lab.tls / "ca.pem")
     monkeypatch.setenv(name, elsewhere)
     assert answers(node.url, use_proxy=True, ca_cert=own)
@@ -48,8 +48,8 @@ def test_the_environment_does_not_say_what_is_trusted(lab: Lab, elsewhere: str, 
     assert len(node.requests) == heard
 
 
-def test_a_proxy_of_the_environment(lab: Lab, elsewhere: str, monkeypatch: pytest.MonkeyPatch) -> None:
-    """The connection through it is checked like any other."""
+def test_a_proxy_from_the_environment_is_used_only_on_request(lab: Lab, elsewhere: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    """TLS is verified through the proxy as on any other connection."""
     asked: list[bytes] = []
 
     class Tunnel(socketserver.StreamRequestHandler):
@@ -90,7 +90,7 @@ def _pump(source: socket.socket, target: socket.socket) -> None:
         pass
 
 
-def test_the_cas_of_the_system(lab: Lab, elsewhere: str, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_the_system_cas_are_trusted_by_default(lab: Lab, elsewhere: str, monkeypatch: pytest.MonkeyPatch) -> None:
     node = lab.node("n1")
     monkeypatch.setenv("SSL_CERT_FILE", str(lab.tls / "ca.pem"))
     assert answers(node.url)
@@ -98,8 +98,8 @@ def test_the_cas_of_the_system(lab: Lab, elsewhere: str, monkeypatch: pytest.Mon
         answers(node.url, ca_cert=elsewhere)
 
 
-def test_a_system_without_cas(lab: Lab, tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """As a small container is: then those count that requests brings along."""
+def test_bundled_cas_are_used_when_the_system_has_none(lab: Lab, tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Small containers may have no CAs. The bundle of `requests` applies then."""
     (tmp_path / "empty").mkdir()
     monkeypatch.setenv("SSL_CERT_DIR", str(tmp_path / "empty"))
     monkeypatch.setenv("SSL_CERT_FILE", str(tmp_path / "none"))
@@ -107,14 +107,14 @@ def test_a_system_without_cas(lab: Lab, tmp_path: pathlib.Path, monkeypatch: pyt
     assert answers(lab.node("n1").url)
 
 
-def test_a_directory_of_cas(lab: Lab, tmp_path: pathlib.Path) -> None:
+def test_a_ca_directory_needs_hashed_names(lab: Lab, tmp_path: pathlib.Path) -> None:
     node = lab.node("n1")
     content = (lab.tls / "ca.pem").read_text()
     (tmp_path / "ca.pem").write_text(content)
     with pytest.raises(RaftError, match=r"ca_path: .*run: openssl rehash"):
         answers(node.url, ca_path=str(tmp_path))
     (tmp_path / "00000000.0").write_text(content)
-    with pytest.raises(Untrusted):  # under the hash of another name
+    with pytest.raises(Untrusted):  # The file has the hash of another subject.
         answers(node.url, ca_path=str(tmp_path))
 
 
@@ -149,21 +149,21 @@ def files(tls: pathlib.Path, tmp_path: pathlib.Path) -> pathlib.Path:
         ({"client_cert": "cert", "client_key": "none"}, "client_key: .*/none does not exist on the host"),
     ],
 )
-def test_files_that_are_of_no_use(files: pathlib.Path, options: dict[str, str], text: str) -> None:
-    """No waiting mends them, so it is no Unreachable; a passphrase is never asked for."""
+def test_unusable_tls_files_fail_immediately(files: pathlib.Path, options: dict[str, str], text: str) -> None:
+    """Retrying cannot help, so the error is not Unreachable. The client never prompts for a passphrase."""
     given = {name: str(files / file) for name, file in options.items()}
     with pytest.raises(RaftError, match=text) as caught:
         Client("https://127.0.0.1:1", Settings(**given))  # type: ignore[arg-type]
     assert not isinstance(caught.value, Unreachable)
 
 
-def test_a_file_that_may_not_be_read(files: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_an_unreadable_file_is_reported(files: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(api_tls.os, "access", lambda path, mode: False)
     with pytest.raises(RaftError, match=r"ca_cert: .*/cert cannot be read by the user"):
         Client("https://127.0.0.1:1", Settings(ca_cert=str(files / "cert")))
 
 
-def test_a_client_certificate_is_shown(lab: Lab, files: pathlib.Path) -> None:
+def test_the_client_certificate_is_presented(lab: Lab, files: pathlib.Path) -> None:
     node, ca = lab.node("n1", mutual=True), str(lab.tls / "ca.pem")
     with pytest.raises(Unreachable):
         answers(node.url, ca_cert=ca)
@@ -173,8 +173,8 @@ def test_a_client_certificate_is_shown(lab: Lab, files: pathlib.Path) -> None:
         assert answers(node.url, validate_certs=False, **given)
 
 
-def test_python_before_3_10(monkeypatch: pytest.MonkeyPatch) -> None:
-    """It has no name for the flag, and hosts of Enterprise Linux 9 have such a one."""
+def test_partial_chains_work_before_python_3_10(monkeypatch: pytest.MonkeyPatch) -> None:
+    """These versions lack the flag's constant, and Enterprise Linux 9 ships one of them."""
     named = api_tls.PARTIAL_CHAIN
     monkeypatch.delattr(ssl, "VERIFY_X509_PARTIAL_CHAIN")
     assert runpy.run_path(api_tls.__file__)["PARTIAL_CHAIN"] == named

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The waiter on a clock of its own."""
+"""Tests of the waiter with a fake clock."""
 
 from __future__ import annotations
 

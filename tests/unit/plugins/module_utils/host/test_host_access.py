@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Paths that a server could not use are told before anything changes."""
+"""Tests that paths which the server could not use are reported before any change."""
 
 from __future__ import annotations
 
@@ -67,7 +67,7 @@ def told(interpreter: t.Sequence[str] = SYSTEM, unit: bool = True, **given: t.An
         ({"storage": "postgresql", "postgresql_url": "postgres://u:secret@h/n?sslrootcert=/root/ca.pem"}, ""),
     ],
 )
-def test_what_the_unit_hides(given: dict[str, t.Any], says: str) -> None:
+def test_paths_hidden_by_the_unit_are_reported(given: dict[str, t.Any], says: str) -> None:
     found = told(**given)
     assert says in found if says else not found
     assert "secret" not in found
@@ -83,13 +83,13 @@ def test_what_the_unit_hides(given: dict[str, t.Any], says: str) -> None:
         (os.ST_NOSUID, ""),
     ],
 )
-def test_how_file_systems_are_mounted(monkeypatch: pytest.MonkeyPatch, flag: int, says: str) -> None:
+def test_unsuitable_mount_options_are_reported(monkeypatch: pytest.MonkeyPatch, flag: int, says: str) -> None:
     monkeypatch.setattr(os, "statvfs", lambda path: types.SimpleNamespace(f_flag=flag * os.path.isdir(path)))
     assert says in told() if says else not told()
 
 
-def test_where_links_lead(tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Each of them counts: an installation points to the interpreter by the name that it was given."""
+def test_symlink_targets_are_checked(tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Every link in the chain matters, because an installation refers to the interpreter by the path that it was given."""
     home, first, second = (tmp_path / name for name in ("home", "first", "second"))
     home.mkdir()
     (home / "link").symlink_to("/usr/bin/python3")
@@ -107,9 +107,9 @@ def test_where_links_lead(tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatc
 @pytest.mark.parametrize(
     ("mode", "file", "readable"), [(0o700, 0o644, False), (0o710, 0o644, True), (0o755, 0o600, False), (0o755, 0o640, True)]
 )
-def test_what_the_account_may_not_read(mode: int, file: int, readable: bool) -> None:
-    """It may be in any group."""
-    with tempfile.TemporaryDirectory() as place:  # that of pytest is closed, too
+def test_paths_that_the_account_cannot_read_are_reported(mode: int, file: int, readable: bool) -> None:
+    """The account may belong to any group."""
+    with tempfile.TemporaryDirectory() as place:  # pytest's own directory is not accessible to other users.
         os.chmod(place, 0o755)
         closed = pathlib.Path(place).resolve() / "live"
         closed.mkdir()
@@ -122,8 +122,8 @@ def test_what_the_account_may_not_read(mode: int, file: int, readable: bool) -> 
         assert told(**wish, create_user=False) == "", "it is that of the task"
 
 
-def test_it_is_refused_before_the_first_change(tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Unless the administrator has changed the unit, which may show it then."""
+def test_a_hidden_path_is_refused_before_the_first_change(tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """The exception is a unit that the administrator has overridden, which may expose the path."""
     host, drop_in = Host(tmp_path), "/etc/systemd/system/holdfast-a.service.d/own.conf"
     monkeypatch.setattr(reach, "HIDDEN", (str(tmp_path / "data"),))
     monkeypatch.setattr(Systemd, "_call", lambda *_arguments, **_options: f"DropInPaths={drop_in}\n")
@@ -135,8 +135,8 @@ def test_it_is_refused_before_the_first_change(tmp_path: pathlib.Path, monkeypat
     assert not (tmp_path / "config").exists()
 
 
-def test_an_installation_whose_python_is_hidden(tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """It is no installation for the one that was named since."""
+def test_an_installation_with_a_hidden_python_is_replaced(tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """It cannot be reused for the interpreter that is configured now."""
     host, python = Host(tmp_path), tmp_path / "opt" / "current" / "bin" / "python"
     monkeypatch.setattr(Systemd, "_call", lambda *_arguments, **_options: "DropInPaths=\n")
     monkeypatch.setattr(reach, "HIDDEN", (str(tmp_path / "home"),))

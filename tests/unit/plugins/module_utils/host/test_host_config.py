@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The files that a node reads at its start, read by the node itself and by systemd."""
+"""Tests that the server and systemd correctly read the generated startup files."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ config = load_config(pathlib.Path(sys.argv[1]))
 
 
 def options(**given: t.Any) -> dict[str, t.Any]:
-    """As the module has them."""
+    """Return the options as the module sees them."""
     about = {"version": "1", "extras": [], "path": "", "tls": False, "ca": False}
     found = ArgumentSpecValidator(SPEC).validate({"node_id": "n1", "api_addr": "https://10.0.0.1:8200", "_given": about, **given})
     assert not found.error_messages
@@ -38,7 +38,7 @@ def options(**given: t.Any) -> dict[str, t.Any]:
 
 
 def written(directory: pathlib.Path, **given: t.Any) -> pathlib.Path:
-    """The configuration for these options."""
+    """Write the configuration for these options and return its path."""
     wish = options(config_dir=str(directory), **given)
     places = files.InstancePaths.of(wish)
     path = directory / "holdfast.hcl"
@@ -47,7 +47,7 @@ def written(directory: pathlib.Path, **given: t.Any) -> pathlib.Path:
 
 
 def read(path: pathlib.Path, expression: str, **environment: str) -> t.Any:
-    """What the node makes of a configuration."""
+    """Load a configuration with the server's parser, and evaluate `expression` on it."""
     command = [sys.executable, "-c", f"{LOAD}print(json.dumps({expression}))", str(path)]
     surroundings = {**os.environ, "PYTHONPATH": str(ROOT / "node" / "src"), **environment}
     done = subprocess.run(command, env=surroundings, capture_output=True, text=True, check=False)
@@ -58,7 +58,7 @@ def read(path: pathlib.Path, expression: str, **environment: str) -> t.Any:
 JOINS = "[config.storage.retry_join_as_non_voter, [dataclasses.asdict(s) for s in config.storage.retry_join]]"
 
 
-def test_every_key_of_a_stanza(tmp_path: pathlib.Path) -> None:
+def test_every_retry_join_key_reaches_the_server(tmp_path: pathlib.Path) -> None:
     (tmp_path / "default").mkdir()
     (tmp_path / "default" / "ca.pem").write_text("the CA of the listeners")
     (tmp_path / "cert.pem").write_text(PEM)
@@ -99,13 +99,13 @@ def test_every_key_of_a_stanza(tmp_path: pathlib.Path) -> None:
     ]
 
 
-def test_without_stanzas(tmp_path: pathlib.Path) -> None:
-    """A non-voter needs none: the playbooks let it join."""
+def test_retry_join_stanzas_are_optional(tmp_path: pathlib.Path) -> None:
+    """A non-voter needs none, because the playbooks join it."""
     assert read(written(tmp_path, non_voter=True), JOINS) == [False, []]
 
 
-def test_a_database(tmp_path: pathlib.Path) -> None:
-    """The URL is in the environment of the process alone; the configuration says where the data is."""
+def test_the_database_url_stays_out_of_the_configuration(tmp_path: pathlib.Path) -> None:
+    """The URL is only in the process environment. The configuration names the storage location."""
     url = "postgres://u:planted@db.example/name"
     wish = {"storage": "postgresql", "postgresql_url": url, "postgresql_table": 'a "b".c'}
     more = {"storage_settings": {"max_parallel": 4}, "ha_storage_settings": {"performance_multiplier": 2}}
@@ -132,8 +132,8 @@ def test_settings_with_lists_and_mappings(tmp_path: pathlib.Path) -> None:
     assert found == [[], [["x-b", "b; c"], ["x-c", "d"]], "info", 2]
 
 
-def test_addresses(tmp_path: pathlib.Path) -> None:
-    """An IPv6 address as C(https://{{ ansible_host }}:8200) makes it, without brackets; the others follow from that of the API."""
+def test_addresses_are_derived_from_the_api_address(tmp_path: pathlib.Path) -> None:
+    """`https://{{ ansible_host }}:8200` produces an IPv6 address without brackets, which must also work."""
     path = written(tmp_path, api_addr="https://2001:db8::11:8200")
     text = " ".join(path.read_text().split())
     assert 'api_addr = "https://[2001:db8::11]:8200" cluster_addr = "https://[2001:db8::11]:8201"' in text
@@ -163,7 +163,7 @@ def unit(home: str = "/opt/holdfast/1-abi", environment: bool = False, extras: t
     return files.unit(wish, files.InstancePaths.of(wish), "holdfast", home, environment, extras, "0123abcd")
 
 
-def test_the_unit() -> None:
+def test_the_unit_has_the_required_directives() -> None:
     text = unit()
     assert "Environment=HOLDFAST_CONFIG_HASH=0123abcd\n" in text
     assert "Type=notify\nNotifyAccess=main\n" in text, "started means that it listens"
@@ -198,7 +198,7 @@ SEAL = {"transit": {"address": "https://other:8200", "token": "s.planted", "tls_
 AUDIT = [{"type": "file", "path": "log", "options": {"file_path": "/var/log/openbao/audit.log"}}]
 
 
-def test_seal_and_audit_devices_stand_in_the_configuration_and_are_shown_to_nobody() -> None:
+def test_seal_and_audit_blocks_are_written_but_never_shown() -> None:
     wish = options(seal=SEAL, audit=AUDIT, retry_join=[{"leader_api_addr": "https://n2:8200", "leader_client_key": KEY}])
     places = files.InstancePaths.of(wish, OPENBAO)
     text = files.configuration(wish, places, files.joins(wish, places))
@@ -224,7 +224,7 @@ audit "file" "log" {
     assert f"ReadWritePaths={places.data} /var/log/openbao\n" in files.unit(wish, places, "openbao", "/opt", False, [], "")
 
 
-def test_two_seals_while_one_takes_over_from_the_other() -> None:
+def test_two_seals_are_written_during_a_migration() -> None:
     wish = options(seal={"static": {"current_key": "k", "disabled": True}, "awskms": {"kms_key_id": "alias/a"}})
     text = files.protected(wish, OPENBAO)
     assert text.index('seal "awskms" {') < text.index('seal "static" {')
@@ -232,7 +232,7 @@ def test_two_seals_while_one_takes_over_from_the_other() -> None:
 
 
 def test_every_string_reaches_the_server_unchanged(tmp_path: pathlib.Path) -> None:
-    """Random strings of the characters that mean something in HCL, as the settings of a seal."""
+    """The seal settings are random strings of HCL's special characters."""
     rng = random.Random(18)
     fragments = ['"', "\\", "${", "$", "{", "}", "%{", "\n", "\t", "\x00", "\x7f", "ü", "\u2028", "🚀", "\\u0041", "#", "//", "/*", "a"]
     strings = {f"k{number}": "".join(rng.choices(fragments, k=rng.randrange(8))) for number in range(500)}
@@ -247,7 +247,7 @@ def test_every_string_reaches_the_server_unchanged(tmp_path: pathlib.Path) -> No
 
 
 @pytest.mark.parametrize("kind", [OPENBAO, VAULT], ids=lambda kind: kind.name)
-def test_the_unit_keeps_keys_out_of_swap_and_names_on_their_line(kind: Product) -> None:
+def test_the_unit_disables_swap_and_keeps_names_on_one_line(kind: Product) -> None:
     wish = options(cluster_name="a\nUser=root\\")
     lines = files.unit(wish, files.InstancePaths.of(wish, kind), "bao", "/opt", False, [], "digest").splitlines()
     assert "MemorySwapMax=0" in lines

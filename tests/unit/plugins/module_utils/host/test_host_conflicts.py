@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What others have on a host is told, and left alone."""
+"""Tests that other software's ports and files on a host are reported and left unchanged."""
 
 from __future__ import annotations
 
@@ -42,7 +42,7 @@ def places(tmp_path: pathlib.Path) -> InstancePaths:
         ("::1", "127.0.0.1", False),
     ],
 )
-def test_who_holds_a_port(listens: str, wanted: str, taken: bool) -> None:
+def test_the_process_that_holds_a_port_is_identified(listens: str, wanted: str, taken: bool) -> None:
     with socket.socket(socket.AF_INET6 if ":" in listens else socket.AF_INET) as stranger:
         stranger.bind((listens, 0))
         stranger.listen()
@@ -52,8 +52,8 @@ def test_who_holds_a_port(listens: str, wanted: str, taken: bool) -> None:
     assert neighbours.holder_of(address, 0, "") == ""
 
 
-def test_who_holds_a_port_without_rights(monkeypatch: pytest.MonkeyPatch) -> None:
-    """A node hides what it has open from its own account, too."""
+def test_a_port_holder_is_reported_without_permission_to_inspect_it(monkeypatch: pytest.MonkeyPatch) -> None:
+    """A server hides its open files even from its own account."""
     monkeypatch.setattr(neighbours, "process_of", lambda _inode, _first: 0)
     with socket.create_server(("127.0.0.1", 0)) as server:
         address = f"127.0.0.1:{server.getsockname()[1]}"
@@ -63,8 +63,10 @@ def test_who_holds_a_port_without_rights(monkeypatch: pytest.MonkeyPatch) -> Non
             assert "which this task may not look at" in neighbours.holder_of(address, pid, configuration)
 
 
-def test_a_unit_that_an_earlier_try_has_left(places: InstancePaths, tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """It may be enabled, and wait for the port."""
+def test_a_unit_left_by_an_earlier_attempt_is_reported(
+    places: InstancePaths, tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """It may be enabled and waiting for the port."""
     monkeypatch.setattr(neighbours, "SERVERS", (ME.split()[0],))
     with socket.create_server(("127.0.0.1", 0)) as stranger:
         options = {"api_addr": f"127.0.0.1:{stranger.getsockname()[1]}", **dict.fromkeys(("cluster_addr", "listen_address"))}
@@ -96,7 +98,7 @@ def test_a_unit_that_an_earlier_try_has_left(places: InstancePaths, tmp_path: pa
         ("etc/config/credentials.json", "{}", ""),
     ],
 )
-def test_what_others_have(places: InstancePaths, tmp_path: pathlib.Path, file: str, text: str, says: str) -> None:
+def test_resources_of_other_software_are_reported(places: InstancePaths, tmp_path: pathlib.Path, file: str, text: str, says: str) -> None:
     for name, data in (("other", "/elsewhere"), ("moved", places.data)):
         (tmp_path / name).write_text(f'  path = "{data}"\n')
     (tmp_path / file).parent.mkdir(parents=True, exist_ok=True)
@@ -106,7 +108,7 @@ def test_what_others_have(places: InstancePaths, tmp_path: pathlib.Path, file: s
 
 
 class Host:
-    """It stands in for a module on a host with systemd, where no unit starts."""
+    """A fake module on a systemd host where no unit starts."""
 
     def __init__(self, state: str) -> None:
         self.state, self.calls = state, t.cast("list[str]", [])
@@ -116,7 +118,7 @@ class Host:
         return int(command[1] == "start"), f"UnitFileState={self.state}\n" if command[1] == "show" else "", "it failed"
 
 
-def test_a_node_that_is_there_is_looked_for_in_its_own_directories_only(places: InstancePaths, tmp_path: pathlib.Path) -> None:
+def test_an_existing_server_is_looked_for_only_in_its_own_directories(places: InstancePaths, tmp_path: pathlib.Path) -> None:
     pathlib.Path(places.configuration).touch()
     (tmp_path / "lib" / "vault.db").touch()
     assert neighbours.others(places, "") == ""
@@ -126,7 +128,7 @@ def test_a_node_that_is_there_is_looked_for_in_its_own_directories_only(places: 
 
 @pytest.mark.parametrize(("state", "last"), [("", "stop holdfast"), ("disabled", "stop holdfast"), ("enabled", "")])
 def test_a_first_start_that_fails_is_not_tried_again(places: InstancePaths, state: str, last: str) -> None:
-    """By systemd, which would take the port as soon as others leave it."""
+    """If systemd kept retrying, the server would take the port as soon as its owner released it."""
     host = Host(state)
     with pytest.raises(RaftError, match="start holdfast failed: it failed"):
         Systemd(t.cast(t.Any, host), places).start(Start("", "", False, "", ""))

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What a node was started with stands in its process as a hash. Another one for the same options restarts every server of every user."""
+"""Tests that the configuration hash is stable. A different hash for the same options would restart every deployed server."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from ansible_collections.holdfast.raft.tests.unit.plugins.module_utils.host.test
 
 GIVEN = {"version": "0.1.0-1f2e3d4c", "extras": [], "path": "", "tls": True, "ca": True}
 PYTHON = json.dumps({"version": [3, 11, 2], "soabi": "cpython-311-x86_64-linux-gnu", "target": "", "places": []})
-# As servers of released versions have them: a line changes only where a restart of all is meant.
+# The hashes of released versions. Change one only if all servers are meant to restart.
 RECORDED = [
     ({}, "83d70dd021567fe851fd47b76ba17cdbfff22c2d1f461b4db27edb760bb92b61-4f53cda1"),
     ({"service_manager": "process"}, "22bcb4491efe0104124ea99d71b7444162e6fd5a25aa9a063280e1cd4cc3b329-4f53cda1"),
@@ -58,7 +58,7 @@ RECORDED = [
 
 
 @pytest.mark.parametrize(("given", "recorded"), RECORDED)
-def test_the_hash_of_a_server_that_runs(given: dict[str, t.Any], recorded: str) -> None:
+def test_the_hash_matches_released_versions(given: dict[str, t.Any], recorded: str) -> None:
     wish = {"cluster_name": "production", "service_manager": "systemd", "python": sys.executable, "_given": GIVEN, **given}
     host = types.SimpleNamespace(params=options(**wish), run_command=lambda _command: (0, PYTHON, ""))
     start, _texts = Node(t.cast(t.Any, host), dry=True)._wanted()

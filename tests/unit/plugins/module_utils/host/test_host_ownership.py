@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Which servers may be removed from a host."""
+"""Tests of the rules for removing a server from a host."""
 
 from __future__ import annotations
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What systemd says about a unit, and what follows from it."""
+"""Tests of interpreting a unit's status in systemd."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ ENVIRONMENT = "Environment=OTHER=1 HOLDFAST_CONFIG_HASH=0a-1b"
 
 
 class Host:
-    """It stands in for a module on a host with systemd."""
+    """A fake module on a systemd host."""
 
     def __init__(self, *state: str) -> None:
         self.state, self.calls = "\n".join(state), t.cast("list[str]", [])
@@ -40,8 +40,8 @@ def systemd(host: Host) -> service.Systemd:
         (["ActiveState=activating", "NRestarts=3"], None),
     ],
 )
-def test_what_runs(monkeypatch: pytest.MonkeyPatch, state: list[str], found: str | None) -> None:
-    """A large journal takes its time; what fails again and again does not run, and is started with new files."""
+def test_unit_states_are_classified_as_running_or_not(monkeypatch: pytest.MonkeyPatch, state: list[str], found: str | None) -> None:
+    """A server may start slowly with a large write-ahead log. A crash loop does not count as running, so it gets the new files."""
     monkeypatch.setattr(service, "hash_of_process", lambda _pid: "of the process")
     host = Host("MainPID=1", *state)
     assert systemd(host).running() == found
@@ -52,8 +52,8 @@ def test_what_runs(monkeypatch: pytest.MonkeyPatch, state: list[str], found: str
 
 @pytest.mark.root(reason="only root can give up its rights")
 @pytest.mark.parametrize(("environment", "found"), [(ENVIRONMENT, "0a-1b"), ("Environment=", "")])
-def test_root_in_a_container(environment: str, found: str) -> None:
-    """It may not read what a process of another account was started with; systemd tells it."""
+def test_root_in_a_container_reads_the_environment_from_systemd(environment: str, found: str) -> None:
+    """It may not read the environment of another account's process directly."""
     with subprocess.Popen(["cat"], stdin=subprocess.PIPE) as server:
         child = os.fork()
         if child == 0:
@@ -73,6 +73,6 @@ def test_root_in_a_container(environment: str, found: str) -> None:
         ([str(number) for number in range(9)], "4 | 5 | 6 | 7 | 8"),
     ],
 )
-def test_why_a_server_has_ended(log: list[str], found: str) -> None:
-    """Vault says it, and then logs more."""
+def test_the_exit_reason_is_found_in_the_log(log: list[str], found: str) -> None:
+    """Vault logs more lines after the reason."""
     assert service.telling("\n".join(log)) == found

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What a release file holds is read without running it, and what is wrong with one is said in a sentence."""
+"""Tests that release files are identified without running them, and that invalid ones produce a clear error."""
 
 from __future__ import annotations
 
@@ -27,7 +27,9 @@ MORE = {"README.md": b"about bao", "usr/share/doc/bao": b"a page"}
         ("vault_2.0.1-1_amd64.deb", "usr/bin/vault", VAULT, ("Vault", "2.0.1-1", "x86_64")),
     ],
 )
-def test_what_is_in_a_file(tmp_path: pathlib.Path, name: str, inside: str, content: bytes, found: tuple[str, ...]) -> None:
+def test_a_release_file_is_identified_and_extracted(
+    tmp_path: pathlib.Path, name: str, inside: str, content: bytes, found: tuple[str, ...]
+) -> None:
     path = packed(tmp_path / name, {**MORE, inside: content, "LICENSE": b"words"})
     target = tmp_path / "program"
     assert is_release(str(path))
@@ -45,7 +47,7 @@ def test_what_is_in_a_file(tmp_path: pathlib.Path, name: str, inside: str, conte
         ("other_1.0.0_linux.zip", {"consul": BAO}, "{} holds no server for Linux"),
     ],
 )
-def test_what_is_no_release(tmp_path: pathlib.Path, name: str, files: dict[str, bytes], says: str) -> None:
+def test_a_file_that_is_not_a_release_is_refused(tmp_path: pathlib.Path, name: str, files: dict[str, bytes], says: str) -> None:
     path = packed(tmp_path / name, files)
     with pytest.raises(RaftError) as refused:
         read(str(path))
@@ -54,7 +56,7 @@ def test_what_is_no_release(tmp_path: pathlib.Path, name: str, files: dict[str, 
 
 @pytest.mark.parametrize("name", ["bao_2.6.2_Linux_x86_64.tar.gz", "openbao_2.6.2_linux_amd64.deb", "bao_2.6.2_linux_amd64.zip"])
 @pytest.mark.parametrize("damage", ["cut off", "another byte", "another file"])
-def test_a_damaged_file(tmp_path: pathlib.Path, name: str, damage: str) -> None:
+def test_a_damaged_file_is_refused(tmp_path: pathlib.Path, name: str, damage: str) -> None:
     path = packed(tmp_path / name, {"usr/bin/bao": BAO})
     whole = path.read_bytes()
     middle = len(whole) // 2
@@ -64,19 +66,19 @@ def test_a_damaged_file(tmp_path: pathlib.Path, name: str, damage: str) -> None:
         read(str(path))
 
 
-def test_a_package_that_python_cannot_read(tmp_path: pathlib.Path) -> None:
+def test_a_zstd_package_is_refused(tmp_path: pathlib.Path) -> None:
     path = tmp_path / "vault_2.0.1-1_amd64.deb"
     path.write_bytes(b"!<arch>\n" + f"{'data.tar.zst':<48}{8:<10}`\n".encode() + b"\x28\xb5\x2f\xfd1234")
     with pytest.raises(RaftError, match="is packed with zstd, which Python cannot read"):
         read(str(path))
 
 
-def test_a_file_that_is_not_there(tmp_path: pathlib.Path) -> None:
+def test_a_missing_file_is_reported(tmp_path: pathlib.Path) -> None:
     with pytest.raises(RaftError, match="/nothing cannot be read: No such file or directory"):
         read(str(tmp_path / "nothing"))
 
 
-def test_the_archive_of_holdfast(tmp_path: pathlib.Path) -> None:
+def test_the_holdfast_archive_is_not_a_release_file(tmp_path: pathlib.Path) -> None:
     assert not is_release(str(packed(tmp_path / "holdfast-node.tar.gz", {"install.py": b"", "wheels/a.whl": b""})))
 
 

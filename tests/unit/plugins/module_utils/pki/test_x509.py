@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Reading certificates with the cryptography of Debian 12, whose certificates know less."""
+"""Tests of reading certificates with Debian 12's version of cryptography, which has fewer features."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ KEYS: dict[str, t.Callable[[], t.Any]] = {
 
 
 class Old:
-    """A certificate as release 38 has it."""
+    """A certificate with the interface of cryptography 38."""
 
     def __init__(self, certificate: x509.Certificate) -> None:
         self._certificate = certificate
@@ -52,7 +52,7 @@ def signed(key: t.Any, name: str = "ca", **how: t.Any) -> t.Any:
 @pytest.mark.filterwarnings("ignore::UserWarning")
 @pytest.mark.parametrize("kind", KEYS)
 @pytest.mark.parametrize("release", [Old, lambda certificate: certificate])
-def test_an_issuer(kind: str, release: t.Callable[[t.Any], t.Any]) -> None:
+def test_the_issuer_is_verified(kind: str, release: t.Callable[[t.Any], t.Any]) -> None:
     ca, same_name, other_name = (signed(KEYS[kind](), name) for name in ("ca", "ca", "other"))
     found = release(ca)
     assert pki_x509.issued_by(found, ca)
@@ -62,8 +62,8 @@ def test_an_issuer(kind: str, release: t.Callable[[t.Any], t.Any]) -> None:
     assert (pki_x509.not_before(found), pki_x509.not_after(found)) == (START, START + datetime.timedelta(days=1))
 
 
-def test_what_an_old_release_cannot_check() -> None:
-    """It is no other issuer, so the CA is not replaced for it."""
+def test_an_unverifiable_signature_is_an_error() -> None:
+    """It must not be treated as a different issuer, which would replace the CA."""
     how = padding.PSS(padding.MGF1(hashes.SHA256()), padding.PSS.DIGEST_LENGTH)
     ca = signed(KEYS["rsa"](), rsa_padding=how)
     assert pki_x509.issued_by(ca, ca)
@@ -77,7 +77,7 @@ def test_what_an_old_release_cannot_check() -> None:
         pki_x509.issued_by(Older(ca), ca)  # type: ignore[arg-type]
 
 
-def test_several_certificates(tls: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_bundle_of_certificates_is_parsed(tls: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> None:
     both = b"of the company\n" + (tls / "ca.pem").read_bytes() + (tls / "server.pem").read_bytes()
     found = pki_certificate.certificates_in(both)
     monkeypatch.delattr(x509, "load_pem_x509_certificates", raising=False)
@@ -86,8 +86,7 @@ def test_several_certificates(tls: pathlib.Path, monkeypatch: pytest.MonkeyPatch
     assert pki_certificate.certificates_in(b"none") == []
 
 
-def test_one_that_is_too_old_is_told_before_anything_is_written(tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """The key of the CA was written, and then came an AttributeError."""
+def test_an_outdated_cryptography_is_refused_before_any_write(tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(cryptography, "__version__", "3.3.2")
     place = {"path": str(tmp_path / "ca.pem"), "privatekey_path": str(tmp_path / "ca.key"), "usage": "ca", "common_name": "ca"}
     for main, options in ((raft_certificate.main, place), (holdfast_pki.main, {"path": str(tmp_path / "pki")})):

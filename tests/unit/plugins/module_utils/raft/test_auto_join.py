@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Discovery expressions, read as go-discover 1.3.0 reads them."""
+"""Tests that discovery expressions are parsed as in go-discover 1.3.0."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ from ansible_collections.holdfast.raft.tests.unit.conftest import ROOT
         ('provider=x k=""', {"provider": "x", "k": ""}),
     ],
 )
-def test_syntax(text: str, found: dict[str, str]) -> None:
+def test_valid_expressions_are_parsed(text: str, found: dict[str, str]) -> None:
     assert settings_of(text) == found
 
 
@@ -35,7 +35,7 @@ def test_syntax(text: str, found: dict[str, str]) -> None:
         "provider=dns k=a k=b", "host=a", 'provider=""', 'provider=dns k="a"b',
     ],
 )  # fmt: skip
-def test_what_cannot_be_read(text: str) -> None:
+def test_invalid_expressions_are_refused(text: str) -> None:
     with pytest.raises(RaftError, match="auto_join"):
         settings_of(text)
 
@@ -66,7 +66,7 @@ def test_a_secret_is_found_however_it_is_written(text: str) -> None:
         assert "planted" not in str(exc)
 
 
-def test_what_is_a_secret() -> None:
+def test_secret_keys_are_recognised() -> None:
     secret = (
         "access_key_id",
         "secret_access_key",
@@ -83,8 +83,8 @@ def test_what_is_a_secret() -> None:
     assert secrets_in("provider=dns host=a") == secrets_in(None) == secrets_in("nonsense") == set()
 
 
-def test_the_providers_of_the_node_call_the_same_keys_secret() -> None:
-    """Read from their files, since the packages that they need may not be here."""
+def test_the_servers_providers_agree_on_which_keys_are_secret() -> None:
+    """The test reads the providers' source, because their dependencies may not be installed."""
     declared: dict[str, bool] = {}
     for path in (ROOT / "node" / "src" / "holdfast" / "discovery").glob("*.py"):
         for node in ast.walk(ast.parse(path.read_text())):

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The planner on every small cluster, with every interruption."""
+"""Tests of the membership planner on small clusters, with interruptions at every step."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ def three(**healthy: bool) -> ClusterView:
 
 @st.composite
 def situations(draw: st.DrawFn) -> tuple[ClusterView, dict[str, str]]:
-    """A cluster with a leader, and a wish for some of its servers; that an unknown server is absent is wished for, too."""
+    """Generate a cluster with a leader, and desired states for some servers. An unknown server may be requested as absent."""
     count = draw(st.integers(1, 6))
     servers = [server("n1", leader=True)]
     for node_id in IDS[1:count]:
@@ -78,7 +78,7 @@ def test_a_plan_reaches_the_goal_and_never_loses_quorum(situation: tuple[Cluster
 
 @settings(max_examples=300, deadline=None)
 @given(situations())
-def test_after_every_interruption_the_rest_of_the_plan_is_planned(situation: tuple[ClusterView, dict[str, str]]) -> None:
+def test_replanning_after_an_interruption_gives_the_remaining_steps(situation: tuple[ClusterView, dict[str, str]]) -> None:
     seen, wanted = situation
     try:
         steps = plan(seen, wanted)
@@ -93,7 +93,7 @@ def test_after_every_interruption_the_rest_of_the_plan_is_planned(situation: tup
 @settings(max_examples=300, deadline=None)
 @given(situations(), st.data())
 def test_a_failure_in_the_middle_never_makes_a_step_unsafe(situation: tuple[ClusterView, dict[str, str]], data: st.DataObject) -> None:
-    """A server dies between two steps: either the next step is refused, or it keeps the majority that is left."""
+    """If a server dies between steps, the next step is either refused or preserves the remaining quorum."""
     seen, wanted = situation
     for _turn in range(20):
         try:
@@ -104,7 +104,7 @@ def test_a_failure_in_the_middle_never_makes_a_step_unsafe(situation: tuple[Clus
             return
         waited_for = seen.get(step.node_id)
         if step.action == "wait" and waited_for and not waited_for.healthy:
-            return  # autopilot makes no voter of it: the run ends in its time-out, with nothing changed
+            return  # Autopilot never promotes it, so the run times out without a change.
         had_quorum, seen = seen.has_quorum, after(seen, step, wanted)
         assert seen.voters
         if had_quorum:
@@ -121,7 +121,7 @@ def test_the_leader_leaves_last_after_leadership_moved() -> None:
     assert [str(step) for step in steps] == ["remove n4", "transfer n1", "remove n1"]
 
 
-def test_dead_servers_leave_before_learners_are_waited_for_and_live_ones_go() -> None:
+def test_dead_servers_are_removed_before_waiting_for_learners_and_removing_live_ones() -> None:
     seen = view(server("n1", leader=True), server("n2"), server("n3", healthy=False), server("n4"), server("n5"), server("n6", "learner"))
     steps = plan(seen, {"n2": "absent", "n3": "absent", "n6": "voter"})
     assert [str(step) for step in steps] == ["remove n3", "wait n6", "remove n2"]
@@ -137,7 +137,7 @@ def test_non_voters_leave_before_voters() -> None:
     assert plan(seen, {"n2": "absent", "n5": "absent"}) == [Step("remove", "n5"), Step("remove", "n2")]
 
 
-def test_roles() -> None:
+def test_role_changes_are_planned() -> None:
     seen = view(server("n1", leader=True), server("n2"), server("n3"), server("n4", "non_voter"), server("n5", "learner"))
     assert plan(seen, {"n4": "voter"}) == [Step("promote", "n4"), Step("wait", "n4")]
     assert plan(seen, {"n5": "voter"}) == [Step("wait", "n5")]
@@ -158,24 +158,24 @@ def test_roles() -> None:
         (three(), {"n1": "absent", "n2": "absent", "n3": "absent"}, "last voter"),
     ],
 )
-def test_refused(seen: ClusterView, wanted: dict[str, str], text: str) -> None:
+def test_unsafe_plans_are_refused(seen: ClusterView, wanted: dict[str, str], text: str) -> None:
     with pytest.raises(Refused, match=text):
         plan(seen, wanted)
 
 
-def test_force_overrides_the_majority_but_never_the_last_voter() -> None:
+def test_force_overrides_the_quorum_check_but_never_removes_the_last_voter() -> None:
     assert plan(three(n2=False), {"n3": "absent"}, force=True) == [Step("remove", "n3")]
     with pytest.raises(Refused, match="last voter"):
         plan(view(server("n1", leader=True)), {"n1": "absent"}, force=True)
 
 
-def test_unknown_health_is_not_taken_for_health() -> None:
+def test_unknown_health_does_not_count_as_healthy() -> None:
     seen = view(server("n1", leader=True), *(dataclasses.replace(server(i), healthy=None) for i in ("n2", "n3")))
     with pytest.raises(Refused, match="known to be healthy"):
         plan(seen, {"n3": "absent"})
 
 
-def test_nobody_to_hand_over_to() -> None:
+def test_the_leader_is_not_removed_without_a_successor() -> None:
     seen = view(server("n1", leader=True), server("n2"), dataclasses.replace(server("n3"), healthy=False))
     with pytest.raises(Refused, match=r"after demote|no other healthy voter|after remove"):
         plan(seen, {"n1": "absent", "n2": "non_voter"})

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Which members leave: every way in which names, addresses and answers can fit or not, as a row."""
+"""Table-driven tests of which members are removed, for each combination of names, addresses and responses."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ VIEW = ClusterView(
 
 
 def host(name: str, number: int, node_id: str = "", other: bool = False) -> Host:
-    """The inventory's host of server C(number); C(other): at an address that the cluster does not know."""
+    """Return the inventory host for server `number`. With `other`, it has an address that the cluster does not know."""
     address = f"vault{number}.example" if other else f"10.0.0.{number}"
     return Host(name, node_id or name, f"https://{address}:8200", f"https://{address}:8201")
 
@@ -69,7 +69,7 @@ DOUBTFUL: dict[str, tuple[list[Host], list[Host], bool, dict[str, Node], str]] =
 
 
 @pytest.mark.parametrize("name", ROWS)
-def test_who_leaves(name: str) -> None:
+def test_the_right_members_are_removed(name: str) -> None:
     wanted, going, only, nodes, expected = ROWS[name]
     found = leaving(VIEW, nodes, wanted, going, only)
     assert (list(found.leave), found.problem) == (expected, "")
@@ -77,13 +77,13 @@ def test_who_leaves(name: str) -> None:
 
 
 @pytest.mark.parametrize("name", DOUBTFUL)
-def test_what_is_not_known_is_not_safe(name: str) -> None:
+def test_an_uncertain_match_is_refused(name: str) -> None:
     wanted, going, only, nodes, expected = DOUBTFUL[name]
     with pytest.raises(AssertionError, match=expected):
         raise AssertionError(leaving(VIEW, nodes, wanted, going, only).problem)
 
 
 @pytest.mark.parametrize(("product", "lingers"), [("OpenBao", True), ("Vault", False), ("holdfast", False), ("", False)])
-def test_who_goes_on_answering_after_it_left(product: str, lingers: bool) -> None:
+def test_removed_servers_that_keep_responding_are_reported(product: str, lingers: bool) -> None:
     found = leaving(VIEW, answers(4, product=product), SAME, [host("sec-4", 4)], True)
     assert found.answering == (("https://10.0.0.4:8200",) if lingers else ())

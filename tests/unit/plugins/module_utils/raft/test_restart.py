@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Whether a server may be restarted: every situation as a row, and no situation that costs the quorum."""
+"""Tests of the restart check: a table of situations, and the property that an allowed restart never loses the quorum."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ def up(count: int, **state: bool | None) -> dict[str, bool | None]:
     return {i: state.get(i, True) for i in IDS[:count]}
 
 
-CUT_OFF = view(5, tolerance=2).having(Server("n5", "n5:8201", True, healthy=False, behind=True))  # it answers all the same
+CUT_OFF = view(5, tolerance=2).having(Server("n5", "n5:8201", True, healthy=False, behind=True))  # It still responds to requests.
 ALLOWED: dict[str, tuple[ClusterView | None, dict[str, bool | None], str, bool]] = {
     "one of three": (view(3), up(3), "n2", False),
     "the leader of three": (view(3), up(3), "n1", False),
@@ -73,13 +73,13 @@ REFUSED: dict[str, tuple[ClusterView | None, dict[str, bool | None], str, bool, 
 
 
 @pytest.mark.parametrize("name", ALLOWED)
-def test_allowed(name: str) -> None:
+def test_safe_restarts_are_allowed(name: str) -> None:
     seen, serving, node_id, alone = ALLOWED[name]
     check_restart(seen, serving, node_id, alone)
 
 
 @pytest.mark.parametrize("name", REFUSED)
-def test_refused(name: str) -> None:
+def test_unsafe_restarts_are_refused(name: str) -> None:
     seen, serving, node_id, alone, text = REFUSED[name]
     with pytest.raises(Refused, match=text) as caught:
         check_restart(seen, serving, node_id, alone)
@@ -99,7 +99,7 @@ def situations(draw: st.DrawFn) -> tuple[ClusterView, dict[str, bool | None], st
 
 @settings(max_examples=500, deadline=None)
 @given(situations())
-def test_what_is_allowed_never_costs_the_quorum(situation: tuple[ClusterView, dict[str, bool | None], str]) -> None:
+def test_an_allowed_restart_never_loses_the_quorum(situation: tuple[ClusterView, dict[str, bool | None], str]) -> None:
     seen, serving, node_id = situation
     try:
         check_restart(seen, serving, node_id)
@@ -113,7 +113,7 @@ def test_what_is_allowed_never_costs_the_quorum(situation: tuple[ClusterView, di
 
 
 def test_servers_left_sealed_are_counted_as_sealed() -> None:
-    """Restarted one after the other without unsealing: the second is refused until somebody has unsealed the first."""
+    """If servers are not unsealed after a restart, the second restart is refused until the first server is unsealed."""
     serving: dict[str, bool | None] = {**up(3)}
     restarted: list[str] = []
     for node_id in IDS[:3]:

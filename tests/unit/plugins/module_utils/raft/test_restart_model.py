@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Builds of every cluster up to seven servers, with any of them stopped, sealed, empty or out of date, cut off at every step and run again:
-a quorum that there is, is never lost, and the build always comes to its end.
+"""Model-based tests that a build never loses an existing quorum and always finishes.
 
-The model takes the steps in the order of the playbook build, and judges each with the functions that the modules judge it with."""
+Clusters have up to seven servers, which may be stopped, sealed, empty or outdated. Builds are interrupted at any step and run again. The
+model follows the order of the build playbook, and validates each step with the same functions as the modules.
+"""
 
 from __future__ import annotations
 
@@ -21,7 +22,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._raft.restart_check 
 
 @dataclasses.dataclass
 class Machine:
-    """One host of the inventory. An empty one is no member; one that is lost answers nobody and takes no part in the run (--limit)."""
+    """An inventory host. An empty host is not a member. A lost host does not respond and is excluded from the run (--limit)."""
 
     empty: bool
     running: bool
@@ -39,7 +40,7 @@ class Machine:
 
 
 class World:
-    """What there is, and what the modules see of it."""
+    """The modelled cluster, and the modules' view of it."""
 
     def __init__(self, machines: t.Sequence[Machine]) -> None:
         self.machines = {f"n{number}": dataclasses.replace(machine) for number, machine in enumerate(machines, 1)}
@@ -81,7 +82,7 @@ class World:
         return found
 
     def build(self) -> t.Iterator[str]:
-        """The steps of a run. Raises Refused before the first one, or where the gate would stay closed."""
+        """Yield the steps of a run. Raise Refused before the first step, or where the restart check would never pass."""
         hosts, sight = self.hosts(), self.sight()
         work = preflight.work_of(hosts, self.nodes())
         preflight.check_identities(hosts, self.nodes(), sight)
@@ -119,7 +120,7 @@ MACHINES = st.lists(st.builds(Machine, *[st.booleans()] * 4, st.just(False)), mi
 
 
 def run(world: World, steps: int, taken: list[str] | None = None) -> int:
-    """How many steps were taken, at most C(steps); they are added to C(taken)."""
+    """Run at most `steps` steps, append them to `taken`, and return their number."""
     count = 0
     had, small = world.has_quorum, len(world.voters) <= 2
     for count, step in enumerate(world.build(), 1):
@@ -127,7 +128,7 @@ def run(world: World, steps: int, taken: list[str] | None = None) -> int:
             taken.append(step)
         assert world.has_quorum or not had or small, f"{step} cost the quorum"
         had = had or world.has_quorum
-        small = len(world.voters) <= 2  # one or two are always interrupted by a restart
+        small = len(world.voters) <= 2  # A restart always interrupts a cluster of one or two voters.
         if count == steps:
             break
     return count
@@ -135,13 +136,13 @@ def run(world: World, steps: int, taken: list[str] | None = None) -> int:
 
 @settings(max_examples=1500, deadline=None)
 @given(MACHINES, st.lists(st.integers(1, 12), max_size=4))
-def test_builds_that_are_cut_off_anywhere(machines: list[Machine], cuts: list[int]) -> None:
+def test_a_build_interrupted_at_any_step_finishes_on_a_rerun(machines: list[Machine], cuts: list[int]) -> None:
     if all(machine.empty for machine in machines):
-        return  # there is no cluster yet: raft_bootstrap's business
+        return  # There is no cluster yet, which raft_bootstrap handles.
     world = World(machines)
     for steps in cuts:
         run(world, steps)
-    for _run in range(2):  # what was cut off after a stop is started by the next run, and restarted by none
+    for _run in range(2):  # If a run is interrupted after a stop, the next run starts that server without restarting it.
         run(world, 1000)
     assert run(world, 1000) == 0, "nothing is left to do"
     assert all(machine.serves and not machine.outdated for machine in world.machines.values())
@@ -151,8 +152,8 @@ def test_builds_that_are_cut_off_anywhere(machines: list[Machine], cuts: list[in
 
 @settings(max_examples=1500, deadline=None)
 @given(MACHINES, st.sets(st.integers(0, 6), min_size=1), st.lists(st.integers(1, 12), max_size=4))
-def test_builds_without_the_hosts_that_are_lost(machines: list[Machine], lost: set[int], cuts: list[int]) -> None:
-    """They may be refused, and never cost a quorum; a refusal before the first step leaves everything as it was."""
+def test_a_build_without_the_lost_hosts_never_loses_the_quorum(machines: list[Machine], lost: set[int], cuts: list[int]) -> None:
+    """Such a build may be refused. A refusal before the first step changes nothing."""
     world = World([dataclasses.replace(machine, lost=number in lost) for number, machine in enumerate(machines)])
     if all(machine.empty for machine in machines):
         return

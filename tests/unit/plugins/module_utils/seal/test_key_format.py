@@ -67,7 +67,7 @@ SAVED: dict[str, t.Callable[[str], bytes]] = {
 
 @pytest.mark.parametrize("saved", SAVED.values(), ids=SAVED)
 @pytest.mark.parametrize("text", FORMATS.values(), ids=FORMATS)
-def test_the_file_is_as_if_it_had_been_written_for_the_new_shares(text: Format, saved: t.Callable[[str], bytes]) -> None:
+def test_the_updated_file_matches_one_written_for_the_new_keys(text: Format, saved: t.Callable[[str], bytes]) -> None:
     for before, after in ((3, 3), (3, 5), (5, 2), (2, 12), (1, 3), (3, 1)):
         old, new, threshold = saved(text(shares("old", before), min(before, 2))), shares("new", after), min(after, 4)
         check_replaceable(old, "keys", after, threshold)

@@ -31,7 +31,7 @@ ANSWER = json.dumps({"keys": ["aa", "bb"], "keys_base64": ["qg==", "uw=="], "roo
         (b"", [], None),
         (None, [], None),
         (b"{broken", [], None),
-        (ANSWER.replace(b" ", b"")[:20], [], None),  # a share is in there
+        (ANSWER.replace(b" ", b"")[:20], [], None),  # This contains a key.
         (b'{"root_token": 5}', [], None),
         (
             b"Unseal Key 1: qg==\r\nUnseal Key 2: uw==\r\n\r\nInitial Root Token: s.root\r\n\r\nVault is",
@@ -42,7 +42,7 @@ ANSWER = json.dumps({"keys": ["aa", "bb"], "keys_base64": ["qg==", "uw=="], "roo
         (b"\xef\xbb\xbfs.token\r\n", ["s.token"], "s.token"),
     ],
 )
-def test_reading(content: bytes | None, shares: list[str], token: str | None) -> None:
+def test_keys_and_token_are_parsed(content: bytes | None, shares: list[str], token: str | None) -> None:
     assert shares_in(content) == shares
     assert token_in(content) == token
 
@@ -65,14 +65,14 @@ KEPT = {
 
 @pytest.mark.parametrize("form", KEPT)
 @pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16"])
-def test_shares_as_people_keep_them(form: str, encoding: str) -> None:
+def test_keys_are_read_in_common_formats(form: str, encoding: str) -> None:
     found = shares_in(KEPT[form].encode(encoding))
     assert [share_bytes(share) for share in found] == [share_bytes(share) for share in SHARES]
     assert damaged_line(KEPT[form].encode(encoding)) == 0
 
 
-def test_a_share_that_was_cut_is_not_left_out() -> None:
-    """The others may be enough, and somebody should know."""
+def test_a_truncated_key_is_reported() -> None:
+    """The user should know, even if the other keys are sufficient."""
     text = f"# shares\n{SHARES[0]}\n{SHARES[1][:-3]}\n{SHARES[2]}\n".encode()
     assert not all(map(share_bytes, shares_in(text)))
     assert damaged_line(text) == 3
@@ -81,11 +81,11 @@ def test_a_share_that_was_cut_is_not_left_out() -> None:
 @pytest.mark.parametrize(
     "text", ["s.token", "\x1b[0ms.token\x1b[0m\r\n", "VAULT_TOKEN=s.token\n", "export BAO_TOKEN='s.token'", '"s.token"']
 )
-def test_a_token_as_people_keep_it(text: str) -> None:
+def test_a_token_is_read_in_common_formats(text: str) -> None:
     assert token_in(text.encode()) == "s.token"
 
 
-def test_a_command() -> None:
+def test_keys_are_read_from_a_command() -> None:
     assert from_command(["/bin/echo", "a"]) == b"a read"
     assert from_command(["/bin/true"]) is None
     for argv, text in ((["/bin/false"], "/bin/false read failed with status 1"), (["/no/such"], "/no/such read failed: No such file")):
@@ -93,6 +93,6 @@ def test_a_command() -> None:
             from_command(argv)
 
 
-def test_a_file_that_is_not_there() -> None:
+def test_a_missing_file_is_reported() -> None:
     with pytest.raises(KeyStoreError, match="/no/such cannot be read: No such file or directory"):
         from_file("/no/such")

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Where shares go: nothing is initialised before the place is proven, nothing is overwritten, nothing is readable by others."""
+"""Tests of the key stores. A store is verified before initialisation, never overwrites keys and is private to its owner."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ def outside(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(key_store, "in_execution_environment", lambda: False)
 
 
-def test_file(tmp_path: pathlib.Path) -> None:
+def test_the_file_store_writes_a_private_file(tmp_path: pathlib.Path) -> None:
     path = tmp_path / "secrets" / "init.json"
     custody = FileKeyStore(str(path))
     assert custody.read() is None
@@ -38,15 +38,15 @@ def test_file(tmp_path: pathlib.Path) -> None:
     assert stat.S_IMODE((path.parent / "init.json.lock").stat().st_mode) == 0o600
 
 
-def test_killed_after_the_write_the_answer_is_found(tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_keys_are_recovered_after_a_kill_following_the_write(tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> None:
     path = tmp_path / "init.json"
     custody = FileKeyStore(str(path))
     custody.prepare()
-    os.pwrite(custody._fd, ANSWER, 0)  # killed here: neither synced, nor cut to its length, nor named
+    os.pwrite(custody._fd, ANSWER, 0)  # Simulate a kill before the file is synced, truncated and renamed.
     custody.release()
     again = FileKeyStore(str(path))
     assert shares_in(again.read()) == ["qg==", "uw=="]
-    assert not path.exists()  # nothing is changed without the lock
+    assert not path.exists()  # Nothing changes without the lock.
     again.lock()
     assert shares_in(again.read()) == ["qg==", "uw=="]
     assert path.exists()
@@ -65,14 +65,14 @@ def test_prepared_again_after_an_interruption(tmp_path: pathlib.Path) -> None:
     assert custody.read() == ANSWER
 
 
-def test_refused_by_the_server_nothing_stays(tmp_path: pathlib.Path) -> None:
+def test_an_abandoned_init_leaves_only_the_lock_file(tmp_path: pathlib.Path) -> None:
     custody = FileKeyStore(str(tmp_path / "init.json"))
     custody.prepare()
     custody.abandon()
     assert os.listdir(tmp_path) == ["init.json.lock"]
 
 
-def test_another_run_is_shut_out(tmp_path: pathlib.Path) -> None:
+def test_a_concurrent_run_is_refused(tmp_path: pathlib.Path) -> None:
     path = str(tmp_path / "init.json")
     first, second = FileKeyStore(path), FileKeyStore(path)
     first.prepare()
@@ -85,7 +85,7 @@ def test_another_run_is_shut_out(tmp_path: pathlib.Path) -> None:
     assert second.read() == ANSWER
 
 
-def test_an_answer_that_waits_is_never_overwritten(tmp_path: pathlib.Path) -> None:
+def test_pending_keys_are_never_overwritten(tmp_path: pathlib.Path) -> None:
     (tmp_path / "init.json.pending").write_bytes(ANSWER)
     with pytest.raises(KeyStoreError, match="never overwritten"):
         FileKeyStore(str(tmp_path / "init.json")).prepare()
@@ -93,12 +93,12 @@ def test_an_answer_that_waits_is_never_overwritten(tmp_path: pathlib.Path) -> No
 
 
 def named_in(error: pytest.ExceptionInfo[KeyStoreError]) -> pathlib.Path:
-    """The file that the message says the shares are in."""
+    """Return the file that the error message names as the keys' location."""
     return pathlib.Path(str(error.value).split("root token are in ")[1].split(" ")[0].rstrip(","))
 
 
 @pytest.mark.parametrize("replaced", [False, True])
-def test_a_pending_file_that_somebody_took_away(tmp_path: pathlib.Path, replaced: bool) -> None:
+def test_keys_are_saved_if_the_pending_file_was_removed(tmp_path: pathlib.Path, replaced: bool) -> None:
     custody = FileKeyStore(str(tmp_path / "init.json"))
     custody.prepare()
     (tmp_path / "init.json.pending").unlink()
@@ -112,7 +112,7 @@ def test_a_pending_file_that_somebody_took_away(tmp_path: pathlib.Path, replaced
     assert (tmp_path / "init.json.pending").exists() is replaced
 
 
-def test_a_rename_that_fails_leaves_the_answer_where_it_says(tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_failed_rename_reports_where_the_keys_are(tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> None:
     def refuses(source: str, target: str) -> None:
         raise OSError(5, "Input/output error")
 
@@ -142,7 +142,7 @@ def test_a_file_that_appeared_meanwhile_is_kept(tmp_path: pathlib.Path) -> None:
     assert path.read_text() == "another's"
 
 
-def test_a_place_that_cannot_be_written(tmp_path: pathlib.Path) -> None:
+def test_an_unwritable_path_is_refused(tmp_path: pathlib.Path) -> None:
     (tmp_path / "file").write_text("")
     with pytest.raises(KeyStoreError, match="nothing was initialised"):
         FileKeyStore(str(tmp_path / "file" / "init.json")).prepare()
@@ -168,14 +168,14 @@ def test_refused_inside_an_execution_environment(tmp_path: pathlib.Path, monkeyp
 
 @pytest.fixture
 def vault(tmp_path: pathlib.Path) -> list[str]:
-    """A program of the custody protocol that keeps what it gets in a file."""
+    """Provide a key store command that saves its input in a file."""
     script = tmp_path / "keeper"
     script.write_text(f'#!/bin/sh\ncase "$1" in store) cat > {tmp_path}/kept;; read) cat {tmp_path}/kept 2>/dev/null; true;; esac\n')
     script.chmod(0o700)
     return [str(script)]
 
 
-def test_command(vault: list[str]) -> None:
+def test_the_command_store_saves_and_reads_keys(vault: list[str]) -> None:
     custody = CommandKeyStore(vault)
     assert custody.read() is None
     custody.prepare()
@@ -185,7 +185,7 @@ def test_command(vault: list[str]) -> None:
     assert not custody.interrupted()
 
 
-def test_a_command_is_tried_again(vault: list[str], tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_failed_command_is_retried(vault: list[str], tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(key_store, "STORE_PAUSES", (0, 0))
     custody = CommandKeyStore(vault)
     custody.prepare()
@@ -211,7 +211,7 @@ def test_a_command_that_fails_after_the_init_loses_nothing(
     assert stat.S_IMODE(named_in(caught).stat().st_mode) == 0o600
 
 
-def test_a_command_that_was_given_shares_meanwhile_keeps_them(vault: list[str]) -> None:
+def test_keys_stored_in_the_meantime_are_not_overwritten(vault: list[str]) -> None:
     first, second = CommandKeyStore(vault), CommandKeyStore(vault)
     assert second.read() is None
     first.prepare()
@@ -231,6 +231,6 @@ def test_one_run_at_a_time_with_a_command(vault: list[str], monkeypatch: pytest.
 
 
 @pytest.mark.parametrize("argv", [["/bin/false"], ["/bin/true"], ["/no/such/program"]])
-def test_a_command_that_does_not_keep(argv: list[str]) -> None:
+def test_a_command_that_does_not_store_data_is_refused(argv: list[str]) -> None:
     with pytest.raises(KeyStoreError):
         CommandKeyStore(argv).prepare()

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Public keys and messages in the forms of GnuPG. (tests/playbooks/test_key_holders.py has GnuPG itself.)"""
+"""Tests of public keys and messages in GnuPG's formats. tests/playbooks/test_key_holders.py uses GnuPG itself."""
 
 from __future__ import annotations
 
@@ -20,13 +20,13 @@ ARMOURED = "\n".join(
 
 
 @pytest.mark.parametrize("content", [BINARY, TEXT.encode() + b"\n", ARMOURED.encode(), ARMOURED.replace("\n", "\r\n").encode()])
-def test_a_public_key(tmp_path: pathlib.Path, content: bytes) -> None:
+def test_a_public_key_is_read(tmp_path: pathlib.Path, content: bytes) -> None:
     (tmp_path / "ann.asc").write_bytes(content)
     assert pgp.public_key(str(tmp_path / "ann.asc")) == TEXT
 
 
 @pytest.mark.parametrize("content", [b"", b"ann", b"ssh-ed25519 AAAAC3 ann", ARMOURED.replace("PUBLIC KEY BLOCK", "MESSAGE").encode()])
-def test_no_public_key(tmp_path: pathlib.Path, content: bytes) -> None:
+def test_an_invalid_public_key_is_refused(tmp_path: pathlib.Path, content: bytes) -> None:
     (tmp_path / "ann.asc").write_bytes(content)
     with pytest.raises(KeyStoreError, match=r"ann\.asc is not a public PGP key: write one with gpg --export"):
         pgp.public_key(str(tmp_path / "ann.asc"))
@@ -55,7 +55,7 @@ def test_a_share_is_a_file_of_its_own(tmp_path: pathlib.Path) -> None:
     ],
 )
 def test_every_share_has_a_file_of_its_own(tmp_path: pathlib.Path, keys: list[str], names: list[str]) -> None:
-    """Keepers whose keys are in files of one name had to share one, and only the first got his."""
+    """This holds even if several key holders' public key files have the same name."""
     written = pgp.write(str(tmp_path / "shares"), keys, [TEXT] * len(keys))
     assert [pathlib.Path(path).name for path in written] == names
     assert sorted(path.name for path in (tmp_path / "shares").iterdir()) == sorted(names)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Changes of the seal that would leave a server sealed, and those that would not."""
+"""Tests that distinguish safe seal changes from those that would leave a server sealed."""
 
 from __future__ import annotations
 
@@ -41,14 +41,14 @@ PRESENT, BOTH = static("old", OLD), static("new", NEW, previous_key_id="old", pr
     ("configured", "wanted", "protection", "force", "text"),
     [
         ({}, PRESENT, SHAMIR, False, ""),
-        (PRESENT, {}, SHAMIR, False, ""),  # a migration is given up
+        (PRESENT, {}, SHAMIR, False, ""),  # The migration is abandoned.
         ({"shamir": {}}, {}, SHAMIR, False, ""),
         (PRESENT, BOTH, KNOWN, False, ""),
         (PRESENT, static("old", OLD, disabled=True), KNOWN, False, ""),
         (PRESENT, {**static("old", OLD, disabled=True), "transit": TRANSIT}, KNOWN, False, ""),
         (PRESENT, static("old", base64.b64encode(bytes.fromhex(OLD)).decode()), KNOWN, False, ""),
         (PRESENT, static("old", "file:///etc/key"), KNOWN, False, ""),
-        (PRESENT, static("none", ""), KNOWN, False, ""),  # seal.key is missing, which has its own refusal
+        (PRESENT, static("none", ""), KNOWN, False, ""),  # seal.key is missing, which another check reports.
         (BOTH, static("new", NEW), Protection("static", "new"), False, ""),
         (static("old", OLD, disabled="true"), {}, UNKNOWN, False, ""),
         (PRESENT, {}, KNOWN, True, "holdfast_seal no longer has it"),
@@ -71,7 +71,9 @@ PRESENT, BOTH = static("old", OLD), static("new", NEW, previous_key_id="old", pr
         ({"transit": TRANSIT}, {}, Protection("transit"), False, "Put transit back"),
     ],
 )
-def test_fault(configured: dict[str, t.Any], wanted: dict[str, t.Any], protection: Protection, force: bool, text: str) -> None:
+def test_unsafe_seal_changes_are_reported(
+    configured: dict[str, t.Any], wanted: dict[str, t.Any], protection: Protection, force: bool, text: str
+) -> None:
     found = fault(blocks(wanted), [blocks(configured)], protection, force)
     assert (text in found, bool(found)) == (True, bool(text)), found
 
@@ -113,7 +115,7 @@ def test_a_description_has_no_secret() -> None:
         ({"gcpckms": {}}, [], False, []),
     ],
 )
-def test_missing_settings(seal: dict[str, t.Any], variables: list[str], is_holdfast: bool, missing: list[str]) -> None:
+def test_missing_seal_settings_are_listed(seal: dict[str, t.Any], variables: list[str], is_holdfast: bool, missing: list[str]) -> None:
     assert missing_settings(seal, variables, is_holdfast) == missing
 
 
@@ -121,5 +123,5 @@ def test_missing_settings(seal: dict[str, t.Any], variables: list[str], is_holdf
     ("settings", "variables", "elsewhere"),
     [(["ui"], ["BAO_TOKEN"], False), (["seal"], [], True), ([], ["VAULT_SEAL_TYPE"], True), ([], ["BAO_STATIC_SEAL_CURRENT_KEY"], True)],
 )
-def test_a_seal_that_is_set_elsewhere(settings: list[str], variables: list[str], elsewhere: bool) -> None:
+def test_a_seal_configured_outside_the_seal_option_is_detected(settings: list[str], variables: list[str], elsewhere: bool) -> None:
     assert is_set_elsewhere(settings, variables) == elsewhere

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The check of a snapshot file, on a real one of OpenBao and on damaged ones."""
+"""Tests of snapshot file validation, with a real OpenBao snapshot and damaged copies."""
 
 from __future__ import annotations
 
@@ -38,7 +38,7 @@ def packed(parts: dict[str, bytes]) -> bytes:
     return out.getvalue()
 
 
-def test_a_real_snapshot() -> None:
+def test_a_real_snapshot_is_valid() -> None:
     found = check(str(REAL))
     assert found.index > 0
     assert found.term > 0
@@ -46,14 +46,14 @@ def test_a_real_snapshot() -> None:
     assert found.servers == ("raft1", "raft2", "raft3")
 
 
-def test_ours(tmp_path: pathlib.Path) -> None:
+def test_a_generated_snapshot_is_valid(tmp_path: pathlib.Path) -> None:
     path = tmp_path / "a.snap"
     path.write_bytes(archive(b"state", "key", index=9))
     assert (check(str(path)).index, check(str(path)).size) == (9, 5)
 
 
-def test_sums_in_another_order(tmp_path: pathlib.Path) -> None:
-    """Each archive of OpenBao has its own order of lines, and another one in the sealed copy."""
+def test_checksums_may_be_in_any_order(tmp_path: pathlib.Path) -> None:
+    """OpenBao orders the lines differently in each archive, and differently again in the sealed copy."""
     path, parts = tmp_path / "turned.snap", members()
     turned = b"".join(reversed(parts["SHA256SUMS"].splitlines(keepends=True)))
     assert turned != parts["SHA256SUMS"]
@@ -75,8 +75,8 @@ def test_sums_in_another_order(tmp_path: pathlib.Path) -> None:
     ],
     ids=["gzip", "gzip twice", "bzip2", "xz, gzip", "base64", "unpacked"],
 )
-def test_packed_or_unpacked_on_its_way(tmp_path: pathlib.Path, change: t.Callable[[bytes], bytes]) -> None:
-    """The error has the command that mends it."""
+def test_a_recompressed_or_decompressed_snapshot_is_reported(tmp_path: pathlib.Path, change: t.Callable[[bytes], bytes]) -> None:
+    """The error includes the command that repairs the file."""
     path = tmp_path / "a b.snap"
     path.write_bytes(change(REAL.read_bytes()))
     with pytest.raises(ArchiveError, match=f"^{path} ") as caught:
@@ -88,7 +88,7 @@ def test_packed_or_unpacked_on_its_way(tmp_path: pathlib.Path, change: t.Callabl
 @pytest.mark.parametrize(
     "change", [gzip.compress, lambda data: gzip.compress(gzip.compress(data)), gzip.decompress], ids=["gzip", "gzip twice", "unpacked"]
 )
-def test_what_gzip_did_on_its_way_is_undone(tmp_path: pathlib.Path, change: t.Callable[[bytes], bytes]) -> None:
+def test_gzip_changes_in_transit_are_undone(tmp_path: pathlib.Path, change: t.Callable[[bytes], bytes]) -> None:
     path = tmp_path / "a.snap"
     path.write_bytes(change(REAL.read_bytes()))
     with as_saved(str(path)) as file:
@@ -104,22 +104,22 @@ def test_any_other_file_is_read_as_it_is(tmp_path: pathlib.Path, content: bytes)
         assert file == str(path)
 
 
-def test_packed_by_hand_with_other_names(tmp_path: pathlib.Path) -> None:
+def test_a_repacked_archive_with_other_member_names_is_refused(tmp_path: pathlib.Path) -> None:
     path = tmp_path / "a.snap"
     path.write_bytes(packed({f"./{name}": data for name, data in members().items()}))
     with pytest.raises(ArchiveError, match=r"tar -czf NEW meta\.json state\.bin SHA256SUMS SHA256SUMS\.sealed"):
         check(str(path))
 
 
-def test_a_snapshot_inside_another_archive(tmp_path: pathlib.Path) -> None:
+def test_a_snapshot_inside_another_archive_is_refused(tmp_path: pathlib.Path) -> None:
     path = tmp_path / "backup.tgz"
     path.write_bytes(packed({"monday.snap": REAL.read_bytes()}))
     with pytest.raises(ArchiveError, match=r"unexpected member 'monday.snap'. If that member is the snapshot, unpack it: tar -xf "):
         check(str(path))
 
 
-def test_truncated_anywhere(tmp_path: pathlib.Path) -> None:
-    """OpenBao takes one that lacks its last byte; a file that is to be kept for years must be whole."""
+def test_a_truncated_snapshot_is_refused(tmp_path: pathlib.Path) -> None:
+    """OpenBao accepts a file without its last byte, but a long-term backup must be complete."""
     path, data = tmp_path / "cut.snap", REAL.read_bytes()
     for length in [*range(0, len(data), 997), *range(len(data) - 20, len(data))]:
         path.write_bytes(data[:length])
@@ -127,7 +127,7 @@ def test_truncated_anywhere(tmp_path: pathlib.Path) -> None:
             check(str(path))
 
 
-def test_flipped_bytes(tmp_path: pathlib.Path) -> None:
+def test_corrupted_bytes_are_detected(tmp_path: pathlib.Path) -> None:
     path, data = tmp_path / "bad.snap", bytearray(REAL.read_bytes())
     for position in range(20, len(data), 1499):
         damaged = bytearray(data)
@@ -138,14 +138,14 @@ def test_flipped_bytes(tmp_path: pathlib.Path) -> None:
 
 
 @pytest.mark.parametrize("name", MEMBERS)
-def test_a_member_is_missing(tmp_path: pathlib.Path, name: str) -> None:
+def test_a_missing_archive_member_is_reported(tmp_path: pathlib.Path, name: str) -> None:
     path = tmp_path / "less.snap"
     path.write_bytes(packed({key: value for key, value in members().items() if key != name}))
     with pytest.raises(ArchiveError, match=name):
         check(str(path))
 
 
-def test_what_does_not_belong(tmp_path: pathlib.Path) -> None:
+def test_unexpected_archive_contents_are_refused(tmp_path: pathlib.Path) -> None:
     path, parts = tmp_path / "more.snap", members()
     path.write_bytes(packed({**parts, "../evil": b"x"}))
     with pytest.raises(ArchiveError, match="unexpected member"):
@@ -162,7 +162,7 @@ def test_what_does_not_belong(tmp_path: pathlib.Path) -> None:
 
 
 @pytest.mark.parametrize("content", [b"", b"garbage", gzip.compress(b"no tar")], ids=["empty", "garbage", "gzip of no tar"])
-def test_no_archive_at_all(tmp_path: pathlib.Path, content: bytes) -> None:
+def test_a_file_that_is_not_an_archive_is_refused(tmp_path: pathlib.Path, content: bytes) -> None:
     path = tmp_path / "none.snap"
     path.write_bytes(content)
     with pytest.raises(ArchiveError):

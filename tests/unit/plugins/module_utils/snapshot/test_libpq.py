@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A connection_url as variables says the same as libpq itself reads in it."""
+"""Tests that a connection_url converts to environment variables with the same meaning for libpq."""
 
 from __future__ import annotations
 
@@ -27,19 +27,19 @@ FINE = [
 
 
 @pytest.mark.parametrize("url", FINE)
-def test_the_same_as_libpq_reads(url: str) -> None:
+def test_urls_are_parsed_as_libpq_does(url: str) -> None:
     names = {option.keyword.decode(): (option.envvar or b"").decode() for option in psycopg_conninfo.pq.Conninfo.get_defaults()}
     expected = {names[name]: str(value) for name, value in psycopg_conninfo.conninfo_to_dict(url).items()}
     assert {name: value for name, value in libpq.environment_of(url).items() if value} == {k: v for k, v in expected.items() if v}
 
 
-def test_the_names_of_the_variables() -> None:
+def test_variable_names_match_libpq() -> None:
     known = {option.keyword.decode(): (option.envvar or b"").decode() for option in psycopg_conninfo.pq.Conninfo.get_defaults()}
     for name in (*libpq._KNOWN, *libpq._NAMES):
         assert known.get(name, libpq.variable(name)) == libpq.variable(name)
 
 
-def test_what_has_no_variable_is_left_out_or_refused() -> None:
+def test_options_without_a_variable_are_dropped_or_refused() -> None:
     assert libpq.environment_of("host=a keepalives_idle=5 tcp_user_timeout=1") == {"PGHOST": "a"}
     with pytest.raises(RaftError, match="the parameter sslpassword is not known"):
         libpq.environment_of("host=a sslpassword=planted")
@@ -59,7 +59,7 @@ def test_what_has_no_variable_is_left_out_or_refused() -> None:
         "postgres://u:planted@db/name\n",
     ],
 )
-def test_what_cannot_be_read_is_not_repeated(url: str) -> None:
+def test_an_invalid_url_is_not_echoed(url: str) -> None:
     with pytest.raises(RaftError) as failed:
         libpq.environment_of(url)
     assert "planted" not in str(failed.value)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What is read from a state, on a real snapshot of OpenBao with its real shares."""
+"""Tests of reading metadata from a real OpenBao snapshot with its real unseal keys."""
 
 from __future__ import annotations
 
@@ -36,12 +36,12 @@ def state() -> bytes:
 
 
 @pytest.mark.parametrize("piece", [1, 7, 4096, 1 << 20])
-def test_a_real_state_in_pieces(state: bytes, piece: int) -> None:
+def test_a_real_state_is_parsed_in_chunks(state: bytes, piece: int) -> None:
     contents = read(state, piece)
     assert (contents.product, contents.seal_type, contents.threshold, contents.shares) == (OPENBAO, "shamir", 3, 5)
 
 
-def test_through_the_archive() -> None:
+def test_metadata_is_read_while_the_archive_is_checked() -> None:
     contents = SnapshotContents(str(REAL))
     check(str(REAL), contents.feed)
     contents.finish()
@@ -55,12 +55,12 @@ def test_any_three_real_shares_open_it(state: bytes) -> None:
         assert contents.prove([base64.b64encode(bytes.fromhex(share)).decode() for share in chosen]) == contents.prove(chosen)
 
 
-def test_other_shares_do_not(state: bytes) -> None:
+def test_other_shares_do_not_open_it(state: bytes) -> None:
     with pytest.raises(Refused, match="do not open"):
         read(state).prove(Seal.make(5, 3).shares)
 
 
 @pytest.mark.parametrize("layout", list(NAMES))
-def test_layouts(layout: str) -> None:
+def test_the_product_is_detected_from_the_layout(layout: str) -> None:
     expected = {"openbao": OPENBAO, "vault": VAULT, "holdfast": HOLDFAST, "none": None}[layout]
     assert read(Seal.make(5, 3).state(layout)).product == expected

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A variable that is set but cannot be templated stops the run in its first task."""
+"""Tests that a variable which cannot be templated stops the run in its first task."""
 
 from __future__ import annotations
 
@@ -24,7 +24,9 @@ pytestmark = pytest.mark.slow
         ("build", {"holdfast_node_log_level": "{{ indirect }}"}, "it needs lost, which is undefined"),
     ],
 )
-def test_refused(tmp_path: pathlib.Path, playbook: str, variables: dict[str, t.Any], reason: str) -> None:
+def test_a_variable_that_cannot_be_templated_is_refused(
+    tmp_path: pathlib.Path, playbook: str, variables: dict[str, t.Any], reason: str
+) -> None:
     """The variable is set for the second host only."""
     shared = {"ansible_connection": "local", "nested": {}, "indirect": "{{ lost }}", "holdfast_home": str(tmp_path)}
     (tmp_path / "hosts.json").write_text(json.dumps({"holdfast": {"vars": shared, "hosts": {"n1": {}, "n2": variables}}}))
@@ -33,7 +35,7 @@ def test_refused(tmp_path: pathlib.Path, playbook: str, variables: dict[str, t.A
     assert f"the variable {next(iter(variables))} of the host n2 is set, but {reason}" in text
 
 
-def test_what_worked_before_still_does(tmp_path: pathlib.Path) -> None:
+def test_unused_variables_need_not_be_defined(tmp_path: pathlib.Path) -> None:
     variables = {
         "ansible_connection": "local",
         "holdfast_home": str(tmp_path),

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Servers that somebody else has installed: which group is meant, and what is refused."""
+"""Tests of group selection and allowed playbooks for unmanaged servers."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.unmanaged
         ({"servers": ["a"], "vault": ["b"]}, "servers", "servers"),
     ],
 )
-def test_which_group(groups: dict[str, list[str]], given: str, found: str) -> None:
+def test_the_inventory_group_is_selected(groups: dict[str, list[str]], given: str, found: str) -> None:
     assert group_of(groups, given) == found
 
 
@@ -31,7 +31,7 @@ def test_which_group(groups: dict[str, list[str]], given: str, found: str) -> No
     ("group", "given", "service", "installs", "text"),
     [
         ("holdfast", "", "", True, ""),
-        ("vault", "vault", "", True, ""),  # they have built servers of holdfast in it
+        ("vault", "vault", "", True, ""),  # The user has built holdfast servers in this group.
         ("vault", "", "", True, "set holdfast_service to their systemd unit, such as vault"),
         ("openbao", "", "", False, "give -e holdfast_group=openbao"),
         ("vault", "", "vault", False, ""),
@@ -39,7 +39,7 @@ def test_which_group(groups: dict[str, list[str]], given: str, found: str) -> No
         ("holdfast", "", "bao", True, "these work: status"),
     ],
 )
-def test_what_may_run(group: str, given: str, service: str, installs: bool, text: str) -> None:
+def test_unsuitable_playbooks_are_refused(group: str, given: str, service: str, installs: bool, text: str) -> None:
     found = refusal(group, given, service, installs)
     assert bool(found) == bool(text)
     assert text in found
@@ -62,7 +62,7 @@ LOADED = {"LoadState": "loaded", "ActiveState": "active", "UnitFileState": "enab
         ({}, False, "systemd says nothing"),
     ],
 )
-def test_a_service(seen: dict[str, t.Any], reboot: bool, text: str) -> None:
+def test_the_systemd_unit_is_validated(seen: dict[str, t.Any], reboot: bool, text: str) -> None:
     found = unit_fault(seen, "vault", reboot)
     assert bool(found) == bool(text)
     assert text in found

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Variables of the playbooks that are misspelt, of a wrong type, or not documented."""
+"""Tests for playbook variables that are misspelt, have the wrong type or are undocumented."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ import pytest
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.variables import SETTINGS, TAKEN, faults, known, taken
 from ansible_collections.holdfast.raft.tests.unit.conftest import ROOT
 
-# What plays hand on, or set for themselves.
+# Variables that plays export or set internally.
 HANDED_ON = {"holdfast_result_leader", "holdfast_result_members", "holdfast_result_snapshot"}
 OWN = {*HANDED_ON, "holdfast_retired", "holdfast_node", "holdfast_pki", "holdfast_state_dir"}
 
@@ -31,12 +31,12 @@ SOURCES = PLAYBOOKS + "".join(path.read_text() for path in (ROOT / "plugins" / "
         ({"holdfast_storage": "consul"}, "raft, postgresql"),
     ],
 )
-def test_what_is_refused(given: dict[str, t.Any], text: str) -> None:
+def test_invalid_variables_are_refused(given: dict[str, t.Any], text: str) -> None:
     (fault,) = faults(given)
     assert text in fault
 
 
-def test_what_is_fine() -> None:
+def test_valid_variables_are_accepted() -> None:
     given = {
         "holdfast_wait_timeout": "300",
         "holdfast_remove": "n4, n5",
@@ -50,23 +50,24 @@ def test_what_is_fine() -> None:
     assert faults(given) == []
 
 
-def test_what_the_playbooks_set_themselves_is_refused() -> None:
-    """An inventory with holdfast_node_storage was built on a database, and its snapshot and removal knew nothing of it."""
+def test_role_variables_that_the_playbooks_set_are_refused() -> None:
+    """For example, holdfast_node_storage would build on a database that the other playbooks do not know about."""
     texts = "".join(path.read_text() for path in (ROOT / "playbooks").rglob("*.yml"))
     assert set(re.findall(r"(?m)^\s+(holdfast_(?:node|pki)_[a-z_]+):", texts)) <= set(TAKEN)
     assert set(TAKEN) <= known()
     defaults = (ROOT / "roles" / "holdfast_node" / "defaults" / "main.yml").read_text()
     same = dict(re.findall(r"(?m)^(holdfast_node_\w+): \"\{\{ (holdfast_\w+)", defaults))
-    handed_on = {"holdfast_node_extras", "holdfast_node_retry_join", "holdfast_node_service_environment"}  # to the servers, and no more
+    # These are only passed through to the servers.
+    handed_on = {"holdfast_node_extras", "holdfast_node_retry_join", "holdfast_node_service_environment"}
     assert {name: other for name, other in same.items() if name not in handed_on}.items() <= TAKEN.items()
     assert taken(["holdfast_node_storage", "holdfast_node_user"]) == ["holdfast_node_storage is for the role alone, use holdfast_storage"]
 
 
-def test_what_is_empty_was_not_given() -> None:
-    """As -e holdfast_backup=$UNSET: a restore saved nothing before it, for what is empty counted as no, or as 0."""
+def test_empty_variables_count_as_unset() -> None:
+    """For example, `-e holdfast_backup=$UNSET` must not be read as false and skip the backup before a restore."""
     fine = re.compile(
         r"default\((hostvars.*|omit, true|.*, _hf_pki)\)|default\(''\) \| holdfast\.raft\.flag\(|default\((?:[^()]|\([^()]*\))*, true\)"
-        r"|holdfast\.raft\.absolute \}\}"  # after a condition
+        r"|holdfast\.raft\.absolute \}\}"  # Guarded by a condition.
     )
     for path in (ROOT / "playbooks").rglob("*.yml"):
         for line in path.read_text().splitlines():
@@ -74,9 +75,8 @@ def test_what_is_empty_was_not_given() -> None:
                 assert name not in known() or fine.match(rest), f"{path.name}: {line}"
 
 
-def test_what_a_job_hands_on_changes_no_later_one() -> None:
-    """A workflow gives it to its later jobs as extra variables, which win over all others: a snapshot took the place of the one before,
-    and the leader's address hid a host's own variable."""
+def test_job_results_do_not_affect_later_jobs() -> None:
+    """A workflow passes results to later jobs as extra variables, which override all others. Their names must differ from inputs."""
     assert set(re.findall(r'[\s"](holdfast_result_\w+)"?: ', SOURCES)) == HANDED_ON
     inventory = (ROOT / "plugins" / "inventory" / "cluster.py").read_text()
     for name in HANDED_ON:

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The summary calls each key by its right name, and wrong keys fail the run."""
+"""Tests that the summary names each key correctly and that wrong keys fail the run."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ ALL = StoredKeys("/init.json", "/seal.key", "/ca.key", "/old-keys")
         (StoredKeys(), "transit", ["the key of the seal transit"]),
     ],
 )
-def test_backups(stored: StoredKeys, seal_type: str, named: list[str]) -> None:
+def test_the_summary_lists_the_keys_to_back_up(stored: StoredKeys, seal_type: str, named: list[str]) -> None:
     assert [line.partition(". Without ")[0] for line in backups(stored, seal_type)] == [f"back up {name}" for name in named]
 
 
@@ -43,7 +43,9 @@ def test_backups(stored: StoredKeys, seal_type: str, named: list[str]) -> None:
         ("static", "proven", "wrong", True, "recovery keys: proven", "does not accept the seal key in /seal.key,"),
     ],
 )
-def test_verdict(seal_type: str, shares: str, seal_key: str, held_by_others: bool, line: str, fault: str) -> None:
+def test_key_verification_results_are_reported(
+    seal_type: str, shares: str, seal_key: str, held_by_others: bool, line: str, fault: str
+) -> None:
     proofs = {"seal_type": seal_type, "shares": {"status": shares, "reason": "why"}, "seal_key": {"status": seal_key, "reason": ""}}
     lines, found = verdict(ALL, proofs, held_by_others)
     assert (line in "".join(lines), bool(lines), fault in found, bool(found)) == (True, bool(line), True, bool(fault))
@@ -59,5 +61,5 @@ def test_verdict(seal_type: str, shares: str, seal_key: str, held_by_others: boo
         (None, "shamir", False),
     ],
 )
-def test_a_seal_that_was_left(seal: object, seal_type: str, warns: bool) -> None:
+def test_a_disabled_seal_is_reported_after_migration(seal: object, seal_type: str, warns: bool) -> None:
     assert ("has left the seal static" in "".join(after_migration(plan(holdfast_seal=seal).disabled_seals, seal_type))) == warns

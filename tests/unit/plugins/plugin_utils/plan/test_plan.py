@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What an inventory, and what a run was given, mean."""
+"""Tests of building a plan from the inventory and the run's variables."""
 
 from __future__ import annotations
 
@@ -16,8 +16,8 @@ from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans imp
 INIT = f"{HOME}/prod/secrets/init.json"
 
 
-def test_what_is_empty_was_not_given() -> None:
-    """As -e holdfast_home=$UNSET: keys were looked for in /pki."""
+def test_empty_variables_count_as_unset() -> None:
+    """For example, `-e holdfast_home=$UNSET` must not move the key directory to /pki."""
     empty = plan(**{**dict.fromkeys(SETTINGS, ""), "holdfast_home": f"{HOME}/prod"}).described()
     absent = plan().described()
     assert {**empty, "made": 0} == {**absent, "made": 0}
@@ -36,13 +36,13 @@ def test_what_is_empty_was_not_given() -> None:
         ({"holdfast_secrets_dir": "/s"}, {}, "/s/init.json", [], False),
     ],
 )
-def test_where_the_token_is(given: dict[str, t.Any], env: dict[str, str], file: str, command: list[str], apart: bool) -> None:
+def test_the_token_source_is_selected(given: dict[str, t.Any], env: dict[str, str], file: str, command: list[str], apart: bool) -> None:
     keys = plan(**given, env=env).places.keys
     assert (keys.token_file, keys.token_command, keys.apart) == (file, command, apart)
 
 
-def test_the_token_of_a_cluster_that_this_run_has_made() -> None:
-    """The one that AWX injects was refused from then on, and nobody said why."""
+def test_a_newly_initialised_cluster_uses_its_own_token() -> None:
+    """The new cluster does not know the token that AWX injects."""
     made = plan(env={"VAULT_TOKEN": "s.of-awx"}, holdfast_token_file="/t")
     assert made.api()["token_file"] == "/t"
     assert made.api(kept=True)["token_file"] == INIT
@@ -60,14 +60,14 @@ def test_the_token_of_a_cluster_that_this_run_has_made() -> None:
         ({"holdfast_service": "vault", "holdfast_pki_dir": "/p"}, {"VAULT_CACERT": "/awx.pem"}, "/p/ca.pem", "/awx.pem", False),
     ],
 )
-def test_which_ca(given: dict[str, t.Any], env: dict[str, str], ca: str, trusted: str, own: bool) -> None:
-    """The hosts get the first one, the API is asked with the second."""
+def test_the_ca_is_selected(given: dict[str, t.Any], env: dict[str, str], ca: str, trusted: str, own: bool) -> None:
+    """The first CA is installed on the hosts, and the second verifies API requests."""
     found = plan(**given, env=env).places.certificates
     assert (found.ca, found.trusted, found.own_ca) == (ca, trusted, own)
 
 
-def test_hosts_that_are_to_leave_take_no_part() -> None:
-    """They got a server that was open to everybody who initialises it."""
+def test_hosts_marked_for_removal_are_excluded() -> None:
+    """Otherwise they would get an uninitialised server that anyone could initialise."""
     found = plan(holdfast_remove="n2").described()
     assert found["wanted"] == list(found["members"]) == ["n1", "n3"]
     assert found["api"]["url"] == ["https://n1:8200", "https://n3:8200"]
@@ -82,18 +82,18 @@ def test_hosts_that_are_to_leave_take_no_part() -> None:
         ({"n8": {}}, "nobody", ["n8"]),
     ],
 )
-def test_who_has_left_this_cluster(hosts: dict[str, t.Any], removed: str, leavers: list[str]) -> None:
-    """n8 stands in the group of retired hosts, n9 in none of ours."""
+def test_removed_and_retired_hosts_are_identified(hosts: dict[str, t.Any], removed: str, leavers: list[str]) -> None:
+    """n8 is in the group of retired hosts, and n9 is in an unrelated group."""
     groups = {"holdfast_retired": ["n8"], "others": [host for host in hosts if host == "n9"]}
     assert plan("shrink", hosts={"n1": {}, **hosts}, groups=groups, holdfast_remove=removed).leavers == leavers
 
 
-def test_a_variable_that_is_for_the_roles_alone() -> None:
+def test_a_role_only_variable_is_refused() -> None:
     with pytest.raises(AnsibleFilterError, match="host n1: holdfast_node_storage is for the role alone, use holdfast_storage"):
         plan(hosts={"n1": {"holdfast_node_storage": "postgresql"}}).described()
 
 
-def test_names_that_a_cluster_gives_its_servers() -> None:
+def test_node_ids_map_to_hosts_and_urls() -> None:
     found = plan(hosts={"a": {"holdfast_node_instance": "one", "holdfast_node_become": "no"}, "b": {}}).named({"b": "sec-2"})
     assert found["url_of"] == {"a": "https://a:8200", "sec-2": "https://b:8200"}
     assert found["host_of"] == {"a": "a", "sec-2": "b"}
@@ -101,21 +101,21 @@ def test_names_that_a_cluster_gives_its_servers() -> None:
     assert sides == [("/etc/holdfast/one/turn", False), ("/etc/holdfast/default/turn", True)]
 
 
-def test_what_counts_as_given() -> None:
-    """As a playbook's own variables have it: false for none, and numbers with a point."""
+def test_false_and_decimal_values_are_normalised() -> None:
+    """A playbook's own variables use false for unset, and may write integers with a decimal point."""
     given = plan(holdfast_service=False, holdfast_ca_cert=False, holdfast_wait_timeout="120.0", holdfast_secret_shares=5.0)
     assert (given.service, given.given.number("holdfast_wait_timeout", 1)) == ("", 120)
     assert given.places.certificates.own_ca
 
 
-def test_a_host_that_is_to_leave_is_sealed_like_the_others() -> None:
-    """It is a member until the playbook shrink has run."""
+def test_a_host_marked_for_removal_is_still_sealed() -> None:
+    """It remains a member until the shrink playbook has run."""
     assert plan("seal", holdfast_remove="n3").described()["here"] == ["https://n1:8200", "https://n2:8200", "https://n3:8200"]
     assert plan("seal", holdfast_remove="n3", limit=["n3"]).described()["here"] == ["https://n3:8200"]
 
 
-def test_a_variable_that_needs_others_which_are_not_there() -> None:
-    """As holdfast_snapshot_dir: "{{ my_snapshots }}" in a run that saves nothing."""
+def test_a_variable_with_undefined_references_uses_the_default() -> None:
+    """An example is `holdfast_snapshot_dir: "{{ my_snapshots }}"` in a run that saves no snapshot."""
 
     def template(value: t.Any) -> t.Any:
         if value == "{{ nowhere }}":
@@ -133,6 +133,6 @@ def test_booleans_as_ansible_reads_them(word: object, non_voter: bool) -> None:
     assert plan(hosts={"n1": {"holdfast_node_non_voter": word}}).members["n1"].non_voter is non_voter
 
 
-def test_another_word_is_no_boolean() -> None:
+def test_an_invalid_boolean_is_refused() -> None:
     with pytest.raises(AnsibleFilterError, match="holdfast_node_non_voter"):
         plan(hosts={"n1": {"holdfast_node_non_voter": "ja"}}).described()

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What each playbook refuses before it asks anybody: every rule as a row."""
+"""Table-driven tests of the validation that each playbook does before contacting a server."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ ROWS: list[tuple[str, dict[str, t.Any], str]] = [
     ("build", {"limit": ["n1"], "holdfast_pki_new_ca": "yes"}, "the play leaves out n2, n3"),
     ("build", {"holdfast_service": "vault"}, "holdfast_service=vault"),
     ("build", {"holdfast_seal": {"static": {}}, "holdfast_pgp_keys": "a.asc"}, "with the playbook rekey and -e holdfast_pgp_keys"),
-    ("build", {"holdfast_seal": '{"static": {}}'}, ""),  # the role says what is wrong with it
+    ("build", {"holdfast_seal": '{"static": {}}'}, ""),  # The role reports this error.
     ("rolling_restart", {"holdfast_service": "vault"}, ""),
     (
         "rolling_restart",
@@ -72,7 +72,7 @@ ROWS: list[tuple[str, dict[str, t.Any], str]] = [
 
 
 @pytest.mark.parametrize(("playbook", "given", "text"), ROWS)
-def test_refused(playbook: str, given: dict[str, t.Any], text: str) -> None:
+def test_invalid_input_is_refused(playbook: str, given: dict[str, t.Any], text: str) -> None:
     found = refused(plan(playbook, **given))
     assert text in found
     assert bool(found) == bool(text)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What follows for each host from what the servers say."""
+"""Tests of the steps that are planned for each host from the servers' responses."""
 
 from __future__ import annotations
 
@@ -41,21 +41,23 @@ JUDGED: ModuleResult = {
         ({}, {}, 3, ["n1", "n2", "n3"], 3),
         ({"settled": True}, {}, 0, ["n1", "n2", "n3"], 3),
         ({"initialized": False, "shares": False, "token": False}, {}, 3, ["n1", "n2", "n3"], 3),
-        ({"shares": False}, {}, 0, ["n1", "n2", "n3"], 3),  # nothing needs them, or it would have been refused
+        ({"shares": False}, {}, 0, ["n1", "n2", "n3"], 3),  # No step needs the keys, or preflight would have failed.
         ({"shares": False, "joining": ["n3"]}, {"holdfast_leave_sealed": "yes"}, 3, ["n3"], 2),
         ({"token": False}, {}, 3, [], 0),
         ({"asked": URLS[1:]}, {}, 3, ["n2", "n3"], 3),
         ({"asked": []}, {}, 0, [], 3),
-        ({}, {"check_mode": True}, 3, [], 3),  # none of them runs yet
+        ({}, {"check_mode": True}, 3, [], 3),  # No server is running yet.
         ({}, {"limit": ["n2"]}, 1, ["n2"], 1),
     ],
 )
-def test_who_joins(judged: ModuleResult, given: dict[str, t.Any], unsettled: int, joining: list[str], voters: int) -> None:
+def test_joining_servers_are_selected(
+    judged: ModuleResult, given: dict[str, t.Any], unsettled: int, joining: list[str], voters: int
+) -> None:
     found = build.build(plan(**given), Servers(raft_preflight={**JUDGED, **judged}), {})
     assert (len(found["unsettled"]), found["joining"], len(found["voters"])) == (unsettled, joining, voters)
 
 
-def test_a_cluster_that_is_not_there_cannot_grow() -> None:
+def test_a_cluster_that_does_not_exist_cannot_grow() -> None:
     judged = {**JUDGED, "initialized": False}
     assert build.build(plan(), Servers(raft_preflight=judged), {})["api"]["token_file"].endswith("init.json")
     with pytest.raises(RaftError, match="No server of the inventory is initialised; build the cluster first"):
@@ -70,7 +72,7 @@ def test_a_cluster_that_is_not_there_cannot_grow() -> None:
         ("ca_begin", "", {"ca_rotation": "begin"}),
     ],
 )
-def test_which_certificates_are_made_anew(rotate: str, force: str, options: ModuleResult) -> None:
+def test_the_rotation_mode_selects_the_certificates_to_reissue(rotate: str, force: str, options: ModuleResult) -> None:
     ask = Servers(raft_preflight=JUDGED)
     found = build.build(plan("rotate_certificates", holdfast_rotate=rotate, holdfast_force=force), ask, {})
     assert {name: found["pki"].get(name) for name in ("new_keys", "older_than", "ca_rotation") if name in found["pki"]} == options
@@ -95,7 +97,7 @@ OTHERS: dict[str, dict[str, t.Any]] = {"n1": UNIT, "n2": UNIT}
         ({}, {"holdfast_service": "bao", "hosts": {"n1": UNIT, "n2": {}}}, "n2: the service bao cannot be inspected"),
     ],
 )
-def test_what_must_be_done_before_a_restart(judged: ModuleResult, given: dict[str, t.Any], text: str) -> None:
+def test_restart_prerequisites_are_checked(judged: ModuleResult, given: dict[str, t.Any], text: str) -> None:
     def restart() -> ModuleResult:
         return build.rolling_restart(plan("rolling_restart", **given), Servers(raft_preflight={**JUDGED, **judged}), {})
 
@@ -106,13 +108,13 @@ def test_what_must_be_done_before_a_restart(judged: ModuleResult, given: dict[st
         restart()
 
 
-def test_a_turn_lasts_as_long_as_a_reboot_begins() -> None:
+def test_the_restart_lock_covers_the_start_of_a_reboot() -> None:
     found = build.rolling_restart(plan("rolling_restart", holdfast_reboot="yes"), Servers(raft_preflight=JUDGED), {})
     assert (found["restart_tasks"], found["turn"]["seconds"]) == ("restart", 60)
 
 
 def members(*names: str) -> ModuleResult:
-    """What raft_info says of a cluster."""
+    """Return a raft_info result for a cluster with these members."""
     rows = [
         {"node_id": name, "address": f"{name}:8201", "api_address": f"https://{name}:8200", "voter": True, "healthy": True}
         for name in names
@@ -130,7 +132,9 @@ def members(*names: str) -> ModuleResult:
         (("n1", "n2", "n3"), {"holdfast_remove": "n2, n3", "holdfast_confirm": "holdfast"}, ["n2", "n3"], ["n2", "n3"]),
     ],
 )
-def test_who_leaves(there: tuple[str, ...], given: dict[str, t.Any], leaving: list[str], wiped: list[str]) -> None:
+def test_shrink_selects_the_servers_to_remove_and_wipe(
+    there: tuple[str, ...], given: dict[str, t.Any], leaving: list[str], wiped: list[str]
+) -> None:
     found = shrink.shrink(plan("shrink", **given), Servers(raft_info=members(*there)), {})
     assert (found["leaving"], found["wiped"], found["asked"]) == (leaving, wiped, URLS)
     assert all("/var/lib/holdfast/default" in found["left_behind"][host] for host in wiped)
@@ -140,7 +144,7 @@ def test_who_leaves(there: tuple[str, ...], given: dict[str, t.Any], leaving: li
     ("there", "text"),
     [((), "The membership cannot be read: nobody leads"), (("n1", "n2", "n3"), "only n1 would be left, so that one lost disk")],
 )
-def test_who_must_not_leave(there: tuple[str, ...], text: str) -> None:
+def test_unsafe_removals_are_refused(there: tuple[str, ...], text: str) -> None:
     with pytest.raises(RaftError, match=text):
         shrink.shrink(plan("shrink", holdfast_remove="n2 n3"), Servers(raft_info=members(*there)), {})
 
@@ -150,7 +154,7 @@ def test_who_must_not_leave(there: tuple[str, ...], text: str) -> None:
     [("https://n1:8200", False, False), ("https://m1:8200", False, True), ("", False, True), ("", True, False)],
     ids=["noted", "of another cluster", "unknown", "tried"],
 )
-def test_whose_keys_are_on_the_controller(tmp_path: pathlib.Path, noted: str, known: bool, keeps: bool) -> None:
+def test_clean_keeps_keys_that_belong_to_another_cluster(tmp_path: pathlib.Path, noted: str, known: bool, keeps: bool) -> None:
     shares = tmp_path / "init.json"
     shares.touch()
     if noted:
@@ -165,13 +169,13 @@ def test_whose_keys_are_on_the_controller(tmp_path: pathlib.Path, noted: str, kn
     assert ("They were left there" in left.get("kept", "")) == keeps
 
 
-def test_keys_that_a_server_needs_still_stay() -> None:
+def test_keys_that_a_server_still_needs_are_kept() -> None:
     needing = Servers(raft_info={"nodes": [{"url": URLS[2], "initialized": True}, {"url": URLS[0], "initialized": False}]})
     with pytest.raises(RaftError, match="https://n3:8200: initialised, and still there"):
         clean.forget(plan("clean"), needing, {"needing": URLS, "keeps": False, "owners": []})
 
 
-def test_only_the_playbooks_own_snapshots_are_too_many(tmp_path: pathlib.Path) -> None:
+def test_only_the_playbooks_own_snapshots_are_pruned(tmp_path: pathlib.Path) -> None:
     names = ["a-12345678-20260101T000000Z.snap", "a-12345678-20260102T000000Z.snap", "a-12345678-20260103T000000Z.snap"]
     for name in (*names, "a-87654321-20250101T000000Z.snap", "a-12345678-20250101T000000Z.dump", "mine.snap"):
         (tmp_path / name).touch()
@@ -189,11 +193,12 @@ def test_only_the_playbooks_own_snapshots_are_too_many(tmp_path: pathlib.Path) -
         ({}, [members("n1")], False, False),
         ({"holdfast_token": "s.a"}, [members("n1")], False, True),
         ({"holdfast_token": "s.a"}, [{**members(), "token_known": False}, members("n1")], True, False),
-        ({"holdfast_token": "s.a"}, [{**members(), "token_known": True}], False, False),  # a policy that refuses is not passed by
+        # A policy's denial is not bypassed with another token.
+        ({"holdfast_token": "s.a"}, [{**members(), "token_known": True}], False, False),
         ({"holdfast_token": "s.a"}, [{"failed": True}], False, False),
     ],
 )
-def test_with_which_token_a_restore_goes_on(given: dict[str, t.Any], answers: list[ModuleResult], kept: bool, own: bool) -> None:
+def test_a_restore_selects_the_token_to_continue_with(given: dict[str, t.Any], answers: list[ModuleResult], kept: bool, own: bool) -> None:
     found = restore.restore(plan("restore", **given), Servers(raft_info=list(answers)), {})
     assert (found["kept_token"], found["own_token"]) == (kept, own)
     assert found["api"]["token_file"].endswith("init.json") == (kept or not given)
@@ -201,7 +206,7 @@ def test_with_which_token_a_restore_goes_on(given: dict[str, t.Any], answers: li
     assert after["lost_token"] == found["has_token"]
 
 
-def test_the_key_that_unseals_the_servers_is_made_once(tmp_path: pathlib.Path) -> None:
+def test_the_seal_key_is_generated_once(tmp_path: pathlib.Path) -> None:
     wish = {"holdfast_secrets_dir": str(tmp_path), "holdfast_seal": {"static": {}}}
     new, there = Servers(raft_preflight=JUDGED), Servers(raft_preflight={**JUDGED, "automatic": True})
     assert build.build(plan(**wish), new, {})["seal_key_due"], "also where the servers had shares until now"
@@ -219,13 +224,15 @@ def test_the_key_that_unseals_the_servers_is_made_once(tmp_path: pathlib.Path) -
     ("server", "given", "initialized", "audited"),
     [
         ("Vault 2.0.1", {}, False, True),
-        ("OpenBao 2.6.2", {}, True, False),  # its configuration says so
+        ("OpenBao 2.6.2", {}, True, False),  # Its configuration declares the device.
         ("Vault 2.0.1", {"holdfast_audit": []}, True, False),
-        ("Vault 2.0.1", {"check_mode": True}, False, False),  # there is nobody to ask
+        ("Vault 2.0.1", {"check_mode": True}, False, False),  # No server is running.
         ("Vault 2.0.1", {"holdfast_leave_sealed": "yes"}, False, False),
     ],
 )
-def test_who_is_told_by_the_api_what_to_log(server: str, given: dict[str, t.Any], initialized: bool, audited: bool) -> None:
+def test_audit_devices_are_enabled_through_the_api_only_where_needed(
+    server: str, given: dict[str, t.Any], initialized: bool, audited: bool
+) -> None:
     seen = {"n1": {"_holdfast_node_seen": {"server": server}}}
     wish = plan(**{"holdfast_audit": [{"type": "file"}], "hosts": seen, **given})
     assert build.build(wish, Servers(raft_preflight={**JUDGED, "initialized": initialized}), {})["audited"] is audited

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What a playbook says at its end: every state as a row."""
+"""Table-driven tests of the summary at the end of a playbook."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ URLS = [f"https://10.0.0.{n}:8200" for n in (1, 2, 3)]
 
 
 def state(silent: int = 0, sealed: int = 0, initialized: bool = True, error: str = "refused", **more: t.Any) -> dict[str, t.Any]:
-    """Of three servers, the last ones silent, those before them sealed."""
+    """Return the state of three servers. The last `silent` ones are unreachable, and the `sealed` ones before them are sealed."""
     nodes = [
         {"url": url, "reachable": n < 3 - silent, "error": "" if n < 3 - silent else error, "version": "0.2.0"}
         for n, url in enumerate(URLS)
@@ -96,7 +96,7 @@ ROWS: dict[str, tuple[dict[str, t.Any], dict[str, t.Any], list[str], list[str]]]
 
 
 @pytest.mark.parametrize("name", ROWS)
-def test_what_is_said(name: str) -> None:
+def test_the_summary_reports_the_state_and_next_steps(name: str) -> None:
     info, known, said, commands = ROWS[name]
     run = Run("prod", **known)
     text = "\n".join(lines(info, run))
@@ -108,8 +108,8 @@ def test_what_is_said(name: str) -> None:
 
 
 @pytest.mark.parametrize("content", ['{"root_token": "s.the token"}', "s.the token\n"])
-def test_the_file_for_a_shell(tmp_path: pathlib.Path, content: str) -> None:
-    """It holds no secret, and works whatever the paths are."""
+def test_the_shell_environment_file_works_and_has_no_secret(tmp_path: pathlib.Path, content: str) -> None:
+    """The paths may contain special characters."""
     kept = tmp_path / "the keys' file"
     kept.write_text(content)
     for command, file in (((), str(kept)), (("sh", "-c", 'cat "$0"; test "$1" = read', str(kept)), "")):

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""holdfast_release_checksum takes the forms that get_url takes."""
+"""Tests that holdfast_release_checksum accepts the same formats as get_url."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ RIGHT, WRONG = (hashlib.sha256(content).hexdigest() for content in (b"release", 
         (f"sha256:{RIGHT[:-1]}", "", "has 64 hexadecimal digits"),
     ],
 )
-def test_verify(tmp_path: pathlib.Path, checksum: str, listed: str, error: str) -> None:
+def test_the_checksum_is_verified(tmp_path: pathlib.Path, checksum: str, listed: str, error: str) -> None:
     (tmp_path / "bao.zip").write_bytes(b"release")
     (tmp_path / "sums").write_text(listed)
     arguments = (str(tmp_path / "bao.zip"), checksum.replace("URL", (tmp_path / "sums").as_uri()))

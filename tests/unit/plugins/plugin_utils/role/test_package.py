@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What will be installed, as the controller knows it before anything changes."""
+"""Tests of how the controller identifies the package to install, before any change."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ def test_a_release_file_is_read_once_and_again_when_it_changes(tmp_path: pathlib
 
 
 @pytest.mark.parametrize("name", ["nothing.tar.gz", "page.zip"])
-def test_what_cannot_be_installed(tmp_path: pathlib.Path, name: str) -> None:
+def test_an_unusable_release_file_is_refused(tmp_path: pathlib.Path, name: str) -> None:
     (tmp_path / "page.zip").write_text("<html>")
     with pytest.raises(RaftError, match=rf"^holdfast_release: {tmp_path}/{name} .+\. Nothing was changed$"):
         Packages(str(tmp_path / name), [], str(tmp_path)).described()

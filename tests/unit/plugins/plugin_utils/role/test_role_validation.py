@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What the role refuses of holdfast_retry_join, holdfast_environment and holdfast_extras, and what it makes of them."""
+"""Tests of how the role validates and converts holdfast_retry_join, holdfast_environment and holdfast_extras."""
 
 from __future__ import annotations
 
@@ -57,18 +57,18 @@ WRONG: list[tuple[t.Any, str]] = [
 
 
 @pytest.mark.parametrize("stanza", FINE)
-def test_stanzas_that_are_fine(stanza: dict[str, t.Any]) -> None:
+def test_valid_stanzas_are_accepted(stanza: dict[str, t.Any]) -> None:
     assert configuration.retry_join_faults([stanza]) == []
 
 
 @pytest.mark.parametrize(("value", "text"), WRONG)
-def test_stanzas_that_are_refused(value: t.Any, text: str) -> None:
+def test_invalid_stanzas_are_refused(value: t.Any, text: str) -> None:
     (fault,) = configuration.retry_join_faults(value)
     assert text in fault
     assert "planted" not in fault
 
 
-def test_extras() -> None:
+def test_missing_extras_are_reported() -> None:
     needed = configuration.needed_extras
     assert needed(["", "provider=dns host=a", "provider=os region=x"]) == []
     expressions = ["provider=aws region=x", "provider=srv service=a", "provider=aws"]
@@ -80,8 +80,8 @@ def test_extras() -> None:
         needed(["region=x"])
 
 
-def test_the_extras_are_those_of_the_node() -> None:
-    """What the node calls an extra has a lock, and the other way round."""
+def test_the_extras_match_the_server_package() -> None:
+    """Every extra of the server has a lock file, and every lock file has an extra."""
     project = tomllib.loads((ROOT / "node" / "pyproject.toml").read_text())["project"]
     extras = set(project["optional-dependencies"]) - {"dev"}
     locks = {path.stem: path.read_text() for path in (ROOT / "roles" / "holdfast_node" / "files" / "extras").glob("*.lock")}
@@ -107,7 +107,7 @@ def test_the_extras_are_those_of_the_node() -> None:
         ({"A": ["planted"]}, "the value of A must be one line of text"),
     ],
 )
-def test_an_environment_that_is_refused(value: t.Any, text: str) -> None:
+def test_an_invalid_environment_is_refused(value: t.Any, text: str) -> None:
     (fault,) = configuration.environment_faults(value)
     assert text in fault
     assert "planted" not in fault
@@ -125,13 +125,13 @@ URL = "postgres://u:planted@db.example/name"
         (("postgresql", URL, {}, [[], "provider=dns host=a"]), "a server finds its cluster through the database"),
     ],
 )
-def test_a_storage_that_is_refused(arguments: t.Any, text: str) -> None:
+def test_invalid_storage_settings_are_refused(arguments: t.Any, text: str) -> None:
     (fault,) = configuration.storage_faults(*arguments)
     assert text in fault
     assert "planted" not in fault
 
 
-def test_a_storage_that_is_fine() -> None:
+def test_valid_storage_settings_are_accepted() -> None:
     faults = configuration.storage_faults
     assert faults("raft", "", {}, [[{"auto_join": "x"}], ""]) == []
     assert faults("postgresql", URL, {}, [[], ""]) == []
@@ -149,7 +149,7 @@ def test_a_storage_that_is_fine() -> None:
         (("OpenBao", "2.6.2"), "postgresql", False, "holdfast_storage: OpenBao keeps its data in raft"),
     ],
 )
-def test_what_other_servers_cannot_do(release: tuple[str, str], storage: str, non_voter: bool, says: str) -> None:
+def test_features_that_openbao_or_vault_lack_are_refused(release: tuple[str, str], storage: str, non_voter: bool, says: str) -> None:
     found = configuration.release_fault(Release(*release, "x86_64", "0"), storage, non_voter)
     assert found.startswith(says) if says else not found
 
@@ -168,13 +168,13 @@ def test_what_other_servers_cannot_do(release: tuple[str, str], storage: str, no
         ({}, [{"file_path": "secret"}], "Vault", "holdfast_audit: an audit device is a dictionary with a type"),
     ],
 )
-def test_seals_and_audit_devices(seal: t.Any, audit: t.Any, server: str, text: str) -> None:
+def test_seals_and_audit_devices_are_validated(seal: t.Any, audit: t.Any, server: str, text: str) -> None:
     found = configuration.protection_fault(seal, audit, server)
     assert text in found if text else not found
     assert "secret" not in found
 
 
-def test_a_version_without_audit_devices() -> None:
+def test_audit_devices_are_refused_on_versions_without_them() -> None:
     audit = [{"type": "file", "options": {"file_path": "stdout"}}]
     assert "holdfast 0.1.0 has no audit devices" in configuration.protection_fault({}, audit, "holdfast", "0.1.0")
     assert not configuration.protection_fault({}, [], "holdfast", "0.1.0")
