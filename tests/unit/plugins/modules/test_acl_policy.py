@@ -26,22 +26,22 @@ OTHER = [
 
 
 @pytest.mark.parametrize("text", SAME)
-def test_the_same_policy(text: str) -> None:
+def test_equivalent_policies_compare_equal(text: str) -> None:
     assert tokens(text) == tokens(POLICY)
 
 
 @pytest.mark.parametrize("text", OTHER)
-def test_another_policy(text: str) -> None:
+def test_different_policies_compare_unequal(text: str) -> None:
     assert tokens(text) != tokens(POLICY)
 
 
-def test_what_is_no_policy() -> None:
+def test_an_unparsable_policy_is_refused() -> None:
     with pytest.raises(RaftError, match="cannot be read in line 2"):
         tokens('path "a" {}\npath "b')
     assert tokens("") == ()
 
 
-def test_written_once(lab: Lab) -> None:
+def test_writing_a_policy_is_idempotent(lab: Lab) -> None:
     cluster = lab.cluster("n1", "n2", "n3")
 
     def run(check: bool = False, **wish: t.Any) -> dict[str, t.Any]:
@@ -59,12 +59,12 @@ def test_written_once(lab: Lab) -> None:
     assert cluster.policies == {}
 
 
-def test_a_policy_without_a_name(lab: Lab) -> None:
+def test_a_policy_without_a_name_is_refused(lab: Lab) -> None:
     with pytest.raises(ModuleFailed, match="name is empty"):
         run_module(acl_policy.main, lab.params(lab.cluster("n1"), name="  ", policy=POLICY))
 
 
-def test_several_at_once(lab: Lab) -> None:
+def test_several_policies_are_written_in_one_call(lab: Lab) -> None:
     cluster = lab.cluster("n1", "n2", "n3")
 
     def run(check: bool = False, **wish: t.Any) -> dict[str, t.Any]:
@@ -85,7 +85,7 @@ def test_several_at_once(lab: Lab) -> None:
 
 
 @pytest.mark.parametrize("check", [True, False])
-def test_the_rights_for_all_come_first(lab: Lab, check: bool) -> None:
+def test_permissions_for_all_policies_are_checked_before_any_write(lab: Lab, check: bool) -> None:
     cluster = lab.cluster("n1")
     cluster.capabilities = ["read"]
     with pytest.raises(ModuleFailed, match="no policy of this token allows to update sys/policies/acl/a"):
@@ -93,8 +93,8 @@ def test_the_rights_for_all_come_first(lab: Lab, check: bool) -> None:
     assert cluster.policies == {}
 
 
-def test_rights_are_asked_for_by_the_path_that_policies_name(lab: Lab, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Not by the one of the request, where a slash in the name is encoded."""
+def test_permissions_are_checked_on_the_unencoded_path(lab: Lab, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Policies name the plain path, whereas the request encodes a slash in the name."""
     asked: list[str] = []
     monkeypatch.setattr(acl_policy.capabilities, "check", lambda client, needs: asked.extend(needs))
     wish = lab.params(lab.cluster("n1"), name="team/app", policy='path "a" { capabilities = ["read"] }')
@@ -102,7 +102,7 @@ def test_rights_are_asked_for_by_the_path_that_policies_name(lab: Lab, monkeypat
     assert asked == ["sys/policies/acl/team/app"]
 
 
-def test_a_failure_halfway_tells_what_was_written(lab: Lab, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_partial_failure_reports_the_written_policies(lab: Lab, monkeypatch: pytest.MonkeyPatch) -> None:
     cluster = lab.cluster("n1")
     node = lab.nodes["n1"]
     answer = node.answer
@@ -112,8 +112,8 @@ def test_a_failure_halfway_tells_what_was_written(lab: Lab, monkeypatch: pytest.
     assert (caught.value.result["changed"], caught.value.result["written"]) == (True, ["a"])
 
 
-def test_a_dictionary(lab: Lab) -> None:
-    """What ansible-core 2.17 makes of a file that holds JSON."""
+def test_a_policy_can_be_a_dictionary(lab: Lab) -> None:
+    """ansible-core 2.17 converts the contents of a JSON file to a dictionary."""
     cluster = lab.cluster("n1")
     policy = {"path": {"kv/*": {"capabilities": ["read"], "x": True}}}
     for wish in ({"name": "a", "policy": policy}, {"policies": {"a": policy}}):
@@ -135,6 +135,6 @@ def test_a_dictionary(lab: Lab) -> None:
         ({"policies": {"default": ""}, "state": "absent"}, "the policy default cannot be removed"),
     ],
 )
-def test_refused(lab: Lab, wish: dict[str, t.Any], text: str) -> None:
+def test_invalid_options_are_refused(lab: Lab, wish: dict[str, t.Any], text: str) -> None:
     with pytest.raises(ModuleFailed, match=text):
         run_module(acl_policy.main, lab.params(lab.cluster("n1"), **wish))

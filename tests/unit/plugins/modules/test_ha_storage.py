@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Modules against servers whose data is in a database that all of them reach."""
+"""Tests of the modules against servers that store their data in a shared database."""
 
 from __future__ import annotations
 
@@ -44,8 +44,8 @@ def test_without_shares_it_has_to_be_unsealed_first(lab: Lab) -> None:
     assert join(lab, second, shares=None)["state"]["role"] == "voter"
 
 
-def test_every_raft_directory_is_lost(lab: Lab) -> None:
-    """The database names a cluster that nobody is in, and only its administrator can say that it is gone."""
+def test_losing_every_raft_directory_is_reported_with_instructions(lab: Lab) -> None:
+    """The database refers to a cluster without members. Only its administrator can confirm that the cluster is gone."""
     shared(lab, "n1")
     node = lab.nodes["n1"]
     assert isinstance(node, SharedNode)
@@ -66,7 +66,7 @@ def test_a_server_on_another_database_is_refused(lab: Lab) -> None:
 
 @pytest.fixture
 def kept(tmp_path: pathlib.Path) -> t.Callable[[FakeCluster], str]:
-    """Writes the shares and the token where the build kept them."""
+    """Provide a function that writes the unseal keys and the token to the build's key file."""
 
     def keep(cluster: FakeCluster) -> str:
         path = tmp_path / "init.json"
@@ -81,8 +81,8 @@ def bootstrap(lab: Lab, node: SharedNode, shares_file: str) -> dict[str, t.Any]:
     return run_module(raft_bootstrap.main, lab.params(**wish))
 
 
-def test_a_database_that_was_initialised_before_gets_a_cluster(lab: Lab, kept: t.Callable[[FakeCluster], str]) -> None:
-    """No leader is waited for before there can be one."""
+def test_a_cluster_is_formed_on_an_already_initialised_database(lab: Lab, kept: t.Callable[[FakeCluster], str]) -> None:
+    """The module must not wait for a leader before there can be one."""
     (node,) = shared(lab, "n1")
     assert node.cluster is not None
     result = bootstrap(lab, node, kept(node.cluster))
@@ -91,7 +91,7 @@ def test_a_database_that_was_initialised_before_gets_a_cluster(lab: Lab, kept: t
     assert not bootstrap(lab, node, kept(node.cluster))["changed"]
 
 
-def test_a_server_beside_a_cluster_is_left_to_a_join(lab: Lab, kept: t.Callable[[FakeCluster], str]) -> None:
+def test_bootstrap_leaves_a_server_to_join_an_existing_cluster(lab: Lab, kept: t.Callable[[FakeCluster], str]) -> None:
     _first, second = formed(lab, "n1", "n2")
     assert second.cluster is not None
     result = bootstrap(lab, second, kept(second.cluster))
@@ -100,7 +100,7 @@ def test_a_server_beside_a_cluster_is_left_to_a_join(lab: Lab, kept: t.Callable[
 
 @pytest.mark.parametrize("check", [True, False])
 @pytest.mark.parametrize("state", ["saved", "restored"])
-def test_there_are_no_snapshots(lab: Lab, tmp_path: pathlib.Path, state: str, check: bool) -> None:
+def test_raft_snapshots_are_refused(lab: Lab, tmp_path: pathlib.Path, state: str, check: bool) -> None:
     (node,) = formed(lab, "n1")
     path = tmp_path / "a.snap"
     if state == "restored":

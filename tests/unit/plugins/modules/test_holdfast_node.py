@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The module on this machine, with an installation that only looks like one. (The plays use a real one.)"""
+"""Tests of holdfast_node on this machine with a fake installation. The playbook tests use a real one."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ from ansible_collections.holdfast.raft.tests.unit.plugins.fake_cluster import La
 
 TLS = {"cert": "server.pem", "key": "server.key", "ca": "ca.pem"}
 GIVEN = {"version": "1", "extras": [], "path": "", "tls": False, "ca": False}
-# It stands in for supervise.py: it notes what it is asked, and refuses a configuration with the word "broken".
+# A fake supervise.py that records its calls and rejects a configuration containing the word "broken".
 SUPERVISE = """
 import json, pathlib, sys
 verb, arguments = sys.argv[1], sys.argv[2:]
@@ -50,7 +50,7 @@ print(json.dumps({"changed": True}))
 
 
 class Host:
-    """Directories of one host, and the options of its nodes."""
+    """One host's directories, and the options of its servers."""
 
     def __init__(self, root: pathlib.Path) -> None:
         self.root, self.prefix = root, str(root / "opt")
@@ -80,7 +80,7 @@ class Host:
         return run_module(holdfast_node.main, wish, check)
 
     def calls(self, instance: str = "a") -> list[str]:
-        """What supervise.py was asked since the last question."""
+        """Return the commands that supervise.py has received since the last call."""
         path = self.root / "run" / instance / "calls"
         found = path.read_text().split() if path.exists() else []
         path.unlink(missing_ok=True)
@@ -92,7 +92,7 @@ def host(tmp_path: pathlib.Path) -> Host:
     return Host(tmp_path)
 
 
-def test_made_once_and_predicted(host: Host) -> None:
+def test_installation_is_idempotent_and_predicted_by_check_mode(host: Host) -> None:
     predicted = host.run(check=True)
     planned = host.run("planned")
     assert not (host.root / "config").exists()
@@ -108,15 +108,14 @@ def test_made_once_and_predicted(host: Host) -> None:
     assert host.calls() == []
 
 
-def test_certificates_with_the_line_ends_of_windows(host: Host, lab: Lab) -> None:
-    """They were written anew in every run."""
+def test_certificates_with_windows_line_endings_are_not_rewritten(host: Host, lab: Lab) -> None:
     pem = {f"tls_{name}_content": (lab.tls / file).read_text().replace("\n", "\r\n") for name, file in TLS.items()}
     assert host.run(**pem, _given={**GIVEN, "tls": True, "ca": True})["changed"]
     again = host.run(**pem, _given={**GIVEN, "tls": True, "ca": True})
     assert [text for text in again["done"] if text.startswith("file ")] == []
 
 
-def test_what_is_out_of_date_keeps_its_files_until_it_is_restarted(host: Host) -> None:
+def test_an_outdated_server_keeps_its_files_until_it_is_restarted(host: Host) -> None:
     host.run()
     path = host.root / "config" / "a" / "holdfast.hcl"
     before = path.read_text()
@@ -139,7 +138,7 @@ def test_what_is_out_of_date_keeps_its_files_until_it_is_restarted(host: Host) -
 
 
 @pytest.mark.parametrize(("verb", "asked"), [("check", ["check"]), ("start", ["check", "stop", "start", "stop", "again"])])
-def test_what_does_not_work_goes_back(host: Host, verb: str, asked: list[str]) -> None:
+def test_a_broken_configuration_is_rolled_back(host: Host, verb: str, asked: list[str]) -> None:
     host.run()
     path = host.root / "config" / "a" / "holdfast.hcl"
     before = path.read_text()
@@ -150,7 +149,7 @@ def test_what_does_not_work_goes_back(host: Host, verb: str, asked: list[str]) -
     assert host.calls() == asked
 
 
-def test_what_needs_no_restart_is_reloaded(host: Host, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_reloadable_changes_are_applied_without_a_restart(host: Host, monkeypatch: pytest.MonkeyPatch) -> None:
     host.run()
     host.calls()
     wish = {
@@ -181,7 +180,7 @@ def test_what_needs_no_restart_is_reloaded(host: Host, monkeypatch: pytest.Monke
     assert not host.run(**{**wish, "cluster_name": "other"})["changed"]
 
 
-def test_another_list_of_servers_to_ask_restarts_only_what_holds_no_data(host: Host) -> None:
+def test_a_changed_retry_join_restarts_only_servers_without_data(host: Host) -> None:
     host.run()
     other = {"retry_join": [{"leader_api_addr": "https://n2:8200"}]}
     assert host.run("planned", **other)["restart"]
@@ -191,7 +190,7 @@ def test_another_list_of_servers_to_ask_restarts_only_what_holds_no_data(host: H
     assert (found["restart"], found["has_data"], len(found["done"])) == (False, True, 1)
 
 
-def test_data_stays_in_its_storage(host: Host) -> None:
+def test_changing_the_storage_backend_is_refused(host: Host) -> None:
     host.run()
     (host.root / "data" / "a" / "raft").mkdir()
     (host.root / "data" / "a" / "raft" / "journal").touch()
@@ -200,8 +199,8 @@ def test_data_stays_in_its_storage(host: Host) -> None:
 
 
 @pytest.mark.parametrize(("option", "purpose"), [("api_addr", "API"), ("cluster_addr", "cluster")])
-def test_a_port_of_somebody_else(host: Host, option: str, purpose: str) -> None:
-    """Whether the node is new, or runs and is to have other ports."""
+def test_a_port_held_by_another_process_is_refused(host: Host, option: str, purpose: str) -> None:
+    """This applies to a new server, and to a running one whose ports change."""
     with socket.create_server(("127.0.0.1", 0)) as stranger:
         port = stranger.getsockname()[1]
         wish = {option: f"https://127.0.0.1:{port}"}
@@ -218,8 +217,8 @@ def test_a_port_of_somebody_else(host: Host, option: str, purpose: str) -> None:
         assert host.calls() == []
 
 
-def test_the_port_of_a_node_that_ends(host: Host) -> None:
-    """Its supervisor was killed, and the node goes as soon as it can."""
+def test_the_port_of_an_exiting_server_is_not_a_conflict(host: Host) -> None:
+    """Its supervisor was killed, so the server is about to exit."""
     host.run()
     server = "import socket; s = socket.create_server(('127.0.0.1', 0)); print(s.getsockname()[1], flush=True); input()"
     command = [sys.executable, "-c", server, f"-config={host.root}/config/a/holdfast.hcl"]
@@ -231,7 +230,7 @@ def test_the_port_of_a_node_that_ends(host: Host) -> None:
         process.communicate("\n")
 
 
-def test_what_belongs_to_another_product_stays(host: Host) -> None:
+def test_another_products_data_is_kept(host: Host) -> None:
     database = host.root / "data" / "a" / "vault.db"
     database.parent.mkdir(parents=True)
     database.touch()
@@ -256,13 +255,13 @@ def test_secrets_are_in_files_and_nowhere_else(host: Host) -> None:
     assert not path.exists()
 
 
-def test_the_archive_is_asked_for_before_anything_changes(host: Host) -> None:
+def test_the_archive_is_requested_before_any_change(host: Host) -> None:
     asked = host.run(_given={**GIVEN, "version": "2"})
     assert asked["archive_for"].startswith(f"cp{sys.version_info[0]}{sys.version_info[1]}-")
     assert not (host.root / "config").exists()
 
 
-def test_the_last_instance_takes_what_they_share_along_and_nothing_else(host: Host) -> None:
+def test_removing_the_last_instance_removes_only_the_shared_files_too(host: Host) -> None:
     for instance in ("a", "b"):
         host.run(instance=instance, node_id=instance)
     (host.root / "log" / "other.log").touch()
@@ -278,7 +277,7 @@ def test_the_last_instance_takes_what_they_share_along_and_nothing_else(host: Ho
 
 @pytest.mark.root(reason="only root has units")
 def test_updates_of_libraries_restart_no_server(host: Host, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Each server would come up sealed. What says so stays as long as the host has a unit of ours."""
+    """Each restarted server would be sealed. The file that prevents this stays while the host has a holdfast unit."""
     monkeypatch.setattr(files, "SYSTEMD", str(host.root))
     monkeypatch.setattr(Systemd, "_call", lambda *_arguments, **_options: "")
     file = host.root / "needrestart" / "conf.d" / "holdfast.conf"
@@ -301,7 +300,7 @@ def test_updates_of_libraries_restart_no_server(host: Host, monkeypatch: pytest.
 
 
 @pytest.mark.root(reason="only root has units")
-def test_a_command_of_somebody_else_stays(host: Host, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_an_existing_command_of_the_same_name_is_kept(host: Host, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(files, "SYSTEMD", str(host.root))
     monkeypatch.setattr(Systemd, "_call", lambda *_arguments, **_options: "")
     monkeypatch.setattr(files, "NEEDRESTART", (str(host.root / "needrestart"),))
@@ -311,7 +310,7 @@ def test_a_command_of_somebody_else_stays(host: Host, monkeypatch: pytest.Monkey
     assert pathlib.Path(host_instance.COMMANDS, "holdfast").read_text() == "theirs"
 
 
-def test_data_stay_below_a_process_that_runs(host: Host) -> None:
+def test_the_data_of_a_running_process_is_not_removed(host: Host) -> None:
     host.run()
     command = [sys.executable, "-c", "input()", f"-config={host.root}/config/a/holdfast.hcl"]
     with subprocess.Popen(command, stdin=subprocess.PIPE) as process:
@@ -330,7 +329,7 @@ def test_data_stay_below_a_process_that_runs(host: Host) -> None:
         ("", "is not a working Python interpreter"),
     ],
 )
-def test_a_python_that_will_not_do(host: Host, script: str, text: str) -> None:
+def test_an_unsuitable_python_is_refused(host: Host, script: str, text: str) -> None:
     python = host.root / "python"
     python.write_text(f"#!/bin/sh\n{script}\n")
     python.chmod(0o755)
@@ -341,7 +340,7 @@ def test_a_python_that_will_not_do(host: Host, script: str, text: str) -> None:
     assert not (host.root / "config").exists()
 
 
-def test_the_certificate_that_is_loaded(tls: pathlib.Path, lab: Lab) -> None:
+def test_the_served_certificate_is_identified(tls: pathlib.Path, lab: Lab) -> None:
     listen = lab.node("n1").url.removeprefix("https://")
     expected = certificate_digest((tls / "server.pem").read_text())
     assert len(expected) == len(hashlib.sha256().hexdigest())
@@ -362,7 +361,7 @@ def test_the_certificate_that_is_loaded(tls: pathlib.Path, lab: Lab) -> None:
         ),
     ],
 )
-def test_an_account(monkeypatch: pytest.MonkeyPatch, tool: str, group: str, commands: list[str]) -> None:
+def test_the_account_is_created(monkeypatch: pytest.MonkeyPatch, tool: str, group: str, commands: list[str]) -> None:
     asked: list[str] = []
     monkeypatch.setattr(changes.shutil, "which", lambda name: name == tool)
     monkeypatch.setattr(changes.Changes, "_run", lambda _self, command: asked.append(" ".join(command)))
@@ -373,7 +372,7 @@ def test_an_account(monkeypatch: pytest.MonkeyPatch, tool: str, group: str, comm
     assert made.done == ["account nobody-else"]
 
 
-def test_only_an_account_of_ours_is_removed(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_only_an_account_that_the_module_created_is_removed(monkeypatch: pytest.MonkeyPatch) -> None:
     asked: list[str] = []
     monkeypatch.setattr(changes.Changes, "_run", lambda _self, command: asked.append(command[-1]))
     made = changes.Changes(t.cast(t.Any, None), dry=False)
@@ -383,8 +382,8 @@ def test_only_an_account_of_ours_is_removed(monkeypatch: pytest.MonkeyPatch) -> 
     assert asked == ["daemon"]
 
 
-def test_directories_that_are_there_stay_as_they_are(host: Host) -> None:
-    """Logs may go to /var/log, which is everybody's."""
+def test_existing_directories_keep_their_mode(host: Host) -> None:
+    """Logs may go to a shared directory such as /var/log."""
     (host.root / "log").mkdir(mode=0o755)
     (host.root / "log").chmod(0o755)
     host.run()
@@ -392,13 +391,13 @@ def test_directories_that_are_there_stay_as_they_are(host: Host) -> None:
     assert stat.S_IMODE((host.root / "log" / "a").stat().st_mode) == 0o700
 
 
-def test_files_come_back_as_they_were(tmp_path: pathlib.Path) -> None:
+def test_a_rollback_restores_files_and_modes(tmp_path: pathlib.Path) -> None:
     changed, added, removed = (tmp_path / name for name in ("changed", "added", "removed"))
     for path in (changed, removed):
         path.write_text("old")
         path.chmod(0o640)
     kept = tmp_path / "kept"
-    for _time in range(2):  # only the last files are kept
+    for _time in range(2):  # Only the latest backup is kept.
         changes.keep(str(kept), map(str, (changed, added, removed)))
     assert stat.S_IMODE(kept.stat().st_mode) == 0o700
     changed.write_text("new")
@@ -415,9 +414,11 @@ def test_files_come_back_as_they_were(tmp_path: pathlib.Path) -> None:
 
 @pytest.mark.root(reason="only root can give directories away")
 @pytest.mark.parametrize(("account", "mended"), [("root", False), ("nobody", True)])
-def test_directories_that_are_there_may_be_everybodys(host: Host, monkeypatch: pytest.MonkeyPatch, account: str, mended: bool) -> None:
-    """Only those of the supervisor that belong to the node's account, from an earlier version, are taken back."""
-    monkeypatch.setattr(host_instance, "out_of_reach", lambda *_arguments: "")  # the Python of the tests may be in a home
+def test_existing_directories_keep_their_owner_except_the_supervisors(
+    host: Host, monkeypatch: pytest.MonkeyPatch, account: str, mended: bool
+) -> None:
+    """Earlier versions gave the supervisor's directories to the server's account. Only those are returned to root."""
+    monkeypatch.setattr(host_instance, "out_of_reach", lambda *_arguments: "")  # The tests' Python may be in a home directory.
     places = [host.root / name for name in ("config", "data", "run", "log")]
     for place in places:
         place.mkdir(exist_ok=True)

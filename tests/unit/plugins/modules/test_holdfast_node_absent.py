@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A node is removed from hosts on which the administrator made the directories: disks of their own, links, files that stay."""
+"""Tests of removing a server whose directories the administrator created: separate disks, symlinks and undeletable files."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ def host(tmp_path: pathlib.Path) -> Host:
 
 @pytest.fixture
 def mount() -> t.Iterator[Mount]:
-    """Mounts that only this test sees, and that end with it."""
+    """Provide a function that creates mounts which are private to this test and disappear with it."""
     libc, home = ctypes.CDLL(None), pathlib.Path.cwd()
     with open("/proc/thread-self/ns/mnt", "rb") as before:
         if libc.unshare(CLONE_NEWNS):
@@ -55,8 +55,8 @@ def mount() -> t.Iterator[Mount]:
     ],
 )
 @pytest.mark.root(reason="only root can mount file systems")
-def test_a_directory_that_the_administrator_made(host: Host, mount: Mount, place: str, kind: str) -> None:
-    """It is emptied and stays, and all else goes, versions included."""
+def test_a_directory_that_the_administrator_created_is_emptied_and_kept(host: Host, mount: Mount, place: str, kind: str) -> None:
+    """Everything else is removed, including the installed versions."""
     directory, other = host.root / place, host.root / "other place"
     shutil.copytree(host.root / "opt", other, symlinks=True) if place == "opt" else other.mkdir()
     (other / "lost+found").mkdir()
@@ -88,8 +88,8 @@ def test_a_directory_that_the_administrator_made(host: Host, mount: Mount, place
 
 
 @pytest.mark.root(reason="only root can mount file systems")
-def test_what_cannot_be_removed_is_named(host: Host, mount: Mount) -> None:
-    """The next run finishes it, and knows from the configuration whose they are."""
+def test_paths_that_cannot_be_removed_are_reported(host: Host, mount: Mount) -> None:
+    """The next run finishes the removal, and reads the owning cluster from the configuration."""
     host.run()
     busy, disk = host.root / "config" / "a" / "busy", host.root / "data" / "a" / "old"
     busy.touch()
@@ -112,8 +112,8 @@ def test_what_cannot_be_removed_is_named(host: Host, mount: Mount) -> None:
 
 
 @pytest.mark.root(reason="only root can give directories away")
-def test_a_link_of_the_account_leads_nowhere(host: Host) -> None:
-    """Who has broken into the server could have root remove anything."""
+def test_a_symlink_owned_by_the_servers_account_is_not_followed(host: Host) -> None:
+    """Otherwise an attacker who controls the server could make root delete arbitrary files."""
     other = host.root / "other"
     other.mkdir()
     (other / "file").touch()
@@ -128,9 +128,9 @@ def test_a_link_of_the_account_leads_nowhere(host: Host) -> None:
 
 
 @pytest.mark.root(reason="only root can give directories away")
-def test_directories_that_stayed_after_their_account(host: Host, monkeypatch: pytest.MonkeyPatch) -> None:
-    """The next account has another number, and could not enter them."""
-    monkeypatch.setattr(instance, "out_of_reach", lambda *_arguments: "")  # the Python of the tests may be in a home
+def test_leftover_directories_are_given_to_the_new_account(host: Host, monkeypatch: pytest.MonkeyPatch) -> None:
+    """The new account has a different UID and could not enter them otherwise."""
+    monkeypatch.setattr(instance, "out_of_reach", lambda *_arguments: "")  # The tests' Python may be in a home directory.
     for name, owner, mode in (("data", (4242, 4242), 0o700), ("config", (0, 4242), 0o750)):
         (host.root / name).mkdir()
         (host.root / name).chmod(mode)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The Python of a host changes below an installation: it is removed, lives elsewhere, or is another version after an upgrade."""
+"""Tests of an installation whose Python was removed, moved or upgraded to another version."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ import pytest
 
 from ansible_collections.holdfast.raft.tests.unit.plugins.modules.test_holdfast_node import GIVEN, Host
 
-# It stands in for the installer, which leaves alone what has its mark.
+# A fake installer that skips a directory if it has the marker file.
 INSTALL = """
 import pathlib, sys
 home = (pathlib.Path(sys.argv[1]) / "current").resolve()
@@ -24,8 +24,8 @@ if not (home / ".complete").exists():
 
 
 @pytest.mark.parametrize("change", ["gone", "another version"])
-def test_an_installation_that_lost_its_python(tmp_path: pathlib.Path, change: str) -> None:
-    """It is made anew, and the node that runs goes on. One that leaves needs no installation that works."""
+def test_an_installation_that_lost_its_python_is_rebuilt(tmp_path: pathlib.Path, change: str) -> None:
+    """The running server is not interrupted. Removing a server does not need a working installation."""
     host = Host(tmp_path)
     host.run()
     home = (tmp_path / "opt" / "current").resolve()
@@ -51,8 +51,8 @@ def test_an_installation_that_lost_its_python(tmp_path: pathlib.Path, change: st
 
 
 @pytest.mark.parametrize("umask", [0o027, 0o077])
-def test_directories_above_are_open_to_the_server(tmp_path: pathlib.Path, umask: int) -> None:
-    """On hardened hosts root makes them for itself."""
+def test_parent_directories_are_accessible_to_the_server(tmp_path: pathlib.Path, umask: int) -> None:
+    """On hardened hosts, root's umask would make them private."""
     before = os.umask(umask)
     try:
         Host(tmp_path).run(data_dir=str(tmp_path / "srv" / "data"))

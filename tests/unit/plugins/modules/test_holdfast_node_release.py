@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Servers of OpenBao and Vault on this machine, from release files whose program only looks like one."""
+"""Tests of installing OpenBao and Vault on this machine, from release files with a fake binary."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ HERE = next(number for number, name in PROCESSORS.items() if name == platform.ma
 
 
 def release(host: Host, version: str = "2.6.2", processor: int = HERE, more: bytes = b"") -> dict[str, t.Any]:
-    """What the action plugin gives the module, with the file on the host."""
+    """Return the arguments that the action plugin passes to the module once the file is on the host."""
     content = program(version=version.partition("+")[0], processor=processor) + more
     path = packed(host.root / f"bao_{version}_Linux.tar.gz", {"bao": content})
     supervisor = host.root / "supervise.py"
@@ -67,8 +67,8 @@ def test_from_a_bare_host_to_an_upgrade_and_back_to_a_bare_host(host: Host) -> N
     )
 
 
-def test_a_server_without_a_way_back_stays_down(host: Host) -> None:
-    """Its cluster is led by the new version already, and the old one could not follow that."""
+def test_a_failed_server_stays_down_when_rollback_is_disabled(host: Host) -> None:
+    """The new version already leads the cluster, and the old version could not follow it."""
     host.run(_given=release(host))
     newer = {"_given": release(host, "2.6.3"), "cluster_name": "broken at start", "way_back": False}
     host.calls()
@@ -79,8 +79,8 @@ def test_a_server_without_a_way_back_stays_down(host: Host) -> None:
     assert "broken at start" in (host.root / "config" / "a" / "openbao.hcl").read_text()
 
 
-def test_data_belong_to_a_cluster_when_it_has_voted(host: Host) -> None:
-    """A server that was only started has an empty journal already."""
+def test_a_server_has_data_only_once_it_has_voted(host: Host) -> None:
+    """A server that was merely started already has an empty write-ahead log."""
     given = release(host)
     host.run(_given=given)
     journal = host.root / "data" / "a" / "raft" / "raft.db"
@@ -97,7 +97,7 @@ def test_data_belong_to_a_cluster_when_it_has_voted(host: Host) -> None:
         ({"more": b"another build"}, r"another build of OpenBao 2.6.2 than the one in .+: add something .+ such as 2.6.2\+2"),
     ],
 )
-def test_what_is_refused_before_the_first_change(host: Host, change: dict[str, t.Any], says: str) -> None:
+def test_invalid_settings_are_refused_before_the_first_change(host: Host, change: dict[str, t.Any], says: str) -> None:
     host.run(_given=release(host))
     host.calls()
     for state in ("planned", "present", "restarted"):
@@ -107,7 +107,7 @@ def test_what_is_refused_before_the_first_change(host: Host, change: dict[str, t
     host.run("restarted", _given=release(host, "2.6.2+2", more=b"another build"))
 
 
-def test_no_server_gets_the_data_of_another_kind(host: Host) -> None:
+def test_no_server_gets_another_products_data(host: Host) -> None:
     given = release(host)
     host.run(_given=given)
     with pytest.raises(
@@ -121,7 +121,7 @@ def test_no_server_gets_the_data_of_another_kind(host: Host) -> None:
 
 
 @pytest.mark.parametrize("place", ["config/openbao.hcl", "data/vault.db"])
-def test_what_somebody_else_has_installed_stays(host: Host, place: str) -> None:
+def test_an_unmanaged_installation_is_kept(host: Host, place: str) -> None:
     path = host.root / place
     path.parent.mkdir()
     path.write_text('listener "tcp" {}')
@@ -142,7 +142,7 @@ def test_what_somebody_else_has_installed_stays(host: Host, place: str) -> None:
         (VAULT, {"config_dir": "/srv", "user": "secrets"}, ("/srv/default/vault.hcl", "vault", "/opt/vault", "secrets")),
     ],
 )
-def test_names(kind: Product, given: dict[str, t.Any], found: tuple[str, ...]) -> None:
+def test_default_paths_and_names_follow_the_product(kind: Product, given: dict[str, t.Any], found: tuple[str, ...]) -> None:
     wish = files.named(options(**given), kind)
     places = files.InstancePaths.of(wish, kind)
     assert (places.configuration, places.unit, wish["prefix"], wish["user"]) == found
@@ -157,15 +157,15 @@ def test_names(kind: Product, given: dict[str, t.Any], found: tuple[str, ...]) -
         ({"openbao": "a", "vault": "b", "holdfast": "c"}, "b", "Vault"),
     ],
 )
-def test_which_server_is_to_go(tmp_path: pathlib.Path, there: dict[str, str], cluster: str, found: str) -> None:
-    """The inventory may not name the release any more."""
+def test_the_installed_product_is_detected_for_removal(tmp_path: pathlib.Path, there: dict[str, str], cluster: str, found: str) -> None:
+    """The inventory may no longer name the release."""
     (tmp_path / "default").mkdir()
     for word, name in there.items():
         (tmp_path / "default" / f"{word}.hcl").write_text(f'{files.MANAGED}\ncluster_name = "{name}"\n')
     assert kind_here(options(config_dir=str(tmp_path), cluster_name=cluster)) == KINDS[found]
 
 
-def test_what_only_one_kind_needs() -> None:
+def test_product_specific_settings_are_written_only_for_that_product() -> None:
     texts = {}
     for kind in KINDS.values():
         wish = files.named(options(), kind)

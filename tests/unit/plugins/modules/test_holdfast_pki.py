@@ -23,7 +23,7 @@ def run(path: pathlib.Path, check: bool = False, **wish: t.Any) -> dict[str, t.A
     return run_module(holdfast_pki.main, {"path": str(path), "servers": SERVERS, "clients": ["backup"], **given}, check)
 
 
-def test_all_are_made_once(tmp_path: pathlib.Path) -> None:
+def test_all_certificates_are_issued_once(tmp_path: pathlib.Path) -> None:
     place = tmp_path / "pki"
     assert set(run(place, check=True)["issued"]) == FILES
     assert not place.exists()
@@ -37,7 +37,7 @@ def test_all_are_made_once(tmp_path: pathlib.Path) -> None:
     assert (again["changed"], again["issued"]) == (False, {})
 
 
-def test_only_what_is_needed_is_made_anew(tmp_path: pathlib.Path) -> None:
+def test_only_outdated_certificates_are_reissued(tmp_path: pathlib.Path) -> None:
     run(tmp_path)
     ca, other = (tmp_path / "ca.pem").read_bytes(), (tmp_path / "n2.pem").read_bytes()
     moved = [{**SERVERS[0], "names": ["DNS:elsewhere"]}, SERVERS[1]]
@@ -54,12 +54,12 @@ def test_a_server_without_names_is_refused_before_anything_is_made(tmp_path: pat
 
 
 def trusted(path: pathlib.Path) -> list[bytes]:
-    """The CAs in ca.pem, in order."""
+    """Return the CAs in ca.pem, in order."""
     return [b"-----BEGIN" + part for part in (path / "ca.pem").read_bytes().split(b"-----BEGIN")[1:]]
 
 
 def fine(path: pathlib.Path, ca: bytes) -> bool:
-    """Whether a client that has this CA trusts every certificate."""
+    """Return whether a client with this CA trusts every certificate."""
     return all(not faults((path / f"{name}.pem").read_bytes(), (path / f"{name}.key").read_bytes(), ca, at(0)) for name in ("n1", "n2"))
 
 
@@ -75,7 +75,7 @@ def test_a_ca_is_replaced_while_both_are_trusted(tmp_path: pathlib.Path) -> None
     assert first == old
     with pytest.raises(ModuleFailed, match="signs nothing yet"):
         run(tmp_path, ca_rotation="finish")
-    both = (tmp_path / "ca.pem").read_bytes()  # what the clients have by now
+    both = (tmp_path / "ca.pem").read_bytes()  # The bundle that clients have at this point.
     for again in ("begin", None):
         assert not run(tmp_path, ca_rotation=again)["changed"]
     assert set(run(tmp_path, ca_rotation="switch")["issued"]) == FILES
@@ -91,8 +91,8 @@ def test_a_ca_is_replaced_while_both_are_trusted(tmp_path: pathlib.Path) -> None
     assert {path.name for path in tmp_path.glob("ca*")} == {"ca.pem", "ca.key"}
 
 
-def test_a_ca_that_a_server_needs_still(lab: Lab, tmp_path: pathlib.Path) -> None:
-    """One that had been left out was cut off for everybody."""
+def test_the_old_ca_is_kept_while_a_server_still_uses_it(lab: Lab, tmp_path: pathlib.Path) -> None:
+    """Otherwise no client could connect to a server that the rotation missed."""
     for name in ("ca.pem", "ca.key"):
         (tmp_path / name).write_bytes((lab.tls / name).read_bytes())
         (tmp_path / name).chmod(0o600)
@@ -122,7 +122,7 @@ def test_a_renewed_ca_keeps_the_others_that_are_trusted(tmp_path: pathlib.Path) 
     assert trusted(tmp_path)[1] == following
 
 
-def test_new_keys(tmp_path: pathlib.Path) -> None:
+def test_new_keys_are_generated_only_on_reissue(tmp_path: pathlib.Path) -> None:
     run(tmp_path)
     before = {name: (tmp_path / f"{name}.key").read_bytes() for name in ("ca", "n1", "n2")}
     assert set(run(tmp_path, new_keys=True, valid_days=365, renew_before_days=364)["issued"]) == set()
@@ -133,7 +133,7 @@ def test_new_keys(tmp_path: pathlib.Path) -> None:
 
 
 def test_certificates_are_replaced_by_their_age(tmp_path: pathlib.Path) -> None:
-    """It was by what was left of their time, so that none was replaced when new ones were to be valid for less."""
+    """Age counts instead of remaining validity, so that replacement also works when the new lifetime is shorter."""
     for name in ("ca", "n1", "n2"):
         authority = name == "ca"
         place = certificate.CertificatePaths(*(str(tmp_path / file) for file in (f"{name}.pem", f"{name}.key", "ca.pem", "ca.key")))
@@ -153,8 +153,8 @@ def test_certificates_are_replaced_by_their_age(tmp_path: pathlib.Path) -> None:
     assert fine(tmp_path, (tmp_path / "ca.pem").read_bytes())
 
 
-def test_what_is_removed_is_only_ours(tmp_path: pathlib.Path) -> None:
-    """Another cluster may have its certificates, by the same CA, in the same directory."""
+def test_only_this_clusters_certificates_are_removed(tmp_path: pathlib.Path) -> None:
+    """Another cluster may use the same directory and CA."""
     place = tmp_path / "pki"
     run(place)
     (place / "vault1.key").write_text("another cluster's")
@@ -170,7 +170,7 @@ def test_what_is_removed_is_only_ours(tmp_path: pathlib.Path) -> None:
 
 
 def test_the_certificate_of_another_server_of_that_name_stays(tmp_path: pathlib.Path) -> None:
-    """Two inventories without a holdfast_cluster_name have one directory. The CA of the one that runs went with the other."""
+    """Two inventories without holdfast_cluster_name share a directory. Removing one cluster must keep the other's files."""
     run(tmp_path, servers=[{"host": "n1", "names": ["DNS:n1.production.example", "IP:127.0.0.1"]}])
     before = sorted(path.name for path in tmp_path.iterdir())
     assert not run(tmp_path, state="absent", servers=[{"host": "n1", "names": ["DNS:n1.test.example", "IP:127.0.0.1"]}])["changed"]
@@ -178,19 +178,19 @@ def test_the_certificate_of_another_server_of_that_name_stays(tmp_path: pathlib.
 
 
 @pytest.mark.parametrize("host", ["ca", "ca-next", "client-ann", "../ca", ".hidden"])
-def test_a_host_whose_files_would_be_others(tmp_path: pathlib.Path, host: str) -> None:
-    """One called ca got the key of the CA, and its certificate took the place of the CA's."""
+def test_a_host_name_that_collides_with_other_files_is_refused(tmp_path: pathlib.Path, host: str) -> None:
+    """For example, a host named `ca` would get the CA's key and overwrite its certificate."""
     with pytest.raises(ModuleFailed, match="a host cannot be called"):
         run(tmp_path / "pki", servers=[{"host": host, "names": ["DNS:a"]}])
     assert not (tmp_path / "pki").exists()
 
 
-def test_two_hosts_of_one_name(tmp_path: pathlib.Path) -> None:
+def test_duplicate_host_names_are_refused(tmp_path: pathlib.Path) -> None:
     with pytest.raises(ModuleFailed, match="two certificates would be in one file: n1"):
         run(tmp_path / "pki", servers=[{"host": "n1", "names": ["DNS:a"]}, {"host": "n1", "names": ["DNS:b"]}])
 
 
-def test_long_names_and_other_alphabets(tmp_path: pathlib.Path) -> None:
+def test_long_and_non_ascii_names_are_supported(tmp_path: pathlib.Path) -> None:
     host = "vault-" + "a" * 70
     wish = {"servers": [{"host": host, "names": [f"DNS:{host}.example", "DNS:Bücher.example"]}]}
     assert set(run(tmp_path / "pki", **wish)["issued"]) == {"ca.pem", "client-backup.pem", f"{host}.pem"}
@@ -201,14 +201,14 @@ def test_long_names_and_other_alphabets(tmp_path: pathlib.Path) -> None:
 @pytest.mark.parametrize(
     ("more", "text"), [({"valid_days": 9_999_999}, "can be valid for 1 to"), ({"valid_days": 0}, "can be valid for 1 to")]
 )
-def test_what_no_certificate_can_say(tmp_path: pathlib.Path, more: dict[str, int], text: str) -> None:
+def test_values_that_a_certificate_cannot_hold_are_refused(tmp_path: pathlib.Path, more: dict[str, int], text: str) -> None:
     for check in (True, False):
         with pytest.raises(ModuleFailed, match=text):
             run(tmp_path / "pki", check, **more)
 
 
-def test_a_switch_to_another_ca_that_was_cut_off(tmp_path: pathlib.Path) -> None:
-    """The advice was to move the CA away, which all clients trust."""
+def test_an_interrupted_ca_switch_asks_for_a_rerun(tmp_path: pathlib.Path) -> None:
+    """The error must not advise moving away the CA that all clients trust."""
     for stage in (None, "begin"):
         run(tmp_path, ca_rotation=stage)
     (tmp_path / "ca.pem").write_bytes((tmp_path / "ca-next.pem").read_bytes() + (tmp_path / "ca.pem").read_bytes())
@@ -218,8 +218,8 @@ def test_a_switch_to_another_ca_that_was_cut_off(tmp_path: pathlib.Path) -> None
     assert not (tmp_path / "ca-next.pem").exists()
 
 
-def test_a_switch_that_was_cut_off_at_its_end(tmp_path: pathlib.Path) -> None:
-    """The next rotation took the key that was left, and ended with the CA's old one."""
+def test_a_key_left_by_an_interrupted_ca_switch_is_not_reused(tmp_path: pathlib.Path) -> None:
+    """Otherwise the next rotation would end with the CA's old key."""
     for stage in (None, "begin"):
         run(tmp_path, ca_rotation=stage)
     left = (tmp_path / "ca-next.key").read_bytes()
@@ -234,7 +234,7 @@ def test_a_switch_that_was_cut_off_at_its_end(tmp_path: pathlib.Path) -> None:
     assert fine(tmp_path, (tmp_path / "ca.pem").read_bytes())
 
 
-def test_keys_stay_as_their_owner_keeps_them(tmp_path: pathlib.Path) -> None:
+def test_symlinked_and_encrypted_keys_are_respected(tmp_path: pathlib.Path) -> None:
     options = {"path": str(tmp_path / "pki"), "servers": [{"host": "n1", "names": ["DNS:n1"]}]}
     run_module(holdfast_pki.main, options)
     link, ca_key = tmp_path / "pki" / "n1.key", tmp_path / "pki" / "ca.key"

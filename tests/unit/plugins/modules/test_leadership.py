@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The modules for single acts on a cluster: raft_step_down, raft_seal, raft_upgrade, raft_tls."""
+"""Tests of raft_step_down, raft_seal, raft_upgrade and raft_tls."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ def cluster(lab: Lab) -> FakeCluster:
     return lab.cluster("n1", "n2", "n3")
 
 
-def test_another_server_leads(lab: Lab, cluster: FakeCluster) -> None:
+def test_step_down_transfers_leadership(lab: Lab, cluster: FakeCluster) -> None:
     wish = lab.params(cluster, node_ids=["n1"])
     assert run_module(raft_step_down.main, wish, check=True)["changed"]
     assert cluster.leader == "n1"
@@ -32,7 +32,7 @@ def test_another_server_leads(lab: Lab, cluster: FakeCluster) -> None:
     assert (again["changed"], again["leader"]) == (False, "n2")
 
 
-def test_leadership_ends_at_none_of_those_named(lab: Lab, cluster: FakeCluster) -> None:
+def test_step_down_repeats_until_no_named_server_leads(lab: Lab, cluster: FakeCluster) -> None:
     wish = lab.params(cluster, node_ids=["n1", "n2"], wait_timeout=1)
     with pytest.raises(ModuleFailed, match="leadership keeps moving between n1, n2") as caught:
         run_module(raft_step_down.main, wish)
@@ -41,20 +41,19 @@ def test_leadership_ends_at_none_of_those_named(lab: Lab, cluster: FakeCluster) 
     assert run_module(raft_step_down.main, {**wish, "wait_timeout": 30})["leader"] == "n3"
 
 
-def test_names_with_blanks(lab: Lab, cluster: FakeCluster) -> None:
-    """Nothing changed, for no server is called so."""
+def test_whitespace_in_node_ids_is_ignored(lab: Lab, cluster: FakeCluster) -> None:
     cluster.leader = "n2"
     assert run_module(raft_step_down.main, lab.params(cluster, node_ids="n3, n2"))["leader"] == "n1"
 
 
-def test_a_name_that_no_server_has(lab: Lab, cluster: FakeCluster) -> None:
-    """It was "nothing to do" while that server led, under another name."""
+def test_an_unknown_node_id_is_refused(lab: Lab, cluster: FakeCluster) -> None:
+    """The intended server may be leading under another ID, so the module must not report success."""
     with pytest.raises(ModuleFailed, match="leadership stays where it is: vault1 is no member of this cluster, which has n1"):
         run_module(raft_step_down.main, lab.params(cluster, node_ids=["vault1"]))
     assert cluster.leader == "n1"
 
 
-def test_nobody_could_take_over(lab: Lab, cluster: FakeCluster) -> None:
+def test_step_down_is_refused_without_a_healthy_successor(lab: Lab, cluster: FakeCluster) -> None:
     cluster.members["n2"].healthy = False
     with pytest.raises(ModuleFailed, match="no other healthy voter remains to take over"):
         run_module(raft_step_down.main, lab.params(cluster, node_ids=["n1", "n3"]))
@@ -62,8 +61,8 @@ def test_nobody_could_take_over(lab: Lab, cluster: FakeCluster) -> None:
 
 
 @pytest.mark.parametrize("check", [True, False])
-def test_autopilot_has_not_heard_of_the_others_yet(lab: Lab, cluster: FakeCluster, monkeypatch: pytest.MonkeyPatch, check: bool) -> None:
-    """A moment after an election it calls them unhealthy, and the advice was to start another voter."""
+def test_step_down_tolerates_stale_autopilot_health(lab: Lab, cluster: FakeCluster, monkeypatch: pytest.MonkeyPatch, check: bool) -> None:
+    """Just after an election, autopilot reports healthy servers as unhealthy."""
     monkeypatch.setattr(membership, "LATE", 30.0)
     readings: list[int] = []
 
@@ -84,7 +83,7 @@ def test_autopilot_has_not_heard_of_the_others_yet(lab: Lab, cluster: FakeCluste
     assert time.monotonic() - began < 20, "what does not answer is not waited for"
 
 
-def test_all_are_sealed(lab: Lab, cluster: FakeCluster) -> None:
+def test_seal_seals_all_servers(lab: Lab, cluster: FakeCluster) -> None:
     cluster.holdfast = True
     lab.nodes["n3"].sealed = True
     wish = lab.params(cluster)
@@ -96,8 +95,8 @@ def test_all_are_sealed(lab: Lab, cluster: FakeCluster) -> None:
     assert not run_module(raft_seal.main, wish)["changed"]
 
 
-def test_a_seal_that_reached_nobody_is_no_success(lab: Lab, cluster: FakeCluster, monkeypatch: pytest.MonkeyPatch) -> None:
-    """With another CA, or another port, the playbook for a break-in was green, and all servers went on."""
+def test_seal_fails_when_it_reaches_no_server(lab: Lab, cluster: FakeCluster, monkeypatch: pytest.MonkeyPatch) -> None:
+    """With a wrong CA or port, an emergency seal must not report success while the servers keep running."""
     cluster.holdfast = True
     gone = "http://127.0.0.1:1"
     with pytest.raises(ModuleFailed, match="no server was sealed, because none could be reached"):
@@ -130,8 +129,10 @@ def test_a_hung_server_keeps_no_other_from_being_sealed(lab: Lab, cluster: FakeC
 
 
 @pytest.mark.parametrize("vault", [True, False])
-def test_those_that_can_be_sealed_only_as_leaders(lab: Lab, cluster: FakeCluster, monkeypatch: pytest.MonkeyPatch, vault: bool) -> None:
-    """Vault, and some of OpenBao: one was sealed, and the next one led."""
+def test_servers_that_only_seal_as_leader_are_sealed_in_turn(
+    lab: Lab, cluster: FakeCluster, monkeypatch: pytest.MonkeyPatch, vault: bool
+) -> None:
+    """This applies to Vault and some OpenBao servers. Sealing the leader makes the next server lead."""
     said: list[str] = []
     monkeypatch.setattr(raft_seal._module, "warn", lambda _module, text: said.append(text))
     monkeypatch.setattr(raft_seal, "NEXT_LEADER", 0.4)
@@ -148,7 +149,9 @@ def test_those_that_can_be_sealed_only_as_leaders(lab: Lab, cluster: FakeCluster
 
 
 @pytest.mark.parametrize("check", [True, False])
-def test_a_standby_whose_leader_is_to_stay(lab: Lab, cluster: FakeCluster, monkeypatch: pytest.MonkeyPatch, check: bool) -> None:
+def test_a_standby_that_cannot_be_sealed_alone_is_reported(
+    lab: Lab, cluster: FakeCluster, monkeypatch: pytest.MonkeyPatch, check: bool
+) -> None:
     monkeypatch.setattr(raft_seal, "NEXT_LEADER", 0.1)
     cluster.vault = True
     wish = {**lab.params(cluster), "url": [lab.nodes["n2"].url]}
@@ -157,7 +160,9 @@ def test_a_standby_whose_leader_is_to_stay(lab: Lab, cluster: FakeCluster, monke
 
 
 @pytest.mark.parametrize("check", [True, False])
-def test_who_opens_again_only_by_a_restart(lab: Lab, cluster: FakeCluster, monkeypatch: pytest.MonkeyPatch, check: bool) -> None:
+def test_seal_warns_about_servers_that_unseal_only_on_restart(
+    lab: Lab, cluster: FakeCluster, monkeypatch: pytest.MonkeyPatch, check: bool
+) -> None:
     said: list[str] = []
     monkeypatch.setattr(raft_seal._module, "warn", lambda _module, text: said.append(text))
     cluster.holdfast, lab.nodes["n2"].seal_type = True, "transit"
@@ -168,8 +173,8 @@ def test_who_opens_again_only_by_a_restart(lab: Lab, cluster: FakeCluster, monke
         assert len(said) == 2, "nor does it open when it was sealed before"
 
 
-def test_what_a_restart_would_unseal(lab: Lab, cluster: FakeCluster, monkeypatch: pytest.MonkeyPatch) -> None:
-    """The advice was to restart it, so that it forgets its keys."""
+def test_seal_advises_stopping_servers_that_a_restart_would_unseal(lab: Lab, cluster: FakeCluster, monkeypatch: pytest.MonkeyPatch) -> None:
+    """A restart would not remove the keys from their memory."""
     said: list[str] = []
     monkeypatch.setattr(raft_seal._module, "warn", lambda _module, text: said.append(text))
     monkeypatch.setattr(raft_seal, "NEXT_LEADER", 0.4)
@@ -180,7 +185,7 @@ def test_what_a_restart_would_unseal(lab: Lab, cluster: FakeCluster, monkeypatch
     assert "Stop those: a restart would unseal them" in said[0]
 
 
-def test_ansible_can_show_the_difference(lab: Lab, cluster: FakeCluster) -> None:
+def test_ansible_can_render_the_diff(lab: Lab, cluster: FakeCluster) -> None:
     done = run_module(raft_seal.main, lab.params(cluster), check=True)
     assert '"sealed": {' in CallbackBase()._get_diff(done["diff"])
 
@@ -209,13 +214,13 @@ def test_the_cluster_port_gets_a_new_ca(lab: Lab, cluster: FakeCluster) -> None:
     assert not run_module(raft_tls.main, {**wish, "older_than": 36500})["changed"]
 
 
-def test_a_server_that_is_away_keeps_the_new_ca_waiting(lab: Lab, cluster: FakeCluster) -> None:
+def test_an_unavailable_server_delays_the_new_ca(lab: Lab, cluster: FakeCluster) -> None:
     cluster.holdfast, cluster.members["n3"].healthy = True, False
     with pytest.raises(ModuleFailed, match=r"waits for n3\. It continues automatically when every server is back"):
         run_module(raft_tls.main, lab.params(cluster, wait_timeout=1))
 
 
-def test_a_token_that_may_not_is_refused_before_anything_is_done(lab: Lab, cluster: FakeCluster) -> None:
+def test_a_token_without_permission_is_refused_before_any_change(lab: Lab, cluster: FakeCluster) -> None:
     cluster.holdfast = True
     cluster.capabilities = ["read"]
     old = list(cluster.authorities)
@@ -228,17 +233,16 @@ def test_a_token_that_may_not_is_refused_before_anything_is_done(lab: Lab, clust
 
 
 @pytest.mark.parametrize(("main", "path"), [(raft_seal.main, "sys/seal"), (raft_step_down.main, "sys/step-down")])
-def test_check_mode_misses_a_right(lab: Lab, cluster: FakeCluster, main: t.Callable[[], None], path: str) -> None:
-    """It said "changed", and the run was refused."""
+def test_check_mode_detects_a_missing_permission(lab: Lab, cluster: FakeCluster, main: t.Callable[[], None], path: str) -> None:
     cluster.capabilities = ["read", "update"]
     wish = lab.params(cluster, **({"node_ids": ["n1"]} if main is raft_step_down.main else {}))
     with pytest.raises(ModuleFailed, match=f"no policy of this token allows to sudo {path}"):
         run_module(main, wish, check=True)
-    cluster.capabilities = []  # without the policy default it may not ask
+    cluster.capabilities = []  # Without the default policy, the token cannot query its capabilities.
     assert run_module(main, wish, check=True)["changed"]
 
 
-def test_what_was_sealed_is_told_with_what_was_not(lab: Lab, cluster: FakeCluster, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_partial_seal_reports_sealed_and_unsealed_servers(lab: Lab, cluster: FakeCluster, monkeypatch: pytest.MonkeyPatch) -> None:
     cluster.holdfast = True
     for name in ("n2", "n3"):
         answer = lab.nodes[name].answer
@@ -248,8 +252,8 @@ def test_what_was_sealed_is_told_with_what_was_not(lab: Lab, cluster: FakeCluste
     assert (caught.value.result["changed"], caught.value.result["sealed"]) == (True, [lab.nodes["n1"].url])
 
 
-def test_a_token_that_may_not_seal(lab: Lab, cluster: FakeCluster, monkeypatch: pytest.MonkeyPatch) -> None:
-    """The advice was to restart the servers."""
+def test_a_denied_seal_names_the_required_capabilities(lab: Lab, cluster: FakeCluster, monkeypatch: pytest.MonkeyPatch) -> None:
+    """The error must not advise restarting the servers."""
     for node in lab.nodes.values():
         answer = node.answer
         monkeypatch.setattr(node, "answer", lambda m, p, t, r, a=answer: (403, ["permission denied"]) if p == "sys/seal" else a(m, p, t, r))
@@ -258,7 +262,7 @@ def test_a_token_that_may_not_seal(lab: Lab, cluster: FakeCluster, monkeypatch: 
 
 
 @pytest.mark.parametrize("main", [raft_step_down.main, raft_peer.main])
-def test_a_server_that_agrees_and_leads_on(lab: Lab, cluster: FakeCluster, main: t.Any) -> None:
+def test_a_leader_that_does_not_step_down_is_reported(lab: Lab, cluster: FakeCluster, main: t.Any) -> None:
     cluster.transferable = False
     wish = lab.params(cluster, node_ids=["n1"], wait_timeout=1, **({"state": "absent"} if main is raft_peer.main else {}))
     with pytest.raises(ModuleFailed, match="n1 agreed to step down but is still the leader: restart that server"):

@@ -16,7 +16,7 @@ def run(params: dict[str, t.Any], check: bool = False) -> dict[str, t.Any]:
     return run_module(raft_autopilot.main, params, check)
 
 
-def test_only_what_differs_is_sent(lab: Lab, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_only_changed_settings_are_sent(lab: Lab, monkeypatch: pytest.MonkeyPatch) -> None:
     cluster = lab.cluster("n1", "n2")
     wish = lab.params(cluster, last_contact_threshold="15s", dead_server_last_contact_threshold="24h", max_trailing_logs=1000)
     predicted = run(wish, check=True)
@@ -30,8 +30,7 @@ def test_only_what_differs_is_sent(lab: Lab, monkeypatch: pytest.MonkeyPatch) ->
     assert not run(lab.params(cluster, last_contact_threshold="15"))["changed"]
 
 
-def test_holdfast_takes_its_default_back(lab: Lab) -> None:
-    """It was refused, so that nobody could undo the first change."""
+def test_min_quorum_can_be_reset_on_holdfast(lab: Lab) -> None:
     cluster = lab.cluster("n1", "n2")
     cluster.holdfast = True
     cluster.autopilot["min_quorum"] = 3
@@ -40,7 +39,7 @@ def test_holdfast_takes_its_default_back(lab: Lab) -> None:
 
 
 @pytest.mark.parametrize("extra", [{"min_quorum": 0}, {"max_trailing_logs": -3}, {"server_stabilization_time": "0s"}])
-def test_values_that_a_server_would_not_take_as_meant(lab: Lab, extra: dict[str, t.Any]) -> None:
+def test_values_that_the_server_would_misinterpret_are_refused(lab: Lab, extra: dict[str, t.Any]) -> None:
     cluster = lab.cluster("n1")
     with pytest.raises(ModuleFailed, match="must be more than 0"):
         run(lab.params(cluster, **extra))
@@ -48,7 +47,7 @@ def test_values_that_a_server_would_not_take_as_meant(lab: Lab, extra: dict[str,
 
 
 @pytest.mark.parametrize("check", [True, False])
-def test_check_mode_refuses_what_the_run_would(lab: Lab, check: bool) -> None:
+def test_check_mode_refuses_the_same_values_as_a_real_run(lab: Lab, check: bool) -> None:
     cluster = lab.cluster("n1")
     for extra, text in (
         ({}, "needs a min_quorum of at least 3"),
@@ -60,7 +59,7 @@ def test_check_mode_refuses_what_the_run_would(lab: Lab, check: bool) -> None:
     assert cluster.calls == []
 
 
-def test_check_mode_misses_the_right_to_change_it(lab: Lab) -> None:
+def test_check_mode_detects_a_missing_permission(lab: Lab) -> None:
     cluster = lab.cluster("n1")
     cluster.capabilities = ["read"]
     with pytest.raises(ModuleFailed, match="no policy of this token allows to update sys/storage/raft/autopilot/configuration"):
@@ -68,7 +67,7 @@ def test_check_mode_misses_the_right_to_change_it(lab: Lab) -> None:
     assert not run(lab.params(cluster, max_trailing_logs=1000), check=True)["changed"]
 
 
-def test_a_server_that_keeps_its_own(lab: Lab, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_setting_that_the_server_ignores_is_reported(lab: Lab, monkeypatch: pytest.MonkeyPatch) -> None:
     cluster = lab.cluster("n1")
     monkeypatch.setattr(cluster, "autopilot", type("Stubborn", (dict,), {"update": lambda self, other: None})(cluster.autopilot))
     with pytest.raises(ModuleFailed, match="kept its own max_trailing_logs"):
@@ -78,11 +77,11 @@ def test_a_server_that_keeps_its_own(lab: Lab, monkeypatch: pytest.MonkeyPatch) 
 @pytest.mark.parametrize(
     ("text", "value"), [("10s", 10), ("1h2m3.5s", 3723.5), ("500ms", 0.5), (30, 30), ("24h0m0s", 86400), ("-1ns", -1e-9)]
 )
-def test_durations(text: object, value: float) -> None:
+def test_durations_are_parsed(text: object, value: float) -> None:
     assert seconds(text) == pytest.approx(value)
 
 
 @pytest.mark.parametrize("text", ["", "rubbish", "10 s", "s", "1.2.3s", "10x"])
-def test_no_durations(text: str) -> None:
+def test_invalid_durations_are_refused(text: str) -> None:
     with pytest.raises(RaftError, match="not a duration"):
         seconds(text)

@@ -55,8 +55,8 @@ def test_initialises_once(node: FakeNode, params: dict[str, t.Any]) -> None:
 
 
 @pytest.mark.parametrize("content", ["", '{"keys": ['])
-def test_a_damaged_file_in_the_place_of_the_shares(node: FakeNode, params: dict[str, t.Any], content: str) -> None:
-    """Nothing is initialised, and nothing overwritten."""
+def test_a_damaged_key_file_is_refused(node: FakeNode, params: dict[str, t.Any], content: str) -> None:
+    """Nothing is initialised or overwritten."""
     path = pathlib.Path(params["shares_file"])
     path.parent.mkdir()
     path.write_text(content)
@@ -66,7 +66,7 @@ def test_a_damaged_file_in_the_place_of_the_shares(node: FakeNode, params: dict[
     assert path.read_text() == content
 
 
-def test_unseals(node: FakeNode, params: dict[str, t.Any]) -> None:
+def test_unseals_on_request(node: FakeNode, params: dict[str, t.Any]) -> None:
     result = run({**params, "unseal": True, "secret_shares": 3, "secret_threshold": 2})
     assert result["diff"]["after"] == {"initialized": True, "sealed": False}
     assert not node.sealed
@@ -89,7 +89,7 @@ def test_nothing_to_do_when_a_peer_is_initialised(lab: Lab, params: dict[str, t.
     assert not lab.nodes["n1"].initialized
 
 
-def test_a_silent_peer_stops_it(node: FakeNode, params: dict[str, t.Any]) -> None:
+def test_an_unreachable_peer_prevents_initialisation(node: FakeNode, params: dict[str, t.Any]) -> None:
     with pytest.raises(ModuleFailed, match=r"127\.0\.0\.1:1 did not answer, so there may be a cluster that is initialised"):
         run({**params, "peers": ["https://127.0.0.1:1"], "wait_timeout": 1})
     assert not node.initialized
@@ -99,7 +99,7 @@ def test_a_silent_peer_stops_it(node: FakeNode, params: dict[str, t.Any]) -> Non
 def test_peers_that_listen_later_are_waited_for(
     lab: Lab, node: FakeNode, params: dict[str, t.Any], monkeypatch: pytest.MonkeyPatch, initialised: bool
 ) -> None:
-    """What the late one says is what counts, whatever it is."""
+    """The late peer's status decides the outcome, whether it is initialised or not."""
     if initialised:
         lab.cluster("n3")
     early, late = lab.node("n2"), lab.nodes["n3"] if initialised else lab.node("n3")
@@ -117,13 +117,13 @@ def test_peers_that_listen_later_are_waited_for(
     assert result["initialized_url"] == (late if initialised else node).url
 
 
-def test_a_silent_peer_is_not_waited_for_when_another_is_initialised(lab: Lab, params: dict[str, t.Any]) -> None:
+def test_an_unreachable_peer_is_not_waited_for_when_another_is_initialised(lab: Lab, params: dict[str, t.Any]) -> None:
     lab.cluster("n2")
     result = run({**params, "peers": ["https://127.0.0.1:1", lab.nodes["n2"].url], "wait_timeout": 600})
     assert result["initialized_url"] == lab.nodes["n2"].url
 
 
-def test_check_mode_waits_for_nobody(node: FakeNode, params: dict[str, t.Any]) -> None:
+def test_check_mode_does_not_wait_for_peers(node: FakeNode, params: dict[str, t.Any]) -> None:
     with pytest.raises(ModuleFailed, match="did not answer"):
         run({**params, "peers": ["https://127.0.0.1:1"], "wait_timeout": 600}, check=True)
 
@@ -138,8 +138,8 @@ def test_shares_of_another_cluster_are_never_overwritten(node: FakeNode, params:
     assert path.read_text() == '{"keys": ["aa"]}'
 
 
-def test_it_is_noted_whose_shares_these_are(lab: Lab, node: FakeNode, params: dict[str, t.Any]) -> None:
-    """Directories may be those of several clusters, of which one is removed."""
+def test_the_servers_that_own_the_keys_are_recorded(lab: Lab, node: FakeNode, params: dict[str, t.Any]) -> None:
+    """Several clusters may share a directory, and removing one must not remove another's keys."""
     note = pathlib.Path(params["shares_file"] + ".lock")
     run(params)
     assert note.read_text() == f"{node.url}\n"
@@ -148,12 +148,12 @@ def test_it_is_noted_whose_shares_these_are(lab: Lab, node: FakeNode, params: di
     assert note.read_text().split() == [node.url, peer.url]
     run({**params, "peers": [peer.url]}, check=True)
     lab.cluster("n3")
-    run({**params, "url": lab.nodes["n3"].url})  # a cluster of other keys that uses this place
+    run({**params, "url": lab.nodes["n3"].url})  # A cluster with different keys uses the same path.
     assert note.read_text().split() == [node.url, peer.url]
 
 
-def test_shares_that_have_unsealed_a_server_are_its_own(node: FakeNode, params: dict[str, t.Any]) -> None:
-    """They came from another controller, without the note."""
+def test_a_server_is_recorded_as_owner_once_the_keys_unseal_it(node: FakeNode, params: dict[str, t.Any]) -> None:
+    """The keys came from another controller, without the record of their owners."""
     run(params)
     note = pathlib.Path(params["shares_file"] + ".lock")
     note.unlink()
@@ -163,14 +163,16 @@ def test_shares_that_have_unsealed_a_server_are_its_own(node: FakeNode, params: 
     assert note.read_text() == f"{node.url}\n"
 
 
-def test_no_place_no_init(node: FakeNode, params: dict[str, t.Any], tmp_path: pathlib.Path) -> None:
+def test_an_unwritable_key_file_prevents_initialisation(node: FakeNode, params: dict[str, t.Any], tmp_path: pathlib.Path) -> None:
     (tmp_path / "file").write_text("")
     with pytest.raises(ModuleFailed, match="nothing was initialised"):
         run({**params, "shares_file": str(tmp_path / "file" / "init.json")})
     assert not node.initialized
 
 
-def test_inside_an_execution_environment(node: FakeNode, params: dict[str, t.Any], monkeypatch: pytest.MonkeyPatch) -> None:
+def test_initialisation_is_refused_inside_an_execution_environment(
+    node: FakeNode, params: dict[str, t.Any], monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setenv("AWX_PRIVATE_DATA_DIR", "/runner")
     with pytest.raises(ModuleFailed, match="execution environment"):
         run(params)
@@ -202,7 +204,7 @@ def test_two_runs_at_once_lose_nothing(node: FakeNode, params: dict[str, t.Any],
     assert sorted(os.listdir(os.path.dirname(params["shares_file"]))) == ["init.json", "init.json.lock"]
 
 
-def test_check_mode_leaves_a_run_under_way_alone(node: FakeNode, params: dict[str, t.Any]) -> None:
+def test_check_mode_does_not_disturb_a_run_in_progress(node: FakeNode, params: dict[str, t.Any]) -> None:
     custody = key_store.FileKeyStore(params["shares_file"])
     custody.prepare()
     with pytest.raises(ModuleFailed, match="another run is initialising this cluster"):
@@ -217,20 +219,20 @@ def test_shares_that_are_somewhere_else_are_not_promised(lab: Lab, params: dict[
 
 
 def killed(params: dict[str, t.Any], at: str) -> None:
-    """Runs the module in a process of its own that dies at C(at)."""
+    """Run the module in a separate process that dies at the point `at`."""
     environment = environment_of_modules()
     arguments = json.dumps({"ANSIBLE_MODULE_ARGS": params})
     done = subprocess.run([sys.executable, str(KILLER), at], input=arguments, text=True, env=environment, capture_output=True, check=False)
     assert done.returncode == -signal.SIGKILL, done.stderr
 
 
-def test_killed_between_answer_and_write(node: FakeNode, params: dict[str, t.Any]) -> None:
+def test_a_kill_between_init_and_storing_the_keys_is_reported(node: FakeNode, params: dict[str, t.Any]) -> None:
     killed(params, "before-write")
     assert node.initialized
     with pytest.raises(ModuleFailed, match=r"interrupted before its shares were written.*move its data directory away") as caught:
         run(params)
     assert node.url in caught.value.result["msg"]
-    node.cluster, node.sealed = None, True  # as told: wiped and started
+    node.cluster, node.sealed = None, True  # Wipe and restart the server, as the error advises.
     assert run({**params, "unseal": True})["changed"]
     assert not node.sealed
 
@@ -244,13 +246,13 @@ def test_killed_after_the_write_nothing_is_lost(node: FakeNode, params: dict[str
     assert not node.sealed
 
 
-def test_killed_before_the_init(node: FakeNode, params: dict[str, t.Any]) -> None:
+def test_a_kill_before_init_is_harmless(node: FakeNode, params: dict[str, t.Any]) -> None:
     killed(params, "before-init")
     assert not node.initialized
     assert run(params)["changed"]
 
 
-def test_an_answer_that_never_arrives(node: FakeNode, params: dict[str, t.Any]) -> None:
+def test_a_lost_init_response_is_reported(node: FakeNode, params: dict[str, t.Any]) -> None:
     node.drop_init_answer = True
     with pytest.raises(ModuleFailed, match="interrupted before its shares were written"):
         run(params)
@@ -259,10 +261,10 @@ def test_an_answer_that_never_arrives(node: FakeNode, params: dict[str, t.Any]) 
 
 
 @pytest.mark.parametrize("status", [400, 500, 504])
-def test_an_error_after_the_server_was_initialised(
+def test_an_error_after_initialisation_is_reported_as_lost_keys(
     node: FakeNode, params: dict[str, t.Any], monkeypatch: pytest.MonkeyPatch, status: int
 ) -> None:
-    """The next run was green, and said that the shares were kept in another place."""
+    """The next run must fail too, instead of assuming that the keys are stored elsewhere."""
     init = node.init
     monkeypatch.setattr(node, "init", lambda body: (status, ["error decoding given PGP key"] if init(body) else []))
     with pytest.raises(ModuleFailed, match=rf"shares were written.*move its data directory away.*answered {status}"):
@@ -283,14 +285,14 @@ def test_a_gateway_that_gives_up_before_the_server_is_initialised(
         run(params)
 
 
-def test_what_a_server_has_refused_leaves_no_mark(node: FakeNode, params: dict[str, t.Any], monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_rejected_init_leaves_no_marker(node: FakeNode, params: dict[str, t.Any], monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(node, "init", lambda body: (400, ["no"]))
     with pytest.raises(ModuleFailed, match="answered 400: no"):
         run(params)
     assert os.listdir(os.path.dirname(params["shares_file"])) == ["init.json.lock"]
 
 
-def test_kept_by_a_command(node: FakeNode, params: dict[str, t.Any], tmp_path: pathlib.Path) -> None:
+def test_keys_are_stored_by_a_command(node: FakeNode, params: dict[str, t.Any], tmp_path: pathlib.Path) -> None:
     script = tmp_path / "keeper"
     kept = tmp_path / "kept"
     script.write_text(f'#!/bin/sh\ncase "$1" in store) cat > {kept};; read) cat {kept} 2>/dev/null; true;; esac\n')
@@ -302,15 +304,13 @@ def test_kept_by_a_command(node: FakeNode, params: dict[str, t.Any], tmp_path: p
     assert not run(wish)["changed"]
 
 
-def test_return_shares(node: FakeNode, params: dict[str, t.Any]) -> None:
+def test_keys_are_returned_on_request(node: FakeNode, params: dict[str, t.Any]) -> None:
     del params["shares_file"]
     result = run({**params, "return_shares": True})
     assert len(result["init"]["keys"]) == 5
 
 
-def test_shares_that_were_returned_only_are_not_lost_with_a_later_failure(
-    node: FakeNode, params: dict[str, t.Any], monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_returned_keys_survive_a_later_failure(node: FakeNode, params: dict[str, t.Any], monkeypatch: pytest.MonkeyPatch) -> None:
     del params["shares_file"]
     monkeypatch.setattr(node, "unseal", lambda body: (500, ["no"]))
     with pytest.raises(ModuleFailed) as caught:
@@ -328,7 +328,7 @@ def test_shares_that_were_returned_only_are_not_lost_with_a_later_failure(
         ({"pgp_keys": ["a"]}, "1 keys for 5 shares"),
         ({"root_token_pgp_key": "keybase:jeff"}, "root_token_pgp_key: not a public PGP key in base64"),
         ({"root_token_pgp_key": "eHh4"}, "root_token_pgp_key: not a public PGP key"),
-        ({"root_token_pgp_key": "lQ=="}, "root_token_pgp_key: not a public PGP key"),  # a private one
+        ({"root_token_pgp_key": "lQ=="}, "root_token_pgp_key: not a public PGP key"),  # A private key.
         ({"pgp_keys": ["mA=="] * 4 + ["a"]}, "pgp_keys: not a public PGP key"),
         ({"recovery_pgp_keys": ["a"] * 5}, "recovery_pgp_keys: not a public PGP key"),
         ({"return_shares": True}, "exactly one"),
@@ -336,15 +336,13 @@ def test_shares_that_were_returned_only_are_not_lost_with_a_later_failure(
         ({"pgp_keys": ["a"] * 5, "unseal": True}, "unseal is not possible"),
     ],
 )
-def test_bad_input_is_refused_before_anything_is_asked(
-    node: FakeNode, params: dict[str, t.Any], extra: dict[str, t.Any], text: str
-) -> None:
+def test_bad_input_is_refused_before_any_request(node: FakeNode, params: dict[str, t.Any], extra: dict[str, t.Any], text: str) -> None:
     with pytest.raises(ModuleFailed, match=text):
         run({**params, **extra})
     assert node.requests == []
 
 
-def test_each_keeper_gets_a_file(node: FakeNode, params: dict[str, t.Any], tmp_path: pathlib.Path) -> None:
+def test_each_key_holder_gets_a_file(node: FakeNode, params: dict[str, t.Any], tmp_path: pathlib.Path) -> None:
     keys = [tmp_path / name for name in ("ann.gpg", "bob.asc", "eve.key")]
     for key in keys:
         key.write_bytes(bytes([0x98]) + key.name.encode())

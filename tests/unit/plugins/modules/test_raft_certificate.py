@@ -54,7 +54,7 @@ def server(tmp_path: pathlib.Path, ca: dict[str, t.Any]) -> dict[str, t.Any]:
     }
 
 
-def test_made_once(server: dict[str, t.Any]) -> None:
+def test_issuing_a_certificate_is_idempotent(server: dict[str, t.Any]) -> None:
     predicted = run(server, check=True)
     assert not os.path.exists(server["path"])
     result = run(server)
@@ -96,7 +96,7 @@ def test_openssl_accepts_the_chain(ca: dict[str, t.Any], server: dict[str, t.Any
         ({"renew_before_days": 366, "valid_days": 400}, "expires soon"),
     ],
 )
-def test_made_anew_when_it_differs(server: dict[str, t.Any], extra: dict[str, t.Any], reason: str | None) -> None:
+def test_a_certificate_is_reissued_when_its_options_change(server: dict[str, t.Any], extra: dict[str, t.Any], reason: str | None) -> None:
     run(server)
     key = pathlib.Path(server["privatekey_path"]).read_bytes()
     result = run({**server, **extra})
@@ -110,21 +110,21 @@ def at(days: float) -> datetime.datetime:
 
 
 def issued(params: dict[str, t.Any], when: datetime.datetime) -> None:
-    """The files of a run whose clock said C(when)."""
+    """Issue the files as if the current time were `when`."""
     names = pki_certificate.normal_names(params.get("subject_alt_names", []))
     wanted = pki_certificate.CertificateSpec(params["usage"], params["common_name"], names, params.get("valid_days", 365), 30)
     place = pki_certificate.CertificatePaths(params["path"], params["privatekey_path"], params.get("ca_cert", ""), params.get("ca_key", ""))
     pki_certificate.issue(place, wanted, when)
 
 
-def test_one_of_a_clock_that_was_ahead(server: dict[str, t.Any]) -> None:
+def test_a_certificate_that_is_not_yet_valid_is_reissued(server: dict[str, t.Any]) -> None:
     issued(server, at(30))
     assert run(server, check=True)["reasons"] == ["not yet valid"]
     assert run(server)["reasons"] == ["not yet valid"]
     assert not run(server)["changed"]
 
 
-def test_the_start_is_a_little_in_the_past(server: dict[str, t.Any]) -> None:
+def test_validity_starts_slightly_in_the_past(server: dict[str, t.Any]) -> None:
     run(server)
     start = x509.load_pem_x509_certificate(pathlib.Path(server["path"]).read_bytes()).not_valid_before_utc
     assert datetime.timedelta(minutes=4) < at(0) - start < datetime.timedelta(minutes=10)
@@ -157,7 +157,7 @@ def read(*paths: str) -> list[str]:
     return [pathlib.Path(path).read_text() for path in paths]
 
 
-def test_faults_of_what_a_role_would_copy(server: dict[str, t.Any], ca: dict[str, t.Any], tmp_path: pathlib.Path) -> None:
+def test_supplied_certificates_are_validated(server: dict[str, t.Any], ca: dict[str, t.Any], tmp_path: pathlib.Path) -> None:
     run(server)
     certificate, key, anchor = read(server["path"], server["privatekey_path"], ca["path"])
     other = {**ca, "path": str(tmp_path / "other.pem"), "privatekey_path": str(tmp_path / "other.key")}
@@ -181,8 +181,8 @@ def test_faults_of_what_a_role_would_copy(server: dict[str, t.Any], ca: dict[str
     assert fault.startswith("the CA expired at")
 
 
-def test_a_chain_over_an_intermediate_ca(tmp_path: pathlib.Path) -> None:
-    """User-supplied ones may be of RSA, and have a chain; the CA file may hold the root or only the intermediate."""
+def test_a_chain_with_an_intermediate_ca_is_accepted(tmp_path: pathlib.Path) -> None:
+    """Supplied certificates may use RSA and include a chain. The CA file may hold the root or only the intermediate."""
     root_key, middle_key, leaf_key = (rsa.generate_private_key(65537, 2048) for _key in range(3))
     root = signed("root", root_key, "root", root_key, ca=True)
     middle = signed("middle", middle_key, "root", root_key, ca=True)
@@ -198,8 +198,8 @@ def test_a_chain_over_an_intermediate_ca(tmp_path: pathlib.Path) -> None:
     assert fault.startswith("the intermediate CA expired at")
 
 
-def test_files_as_a_company_gives_them(tmp_path: pathlib.Path) -> None:
-    """What a server's OpenSSL reads is accepted, and of the rest the true reason is given."""
+def test_corporate_certificate_formats_are_validated_like_openssl(tmp_path: pathlib.Path) -> None:
+    """Files that the server's OpenSSL can read are accepted. For the others, the error gives the actual reason."""
     root_key, middle_key, leaf_key = (ec.generate_private_key(ec.SECP256R1()) for _key in range(3))
     root = signed("root", root_key, "root", root_key, ca=True)
     middle = signed("middle", middle_key, "root", root_key, ca=True)
@@ -257,7 +257,7 @@ def signed(name: str, key: t.Any, issuer: str, issuer_key: t.Any, ca: bool, star
     return builder.sign(issuer_key, hashes.SHA256()).public_bytes(Encoding.PEM).decode()
 
 
-def test_another_ca(server: dict[str, t.Any], ca: dict[str, t.Any]) -> None:
+def test_a_certificate_from_another_ca_is_reissued(server: dict[str, t.Any], ca: dict[str, t.Any]) -> None:
     run(server)
     for name in ("path", "privatekey_path"):
         os.unlink(ca[name])
@@ -265,14 +265,14 @@ def test_another_ca(server: dict[str, t.Any], ca: dict[str, t.Any]) -> None:
     assert run(server)["reasons"] == ["not signed by this CA"]
 
 
-def test_a_renewed_ca_still_vouches(server: dict[str, t.Any], ca: dict[str, t.Any]) -> None:
+def test_renewing_the_ca_keeps_certificates_valid(server: dict[str, t.Any], ca: dict[str, t.Any]) -> None:
     run(server)
     os.unlink(ca["path"])
     assert run(ca)["reasons"] == ["no certificate"]
     assert not run(server)["changed"]
 
 
-def test_the_mode_of_a_key_is_mended(server: dict[str, t.Any]) -> None:
+def test_the_mode_of_a_key_is_repaired(server: dict[str, t.Any]) -> None:
     run(server)
     os.chmod(server["privatekey_path"], 0o644)
     assert run(server)["reasons"] == ["mode of the key"]
@@ -283,7 +283,7 @@ def test_the_mode_of_a_key_is_mended(server: dict[str, t.Any]) -> None:
 def test_the_mode_of_a_key_is_no_reason_for_a_new_certificate(
     server: dict[str, t.Any], ca: dict[str, t.Any], mode: int, changed: bool
 ) -> None:
-    """A service that reads its key through a group got a new one, without the right to read it, in every run."""
+    """A service that reads its key through a group must keep that access."""
     run(server)
     for wish in (ca, server):
         before = pathlib.Path(wish["path"]).read_bytes()
@@ -300,7 +300,7 @@ def test_the_mode_of_a_key_is_no_reason_for_a_new_certificate(
     assert stat.S_IMODE(os.stat(server["privatekey_path"]).st_mode) == (0o600 if changed else mode)
 
 
-def test_killed_between_key_and_certificate(server: dict[str, t.Any]) -> None:
+def test_a_kill_between_key_and_certificate_is_recovered(server: dict[str, t.Any]) -> None:
     run(server)
     os.unlink(server["path"])
     assert run(server)["reasons"] == ["no certificate"]
@@ -308,7 +308,7 @@ def test_killed_between_key_and_certificate(server: dict[str, t.Any]) -> None:
     assert run(server)["reasons"] == ["no certificate"]
 
 
-def test_a_key_that_is_none_is_never_replaced(server: dict[str, t.Any]) -> None:
+def test_an_invalid_key_is_never_replaced(server: dict[str, t.Any]) -> None:
     pathlib.Path(server["privatekey_path"]).write_text("rubbish")
     with pytest.raises(ModuleFailed, match="move it away"):
         run(server)
@@ -327,6 +327,6 @@ def test_a_key_that_is_none_is_never_replaced(server: dict[str, t.Any]) -> None:
         ({"path": "/no/such/dir/a.pem"}, "cannot be written"),
     ],
 )
-def test_bad_input(server: dict[str, t.Any], extra: dict[str, t.Any], text: str) -> None:
+def test_bad_input_is_refused(server: dict[str, t.Any], extra: dict[str, t.Any], text: str) -> None:
     with pytest.raises(ModuleFailed, match=text):
         run({**server, **extra})

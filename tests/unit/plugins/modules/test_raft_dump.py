@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Dumps of a real PostgreSQL; the servers are fakes, of which only sealing and unsealing matters here."""
+"""Tests of dumps of a real PostgreSQL database. The servers are fakes, because only sealing and unsealing matter here."""
 
 from __future__ import annotations
 
@@ -45,7 +45,7 @@ def postgres() -> t.Iterator[Postgres]:
 
 
 class Place:
-    """The tables of a cluster, and its servers."""
+    """A cluster's tables and servers."""
 
     def __init__(self, lab: Lab, url: str, folder: pathlib.Path) -> None:
         self.lab, self.url, self.folder = lab, url, folder
@@ -65,7 +65,7 @@ class Place:
             return list(cursor.fetchall()) if cursor.description else []
 
     def fill(self, seal: Seal, cluster_id: str = "c1", layout: str = "holdfast") -> None:
-        """With what a young cluster of this seal has."""
+        """Fill the tables with the state of a new cluster that has this seal."""
         self.query(TABLES)
         config = f'{{"type": "shamir", "secret_shares": {len(seal.shares)}, "secret_threshold": {seal.threshold}}}'.encode()
         values = {"core/seal-config": config, "core/hsm/barrier-unseal-keys": seal.blob, **dict.fromkeys(NAMES[layout], b"\0x")}
@@ -90,7 +90,7 @@ def place(lab: Lab, postgres: Postgres, tmp_path: pathlib.Path) -> Place:
     return Place(lab, postgres.url(), tmp_path)
 
 
-def test_a_dump(place: Place) -> None:
+def test_a_dump_is_saved_as_a_private_file(place: Place) -> None:
     assert place.run("saved", check=True)["changed"]
     assert list(place.folder.iterdir()) == []
     assert place.run("saved")["entries"] == len(place.names())
@@ -113,7 +113,7 @@ def test_the_dump_of_another_cluster_is_not_replaced(place: Place) -> None:
     assert place.run("saved", force=True)["changed"]
 
 
-def test_nothing_is_saved_in_a_container_of_awx(place: Place, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_nothing_is_saved_in_an_awx_container(place: Place, monkeypatch: pytest.MonkeyPatch) -> None:
     place.run("saved")
     monkeypatch.setenv("AWX_PRIVATE_DATA_DIR", "/runner")
     for state in ("saved", "restored"):
@@ -123,8 +123,8 @@ def test_nothing_is_saved_in_a_container_of_awx(place: Place, monkeypatch: pytes
     assert not any(node.sealed for node in place.nodes[:1])
 
 
-def test_a_restore(place: Place) -> None:
-    """Every server is sealed when the tables change, and from then on only a new leader of the same cluster may write."""
+def test_a_restore_replaces_the_data_and_fences_old_leaders(place: Place) -> None:
+    """All servers are sealed while the tables change. Afterwards, only a new leader of the same cluster may write."""
     place.run("saved")
     before = place.names()
     place.put("logical/later", b"x")
@@ -141,7 +141,7 @@ def test_a_restore(place: Place) -> None:
 
 
 def test_an_interrupted_restore_is_run_again(place: Place) -> None:
-    """Cut off when all servers were sealed: no token is needed for the rest."""
+    """The run is interrupted after sealing all servers. The remaining steps need no token."""
     place.run("saved")
     place.put("logical/later", b"x")
     for node in place.nodes:
@@ -150,8 +150,8 @@ def test_an_interrupted_restore_is_run_again(place: Place) -> None:
     assert "logical/later" not in place.names()
 
 
-def test_a_refused_restore_leaves_what_there_was(place: Place) -> None:
-    """The last of the rows does not fit."""
+def test_a_failed_restore_keeps_the_existing_data(place: Place) -> None:
+    """The last row violates a constraint."""
     place.put("logical/early", b"x")
     place.run("saved")
     place.query("DELETE FROM openbao_kv_store WHERE key = 'early'")
@@ -164,8 +164,10 @@ def test_a_refused_restore_leaves_what_there_was(place: Place) -> None:
     assert not any(node.sealed for node in place.nodes), "they go on with what there was"
 
 
-def test_later_programs_than_the_database(place: Place, monkeypatch: pytest.MonkeyPatch, tmp_path_factory: pytest.TempPathFactory) -> None:
-    """pg_restore 17 sets what earlier databases do not know."""
+def test_client_programs_newer_than_the_database_work(
+    place: Place, monkeypatch: pytest.MonkeyPatch, tmp_path_factory: pytest.TempPathFactory
+) -> None:
+    """pg_restore 17 sets a parameter that older databases do not know."""
     place.run("saved")
     real, own = shutil.which("pg_restore"), tmp_path_factory.mktemp("bin")
     later = own / "pg_restore"
@@ -177,8 +179,10 @@ def test_later_programs_than_the_database(place: Place, monkeypatch: pytest.Monk
     assert "logical/later" not in place.names()
 
 
-def test_older_programs_than_the_database(place: Place, monkeypatch: pytest.MonkeyPatch, tmp_path_factory: pytest.TempPathFactory) -> None:
-    """What CentOS has without another repository refuses every database that has support."""
+def test_client_programs_older_than_the_database_are_reported(
+    place: Place, monkeypatch: pytest.MonkeyPatch, tmp_path_factory: pytest.TempPathFactory
+) -> None:
+    """CentOS's default pg_dump is older than every supported database version, and refuses to dump them."""
     own = tmp_path_factory.mktemp("older")
     (own / "pg_dump").write_text("#!/bin/sh\necho 'pg_dump: error: server version: 15.18; pg_dump version: 13.23' >&2\nexit 1\n")
     (own / "pg_dump").chmod(0o755)
@@ -187,7 +191,7 @@ def test_older_programs_than_the_database(place: Place, monkeypatch: pytest.Monk
         place.run("saved")
 
 
-def test_files_that_are_refused(place: Place) -> None:
+def test_invalid_dumps_are_refused_before_sealing(place: Place) -> None:
     place.run("saved")
     whole = (place.folder / "a.dump").read_bytes()
     (place.folder / "cut.dump").write_bytes(whole[:-200])
@@ -214,7 +218,7 @@ def test_a_dump_with_other_tables_is_refused(place: Place) -> None:
 
 @pytest.mark.parametrize("started", [True, False])
 def test_a_dump_of_another_cluster_needs_an_empty_database(place: Place, started: bool) -> None:
-    """Where a server was C(started) on it, its tables are there and empty."""
+    """If a server was `started` on the database, its tables exist but are empty."""
     own, foreign = place.seal, Seal.make(5, 3)
     place.fill(foreign, "c2")
     place.run("saved")
@@ -232,7 +236,7 @@ def test_a_dump_of_another_cluster_needs_an_empty_database(place: Place, started
 
 
 def test_tables_of_another_cluster_are_not_removed(place: Place) -> None:
-    """An inventory that was copied names the database of the cluster it was copied from."""
+    """A copied inventory may still name the original cluster's database."""
     before = place.names()
     for shares in (Seal.make(5, 3).shares, []):
         for check in (True, False):
@@ -242,7 +246,7 @@ def test_tables_of_another_cluster_are_not_removed(place: Place) -> None:
     assert place.run("absent")["changed"]
 
 
-def test_a_table_of_another_program(place: Place) -> None:
+def test_another_programs_table_is_refused(place: Place) -> None:
     place.query("CREATE TABLE foreigner (a int)")
     for state in ("saved", "restored"):
         place.run("saved")
@@ -250,7 +254,7 @@ def test_a_table_of_another_program(place: Place) -> None:
             place.run(state, table="foreigner")
 
 
-def test_no_secret_is_told(place: Place, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_errors_contain_no_secret(place: Place, monkeypatch: pytest.MonkeyPatch) -> None:
     with pytest.raises(ModuleFailed, match="password authentication failed") as failed:
         place.run("saved", connection_url=place.url.replace(PASSWORD, "planted-wrong"))
     assert "planted" not in str(failed.value.result)
@@ -260,7 +264,7 @@ def test_no_secret_is_told(place: Place, monkeypatch: pytest.MonkeyPatch) -> Non
     assert list(place.folder.iterdir()) == []
 
 
-def test_without_an_url_the_environment_counts(place: Place, postgres: Postgres, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_the_environment_is_used_without_a_url(place: Place, postgres: Postgres, monkeypatch: pytest.MonkeyPatch) -> None:
     with pytest.raises(ModuleFailed, match="it is not known where the database is"):
         place.run("saved", connection_url="")
     for name, value in {
@@ -289,7 +293,7 @@ def test_servers_are_sealed_before_the_tables_change(place: Place) -> None:
     assert sealed == [True, True]
 
 
-def test_what_was_written_until_the_servers_were_sealed_is_kept(place: Place, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_the_backup_includes_writes_made_before_sealing(place: Place, monkeypatch: pytest.MonkeyPatch) -> None:
     place.run("saved")
     seal = raft_dump.Restore.seal
 
@@ -306,8 +310,8 @@ def test_what_was_written_until_the_servers_were_sealed_is_kept(place: Place, mo
     assert len(list(place.folder.iterdir())) == 3, "one file for each restore"
 
 
-def test_a_leader_that_cannot_be_reached_is_no_case_for_a_restore(place: Place) -> None:
-    """It would hold the old data in memory, and lead the others."""
+def test_a_restore_is_refused_when_the_leader_is_unreachable(place: Place) -> None:
+    """That leader would keep the old data in memory and continue to lead."""
     place.run("saved")
     leader, other = place.nodes
     assert other.cluster is not None

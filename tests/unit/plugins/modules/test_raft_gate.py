@@ -30,19 +30,19 @@ def refused(lab: Lab, cluster: FakeCluster, state: str, text: str, **extra: t.An
     assert cluster.token not in str(caught.value.result)
 
 
-def test_open(lab: Lab, cluster: FakeCluster) -> None:
+def test_a_healthy_cluster_allows_a_restart(lab: Lab, cluster: FakeCluster) -> None:
     result = gate(lab, cluster, "dispensable")
     assert not result["changed"]
     assert result["serving"] == {"n1": True, "n2": True, "n3": True}
 
 
-def test_what_heals_is_waited_for(lab: Lab, cluster: FakeCluster) -> None:
+def test_transient_problems_are_waited_out(lab: Lab, cluster: FakeCluster) -> None:
     cluster.silent_readings = 3
     gate(lab, cluster, "dispensable", wait_timeout=30)
     assert cluster.silent_readings == 0
 
 
-def test_closed(lab: Lab, cluster: FakeCluster) -> None:
+def test_a_sealed_or_unhealthy_peer_blocks_a_restart(lab: Lab, cluster: FakeCluster) -> None:
     lab.nodes["n3"].sealed = True
     refused(lab, cluster, "dispensable", "n3 is sealed.*nothing more was restarted")
     lab.nodes["n3"].sealed = False
@@ -57,7 +57,7 @@ def test_a_member_that_the_inventory_lacks_counts(lab: Lab, cluster: FakeCluster
     refused(lab, cluster, "dispensable", "n3 is sealed", members=members, url=list(members.values()))
 
 
-def test_unknown_is_not_safe(lab: Lab, cluster: FakeCluster) -> None:
+def test_an_unreadable_membership_blocks_a_restart(lab: Lab, cluster: FakeCluster) -> None:
     refused(lab, cluster, "dispensable", "the token may not read the membership", token="s.revoked")
     refused(lab, cluster, "dispensable", "the token may not read the membership", token=None)
     cluster.leader = "n9"
@@ -68,7 +68,7 @@ def test_unknown_is_not_safe(lab: Lab, cluster: FakeCluster) -> None:
     refused(lab, cluster, "dispensable", "membership cannot be read")
 
 
-def test_back_in_service(lab: Lab, cluster: FakeCluster) -> None:
+def test_the_serving_check_needs_an_unsealed_healthy_member(lab: Lab, cluster: FakeCluster) -> None:
     address = cluster.members["n2"].address
     gate(lab, cluster, "serving", cluster_addr=f"https://{address.upper()}/")
     gate(lab, cluster, "serving", cluster_addr="")
@@ -88,7 +88,7 @@ def test_back_in_service(lab: Lab, cluster: FakeCluster) -> None:
 def test_a_voter_that_gets_no_log_is_not_healthy_whatever_autopilot_says(
     lab: Lab, cluster: FakeCluster, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """It reaches the leader, which does not reach it: the restart of another one costs the quorum."""
+    """The voter can reach the leader, but not the reverse. Restarting another voter would lose the quorum."""
     monkeypatch.setattr(replication, "ARRIVAL", 0.2)
     lab.nodes["n3"].stuck_at = cluster.index
     refused(lab, cluster, "dispensable", "n3 responds but does not receive the Raft log")
@@ -96,7 +96,7 @@ def test_a_voter_that_gets_no_log_is_not_healthy_whatever_autopilot_says(
     gate(lab, cluster, "dispensable", node_id="n3")
 
 
-def test_the_entry_is_written_for_each_check(lab: Lab, cluster: FakeCluster, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_each_check_writes_a_log_entry(lab: Lab, cluster: FakeCluster, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(replication, "ARRIVAL", 0.2)
     for state in ("dispensable", "serving"):
         before = cluster.index
@@ -115,7 +115,7 @@ def test_the_entry_is_written_for_each_check(lab: Lab, cluster: FakeCluster, mon
 
 
 def test_a_server_is_known_by_its_address(lab: Lab, cluster: FakeCluster) -> None:
-    """Hosts are often called otherwise than their servers."""
+    """Inventory host names often differ from node IDs."""
     members = {
         "vault1": lab.nodes["n1"].url,
         "vault2": lab.nodes["n2"].url.upper().replace("HTTPS", "https") + "/",
@@ -128,14 +128,14 @@ def test_a_server_is_known_by_its_address(lab: Lab, cluster: FakeCluster) -> Non
     gate(lab, cluster, "dispensable", members=members, node_id="vault2")
 
 
-def test_who_is_no_member_is_unknown_and_not_safe(lab: Lab, cluster: FakeCluster) -> None:
+def test_a_non_member_is_not_safe_to_restart(lab: Lab, cluster: FakeCluster) -> None:
     refused(
         lab, cluster, "dispensable", "vault3 is no member of this cluster, which has n1 .*name servers by their node_id", node_id="vault3"
     )
 
 
-def test_openbao_does_not_tell_the_address_of_a_sealed_member(lab: Lab, cluster: FakeCluster) -> None:
-    """So one that the inventory calls otherwise is not known, and not restarted."""
+def test_a_sealed_openbao_member_is_not_matched_by_address(lab: Lab, cluster: FakeCluster) -> None:
+    """OpenBao does not report its address. If its inventory name differs from its node ID, it is not restarted."""
     cluster.forgetful = True
     members = {f"vault{name[1]}": node.url for name, node in lab.nodes.items()}
     lab.nodes["n2"].sealed = True
@@ -151,12 +151,12 @@ def test_openbao_does_not_tell_the_address_of_a_sealed_member(lab: Lab, cluster:
         ({"n1": "1", "n2": "1", "n3": "2"}, "n1", "n2", True),
         ({"n1": "1", "n2": "2", "n3": "2"}, "n1", "n1", False),
         ({"n1": "1", "n2": "2", "n3": "2"}, "n2", "n1", False),
-        ({"n2": "2", "n3": "2"}, "n2", "n1", False),  # it does not answer
-        ({"n1": "1", "n2": "1"}, "n1", "n1", True),  # n3 does not
-        ({}, "n1", "n1", True),  # of holdfast
+        ({"n2": "2", "n3": "2"}, "n2", "n1", False),  # The server does not respond.
+        ({"n1": "1", "n2": "1"}, "n1", "n1", True),  # n3 does not respond.
+        ({}, "n1", "n1", True),  # holdfast servers.
     ],
 )
-def test_the_way_back_ends_when_a_newer_version_leads(versions: dict[str, str], leader: str, node_id: str, found: bool) -> None:
+def test_rollback_is_unsafe_once_a_newer_version_leads(versions: dict[str, str], leader: str, node_id: str, found: bool) -> None:
     servers = tuple(Server(name, f"{name}:8201", voter=True, leader=name == leader) for name in ("n1", "n2", "n3"))
     assert ClusterObservation(ClusterView(servers), {}, versions=versions).way_back(node_id) is found
 

@@ -22,7 +22,7 @@ def run(params: dict[str, t.Any]) -> dict[str, t.Any]:
     return run_module(raft_info.main, params)
 
 
-def test_everything_in_one_call(lab: Lab) -> None:
+def test_one_call_returns_the_whole_cluster_state(lab: Lab) -> None:
     cluster = lab.cluster("n1", "n2", "n3")
     result = run(lab.params(cluster))
     assert not result["changed"]
@@ -40,7 +40,7 @@ def test_everything_in_one_call(lab: Lab) -> None:
     assert cluster.token not in json.dumps(result)
 
 
-def test_nothing_is_a_failure(lab: Lab) -> None:
+def test_unreachable_and_sealed_servers_do_not_fail_the_module(lab: Lab) -> None:
     cluster = lab.cluster("n1", "n2")
     lab.node("n3")
     lab.nodes["n2"].sealed = True
@@ -64,19 +64,19 @@ def test_without_token_and_without_leader(lab: Lab) -> None:
     assert "sealed" in result["membership_error"]
 
 
-def test_whether_the_token_is_known(lab: Lab) -> None:
+def test_token_known_reports_whether_the_token_is_valid(lab: Lab) -> None:
     cluster = lab.cluster("n1")
     cluster.about_token = {"ttl": 0}
     assert run(lab.params(cluster, token="s.of-another-cluster"))["token_known"] is False
     cluster.denied.add(f"{RAFT}/configuration")
     result = run(lab.params(cluster))
     assert (result["token_known"], result["members"]) == (True, [])
-    cluster.about_token = {}  # the question is answered with an error, which says nothing of the token
+    cluster.about_token = {}  # The lookup fails with an error that says nothing about the token.
     assert run(lab.params(cluster))["token_known"] is True
 
 
-def test_problems(lab: Lab) -> None:
-    """Each fault once, and nothing for a healthy cluster."""
+def test_each_problem_is_reported_once(lab: Lab) -> None:
+    """A healthy cluster has no problems."""
     cluster = lab.cluster("n1", "n2", "n3")
     assert run(lab.params(cluster))["problems"] == []
     cluster.members["n2"].healthy = False
@@ -92,7 +92,7 @@ def test_problems(lab: Lab) -> None:
 
 
 @pytest.mark.parametrize("forgetful", [False, True])
-def test_sealed_servers_cannot_lead(lab: Lab, forgetful: bool) -> None:
+def test_sealed_servers_reduce_the_failure_tolerance(lab: Lab, forgetful: bool) -> None:
     cluster = lab.cluster("n1", "n2", "n3")
     cluster.forgetful = forgetful
     lab.nodes["n2"].sealed = True
@@ -101,8 +101,8 @@ def test_sealed_servers_cannot_lead(lab: Lab, forgetful: bool) -> None:
     assert run(lab.params(cluster))["failure_tolerance"] == 0
 
 
-def test_a_silent_address_holds_nobody_up(lab: Lab) -> None:
-    """It takes the connection and never says a word."""
+def test_a_hung_address_does_not_delay_the_others(lab: Lab) -> None:
+    """The server accepts the connection but never responds."""
     cluster = lab.cluster("n1", "n2")
     found: list[str] = []
     with socket.socket() as silent:
@@ -116,7 +116,7 @@ def test_a_silent_address_holds_nobody_up(lab: Lab) -> None:
         assert found == [lab.nodes["n1"].url]
 
 
-def test_what_cannot_be_read_is_a_problem(lab: Lab) -> None:
+def test_an_unreadable_membership_is_a_problem(lab: Lab) -> None:
     cluster = lab.cluster("n1", "n2")
     (problem,) = run({**lab.params(cluster), "token": "s.another"})["problems"]
     assert "the membership cannot be read" in problem
@@ -130,7 +130,7 @@ def test_what_cannot_be_read_is_a_problem(lab: Lab) -> None:
 
 @pytest.mark.parametrize("said", [(403, ["permission denied"]), (404, [])])
 def test_unknown_health_is_a_problem(lab: Lab, monkeypatch: pytest.MonkeyPatch, said: t.Any) -> None:
-    """A dead voter went unnoticed. That autopilot tells nothing, after an election or where it is off, is no fault of the cluster."""
+    """It could hide a dead voter. It is not a problem if autopilot has no state, as after an election or when it is disabled."""
     cluster = lab.cluster("n1", "n2", "n3")
     monkeypatch.setattr(raft_info_module, "PATIENCE", 0.2)
     for node in lab.nodes.values():
@@ -162,7 +162,7 @@ def test_after_an_election_the_health_is_waited_for(lab: Lab) -> None:
     assert run(lab.params(cluster))["problems"] == []
 
 
-def test_through_a_standby_when_the_leaders_certificate_is_refused(lab: Lab) -> None:
+def test_a_standby_is_used_when_the_leaders_certificate_is_refused(lab: Lab) -> None:
     cluster = lab.cluster("n2", "n3")
     bad = lab.node("n1", certificate="named")
     bad.cluster, bad.sealed = cluster, False
@@ -177,7 +177,7 @@ def test_through_a_standby_when_the_leaders_certificate_is_refused(lab: Lab) -> 
     assert "no TLS connection" in result["problems"][0]
 
 
-def test_environment(lab: Lab, monkeypatch: pytest.MonkeyPatch, tmp_path: pathlib.Path) -> None:
+def test_options_are_read_from_the_environment(lab: Lab, monkeypatch: pytest.MonkeyPatch, tmp_path: pathlib.Path) -> None:
     cluster = lab.cluster("n1", "n2")
     monkeypatch.setenv("VAULT_ADDR", "https://127.0.0.1:1")
     monkeypatch.setenv("BAO_ADDR", ",".join(node.url for node in lab.nodes.values()))
@@ -191,7 +191,7 @@ def test_environment(lab: Lab, monkeypatch: pytest.MonkeyPatch, tmp_path: pathli
     assert len(run({})["members"]) == 2
 
 
-def test_token_file(lab: Lab, tmp_path: pathlib.Path) -> None:
+def test_the_token_is_read_from_a_file_or_command(lab: Lab, tmp_path: pathlib.Path) -> None:
     cluster = lab.cluster("n1")
     path = tmp_path / "init.json"
     path.write_text(json.dumps({"root_token": cluster.token}))
@@ -204,13 +204,13 @@ def test_token_file(lab: Lab, tmp_path: pathlib.Path) -> None:
         assert f"there is no token in {place}" in result["membership_error"]
 
 
-def test_a_key_without_its_certificate(lab: Lab) -> None:
+def test_a_client_key_without_its_certificate_is_refused(lab: Lab) -> None:
     with pytest.raises(ModuleFailed, match="client_key was given without client_cert"):
         run(lab.params(lab.cluster("n1"), client_key=str(lab.tls / "server.key")))
 
 
-def test_a_token_with_a_line_end_is_the_token(lab: Lab) -> None:
-    """As a shell's echo makes it for ansible-vault. requests refuses it with a text that holds it."""
+def test_whitespace_around_a_token_is_stripped(lab: Lab) -> None:
+    """`echo` adds a newline for ansible-vault. `requests` would reject it with a message that contains the token."""
     cluster = lab.cluster("n1")
     result = run(lab.params(cluster, token=f" {cluster.token}\n"))
     assert len(result["members"]) == 1
@@ -218,14 +218,14 @@ def test_a_token_with_a_line_end_is_the_token(lab: Lab) -> None:
 
 
 @pytest.mark.parametrize("token", ["s.two words", "s.one\ns.two", "s.dash–dash"])
-def test_what_is_no_token_is_not_shown(lab: Lab, token: str) -> None:
+def test_a_malformed_token_is_not_shown(lab: Lab, token: str) -> None:
     with pytest.raises(ModuleFailed, match="the token is not a single word of printable ASCII") as caught:
         run(lab.params(lab.cluster("n1"), token=token))
     assert token[:5] not in str(caught.value)
 
 
-def test_only_policies_are_of_a_namespace(lab: Lab, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Every other call fails in any but the root namespace, which a leftover variable may name."""
+def test_the_namespace_is_sent_only_for_policies(lab: Lab, monkeypatch: pytest.MonkeyPatch) -> None:
+    """All other calls work only in the root namespace, and a leftover variable may name another one."""
     monkeypatch.setenv("VAULT_NAMESPACE", "admin")
     cluster, seen = lab.cluster("n1"), set()
     send = client._headers
@@ -237,21 +237,21 @@ def test_only_policies_are_of_a_namespace(lab: Lab, monkeypatch: pytest.MonkeyPa
 
 
 @pytest.mark.parametrize("value", ["", "7"])
-def test_an_empty_timeout_of_the_environment_is_none(lab: Lab, monkeypatch: pytest.MonkeyPatch, value: str) -> None:
+def test_an_empty_timeout_in_the_environment_counts_as_unset(lab: Lab, monkeypatch: pytest.MonkeyPatch, value: str) -> None:
     monkeypatch.setenv("BAO_CLIENT_TIMEOUT", value)
     given = {name: text for name, text in lab.params(lab.cluster("n1")).items() if name != "timeout"}
     assert run(given)["members"]
 
 
-def test_a_wrong_timeout_of_the_environment_is_a_sentence(lab: Lab, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_an_invalid_timeout_in_the_environment_gives_a_clear_error(lab: Lab, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("BAO_CLIENT_TIMEOUT", "soon")
     given = {name: text for name, text in lab.params(lab.cluster("n1")).items() if name != "timeout"}
     with pytest.raises(ModuleFailed, match="timeout"):
         run(given)
 
 
-def test_a_majority_that_is_gone(lab: Lab, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Servers of OpenBao and Vault go on naming their dead leader, and nobody said what to do. One that has led itself names nobody."""
+def test_quorum_loss_is_reported_with_advice(lab: Lab, monkeypatch: pytest.MonkeyPatch) -> None:
+    """OpenBao and Vault followers keep reporting their dead leader. A former leader reports no leader."""
     cluster = lab.cluster("n1", "n2", "n3")
     for node_id in ("n1", "n2"):
         lab.nodes[node_id].stop()

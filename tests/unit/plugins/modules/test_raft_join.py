@@ -36,7 +36,7 @@ def params(lab: Lab, cluster: FakeCluster, joiner: FakeNode) -> dict[str, t.Any]
     return lab.params(cluster, url=joiner.url, node_id="n2", leader_api_addr=leader, shares=cluster.shares, wait_timeout=15)
 
 
-def test_both_phases_in_one_call(cluster: FakeCluster, joiner: FakeNode, params: dict[str, t.Any]) -> None:
+def test_one_call_joins_and_unseals(cluster: FakeCluster, joiner: FakeNode, params: dict[str, t.Any]) -> None:
     joiner.sealed_reads = 2
     predicted = run(params, check=True)
     assert not joiner.initialized
@@ -52,8 +52,8 @@ def test_both_phases_in_one_call(cluster: FakeCluster, joiner: FakeNode, params:
 
 
 @pytest.mark.parametrize("moment", ["join", "_open"])
-def test_another_server_leads_in_the_middle_of_a_join(lab: Lab, monkeypatch: pytest.MonkeyPatch, moment: str) -> None:
-    """After either phase, and the old leader is gone for good."""
+def test_a_join_survives_a_leader_change(lab: Lab, monkeypatch: pytest.MonkeyPatch, moment: str) -> None:
+    """The old leader is lost permanently after either phase."""
     cluster, joiner = lab.cluster("n1", "n2", "n3"), lab.node("n4")
     first = lab.nodes[cluster.leader]
     plain = getattr(joiner, moment)
@@ -87,7 +87,7 @@ def test_a_server_that_unseals_itself_is_waited_for(joiner: FakeNode, params: di
 def test_a_removed_server_with_its_old_data_is_not_waited_for(
     cluster: FakeCluster, joiner: FakeNode, params: dict[str, t.Any], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """While it is sealed it looks like one that has just begun to join."""
+    """While it is sealed, it looks like a server that has just started to join."""
     run(params)
     del cluster.members["n2"]
     joiner.sealed = True
@@ -96,8 +96,8 @@ def test_a_removed_server_with_its_old_data_is_not_waited_for(
         run({**params, "wait_timeout": 3600})
 
 
-def test_check_mode_after_a_bootstrap_that_it_has_only_predicted(lab: Lab, tmp_path: pathlib.Path) -> None:
-    """Its file is not there yet. For a server that is initialised a missing file is an error in check mode too."""
+def test_check_mode_works_after_a_predicted_bootstrap(lab: Lab, tmp_path: pathlib.Path) -> None:
+    """The key file does not exist yet. For an initialised server, a missing file is an error even in check mode."""
     place = str(tmp_path / "init.json")
     first, second = lab.node("n1"), lab.node("n2")
     files = {"token_file": place, "shares_file": place}
@@ -112,7 +112,7 @@ def test_check_mode_after_a_bootstrap_that_it_has_only_predicted(lab: Lab, tmp_p
         run({**wish, "leader_api_addr": lab.nodes["n3"].url}, check=True)
 
 
-def test_phase_one_only(joiner: FakeNode, params: dict[str, t.Any]) -> None:
+def test_a_join_can_be_left_pending_and_finished_later(joiner: FakeNode, params: dict[str, t.Any]) -> None:
     result = run({**params, "shares": None})
     assert result["state"] == {"initialized": True, "sealed": True, "role": "absent"}
     assert joiner.pending
@@ -131,8 +131,8 @@ def test_retry_is_waited_for(joiner: FakeNode, params: dict[str, t.Any]) -> None
 
 
 @pytest.mark.parametrize("loses", [True, False])
-def test_non_voter(cluster: FakeCluster, joiner: FakeNode, params: dict[str, t.Any], loses: bool) -> None:
-    """OpenBao loses non_voter under Shamir; then it is demoted."""
+def test_a_server_joins_as_a_non_voter(cluster: FakeCluster, joiner: FakeNode, params: dict[str, t.Any], loses: bool) -> None:
+    """With a Shamir seal, OpenBao ignores non_voter, so the module demotes the server."""
     joiner.loses_non_voter = loses
     assert run({**params, "non_voter": True})["state"]["role"] == "non_voter"
     assert cluster.calls.count("demote n2") == int(loses)
@@ -143,7 +143,7 @@ def test_non_voter(cluster: FakeCluster, joiner: FakeNode, params: dict[str, t.A
 def test_a_non_voter_that_autopilot_does_not_know_yet(
     cluster: FakeCluster, joiner: FakeNode, params: dict[str, t.Any], loses: bool
 ) -> None:
-    """As a live OpenBao in the first seconds: nothing is told of the new member, and later it would become a voter."""
+    """Like real OpenBao in the first seconds, autopilot does not list the new member, but would promote it later."""
     joiner.loses_non_voter, joiner.rounds, joiner.hidden = loses, 6, 4
     assert run({**params, "non_voter": True})["state"]["role"] == "non_voter"
     assert cluster.members[joiner.node_id].permanent
@@ -163,19 +163,19 @@ def test_wrong_shares_leave_it_joinable(cluster: FakeCluster, params: dict[str, 
     assert run(params)["state"]["role"] == "voter"
 
 
-def test_killed_between_the_phases(lab: Lab, cluster: FakeCluster, joiner: FakeNode, params: dict[str, t.Any]) -> None:
+def test_a_join_killed_between_the_phases_is_resumed(lab: Lab, cluster: FakeCluster, joiner: FakeNode, params: dict[str, t.Any]) -> None:
     joiner.answer("POST", "sys/storage/raft/join", "", f'{{"leader_api_addr": "{lab.nodes["n1"].url}"}}'.encode())
     assert run(params)["state"]["role"] == "voter"
 
 
-def test_killed_in_the_middle_of_phase_two(cluster: FakeCluster, joiner: FakeNode, params: dict[str, t.Any]) -> None:
-    """The leader lists a learner whose server came up empty again: it never voted, so it is removed and joins anew."""
+def test_a_join_killed_during_phase_two_starts_over(cluster: FakeCluster, joiner: FakeNode, params: dict[str, t.Any]) -> None:
+    """The leader lists a learner whose server restarted empty. It never voted, so it is removed and joins again."""
     cluster.members["n2"] = Member(joiner.address, healthy=False)
     assert run(params)["state"]["role"] == "voter"
     assert cluster.calls[0] == "remove-peer n2"
 
 
-def test_an_empty_server_is_not_the_voter_of_its_name(cluster: FakeCluster, joiner: FakeNode, params: dict[str, t.Any]) -> None:
+def test_an_empty_server_cannot_take_over_a_voters_node_id(cluster: FakeCluster, joiner: FakeNode, params: dict[str, t.Any]) -> None:
     cluster.members["n2"] = Member(joiner.address, voter=True, healthy=False)
     with pytest.raises(ModuleFailed, match="is a voter of this cluster already") as caught:
         run(params)
@@ -183,7 +183,7 @@ def test_an_empty_server_is_not_the_voter_of_its_name(cluster: FakeCluster, join
     assert "holdfast.raft.shrink -e holdfast_remove=n2 -e holdfast_wipe=false" in str(caught.value)
 
 
-def test_replace(lab: Lab, cluster: FakeCluster, joiner: FakeNode, params: dict[str, t.Any]) -> None:
+def test_replace_removes_the_old_member_first(lab: Lab, cluster: FakeCluster, joiner: FakeNode, params: dict[str, t.Any]) -> None:
     for name in ("n3", "n4"):
         other = lab.node(name)
         other.cluster, other.sealed = cluster, False
@@ -193,7 +193,7 @@ def test_replace(lab: Lab, cluster: FakeCluster, joiner: FakeNode, params: dict[
     assert cluster.calls[0] == "remove-peer n2"
 
 
-def test_a_name_in_use(lab: Lab, cluster: FakeCluster, joiner: FakeNode, params: dict[str, t.Any]) -> None:
+def test_a_node_id_in_use_is_refused(lab: Lab, cluster: FakeCluster, joiner: FakeNode, params: dict[str, t.Any]) -> None:
     other = lab.node("n9")
     other.cluster, other.sealed = cluster, False
     cluster.members["n9"] = Member(other.address, rounds=10**6)
@@ -202,34 +202,34 @@ def test_a_name_in_use(lab: Lab, cluster: FakeCluster, joiner: FakeNode, params:
     assert not joiner.initialized
 
 
-def test_a_server_of_another_cluster(lab: Lab, params: dict[str, t.Any]) -> None:
+def test_a_server_of_another_cluster_is_refused(lab: Lab, params: dict[str, t.Any]) -> None:
     lab.cluster("m1")
     with pytest.raises(ModuleFailed, match=r"another cluster.*move its data directory away"):
         run({**params, "url": lab.nodes["m1"].url, "node_id": "m1"})
 
 
-def test_a_server_of_another_cluster_that_was_restored_from_this_one(lab: Lab, cluster: FakeCluster, params: dict[str, t.Any]) -> None:
-    """The restore gave it the cluster_id of this one; its leader is another server."""
+def test_a_server_of_a_restored_copy_of_the_cluster_is_refused(lab: Lab, cluster: FakeCluster, params: dict[str, t.Any]) -> None:
+    """The restore gave it this cluster's cluster_id, but it has a different leader."""
     lab.cluster("m1").cluster_id = cluster.cluster_id
     with pytest.raises(ModuleFailed, match=r"is a server of another cluster.*move its data directory away"):
         run({**params, "url": lab.nodes["m1"].url, "node_id": "m1"})
 
 
-def test_an_address_that_a_member_answers_at(lab: Lab, cluster: FakeCluster, params: dict[str, t.Any]) -> None:
-    """Two hosts with one address: the server there may be the only one of its cluster, so its data are not to be touched."""
+def test_an_address_that_belongs_to_another_member_is_refused(lab: Lab, cluster: FakeCluster, params: dict[str, t.Any]) -> None:
+    """Two hosts have the same address. The server there may be its cluster's only member, so its data must not be touched."""
     for node in [node for node in lab.nodes.values() if node.cluster is cluster]:
         with pytest.raises(ModuleFailed, match=f"is answered by {node.node_id} of this cluster, which has no member n8") as caught:
             run({**params, "url": node.url, "node_id": "n8"})
         assert "If that server was removed" in str(caught.value)
 
 
-def test_a_removed_server(cluster: FakeCluster, joiner: FakeNode, params: dict[str, t.Any]) -> None:
+def test_a_removed_server_is_refused(cluster: FakeCluster, joiner: FakeNode, params: dict[str, t.Any]) -> None:
     joiner.cluster, joiner.removed = cluster, True
     with pytest.raises(ModuleFailed, match=r"was removed from its cluster.*move its data directory away"):
         run(params)
 
 
-def test_an_unreachable_leader(joiner: FakeNode, params: dict[str, t.Any]) -> None:
+def test_an_unreachable_leader_is_reported(joiner: FakeNode, params: dict[str, t.Any]) -> None:
     with pytest.raises(ModuleFailed, match="failed to get raft challenge") as caught:
         run({**params, "leader_api_addr": "https://127.0.0.1:1"})
     assert caught.value.result["status"] == 500
@@ -238,22 +238,24 @@ def test_an_unreachable_leader(joiner: FakeNode, params: dict[str, t.Any]) -> No
 @pytest.mark.parametrize(
     ("trusted", "cure"), [("", "give the CA of that certificate with leader_ca_cert_file"), ("ca.pem", "leader_tls_servername$")]
 )
-def test_what_it_needs_to_talk_to_the_leader(lab: Lab, joiner: FakeNode, params: dict[str, t.Any], trusted: str, cure: str) -> None:
-    """OpenBao and Vault write the reason only into their log."""
+def test_a_failed_challenge_suggests_the_missing_tls_option(
+    lab: Lab, joiner: FakeNode, params: dict[str, t.Any], trusted: str, cure: str
+) -> None:
+    """OpenBao and Vault write the reason only to their logs."""
     joiner.join = lambda _body: (500, ["failed to join raft cluster: failed to get raft challenge"])  # type: ignore[method-assign]
     wish = {**params, "leader_ca_cert_file": str(lab.tls / trusted) if trusted else None}
     with pytest.raises(ModuleFailed, match=f"failed to get raft challenge; it does not reach the leader, or .*{cure}"):
         run(wish)
 
 
-def test_a_member_is_not_told_to_go_when_no_leader_answers(params: dict[str, t.Any]) -> None:
+def test_wiping_a_member_is_not_advised_when_no_leader_responds(params: dict[str, t.Any]) -> None:
     run(params)
     with pytest.raises(ModuleFailed, match=r"no leader reached: https://127\.0\.0\.1:1: ") as caught:
         run({**params, "leader_api_addr": "https://127.0.0.1:1", "wait_timeout": 1})
     assert "data directory" not in str(caught.value)
 
 
-def test_a_token_that_may_not_look_is_no_reason_to_wipe(cluster: FakeCluster, params: dict[str, t.Any]) -> None:
+def test_wiping_is_not_advised_when_the_token_cannot_read_the_membership(cluster: FakeCluster, params: dict[str, t.Any]) -> None:
     run(params)
     with pytest.raises(ModuleFailed, match="permission denied") as caught:
         run({**params, "token": "s.another"})
@@ -338,8 +340,10 @@ def test_all_parameters_are_sent(lab: Lab, joiner: FakeNode, params: dict[str, t
         ({"timeout": -1}, "timeout must be greater than 0"),
     ],
 )
-def test_bad_input(lab: Lab, params: dict[str, t.Any], extra: dict[str, t.Any], text: str, check: bool) -> None:
-    """Refused before anything is asked, in check mode too."""
+def test_bad_input_is_refused_before_any_request(
+    lab: Lab, params: dict[str, t.Any], extra: dict[str, t.Any], text: str, check: bool
+) -> None:
+    """This also applies in check mode."""
     with pytest.raises(ModuleFailed, match=text) as caught:
         run({**params, **extra}, check)
     assert "planted-secret" not in str(caught.value.result)
@@ -347,8 +351,8 @@ def test_bad_input(lab: Lab, params: dict[str, t.Any], extra: dict[str, t.Any], 
 
 
 @pytest.mark.parametrize("check", [True, False])
-def test_an_address_and_an_expression_are_for_holdfast_only(joiner: FakeNode, params: dict[str, t.Any], check: bool) -> None:
-    """OpenBao and Vault would answer with an error that does not say why."""
+def test_only_holdfast_accepts_an_address_together_with_auto_join(joiner: FakeNode, params: dict[str, t.Any], check: bool) -> None:
+    """OpenBao and Vault would return an error that does not explain the cause."""
     both = {**params, "auto_join": "provider=aws secret_access_key=planted-secret"}
     with pytest.raises(ModuleFailed, match="OpenBao and Vault refuse leader_api_addr together with auto_join: give one of them"):
         run(both, check)
@@ -371,10 +375,10 @@ def test_an_address_and_an_expression_are_for_holdfast_only(joiner: FakeNode, pa
         ("provider=os password=planted-secret=more", ["planted-secret", "more"]),
     ],
 )
-def test_the_log_of_modules_has_no_secret(
+def test_the_module_log_contains_no_secret(
     params: dict[str, t.Any], monkeypatch: pytest.MonkeyPatch, expression: str, secrets: list[str]
 ) -> None:
-    """Ansible writes every call of a module into the log of the system, as soon as the options are read."""
+    """Ansible writes every module call to the system log as soon as the options are parsed."""
     logged: list[str] = []
     monkeypatch.setattr(basic, "has_journal", False)
     monkeypatch.setattr(basic.AnsibleModule, "_log_to_syslog", lambda self, text: logged.append(text))
@@ -385,7 +389,7 @@ def test_the_log_of_modules_has_no_secret(
         assert secret not in str(logged) + str(caught.value.result)
 
 
-def test_a_server_that_goes_on_asking(joiner: FakeNode, params: dict[str, t.Any], monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_background_join_is_reported_as_joining(joiner: FakeNode, params: dict[str, t.Any], monkeypatch: pytest.MonkeyPatch) -> None:
     warnings: list[str] = []
     monkeypatch.setattr(basic.AnsibleModule, "warn", lambda self, text: warnings.append(text))
     joiner.holdfast = True
@@ -414,8 +418,8 @@ def test_a_server_that_goes_on_asking(joiner: FakeNode, params: dict[str, t.Any]
     assert (done["changed"], done["state"]["role"]) == (True, "voter")
 
 
-def test_a_wait_for_a_server_that_goes_on_asking(joiner: FakeNode, params: dict[str, t.Any]) -> None:
-    """OpenBao does not tell how far it is, so only the log is named."""
+def test_a_background_join_that_times_out_is_reported(joiner: FakeNode, params: dict[str, t.Any]) -> None:
+    """OpenBao does not report its progress, so the error can only refer to the log."""
     wish = {
         **params,
         "cluster_url": [params["leader_api_addr"]],

@@ -22,7 +22,7 @@ def cluster(lab: Lab) -> FakeCluster:
     return lab.cluster("n1", "n2", "n3", "n4", "n5")
 
 
-def test_removes_two_the_leader_among_them(lab: Lab, cluster: FakeCluster) -> None:
+def test_two_servers_including_the_leader_are_removed(lab: Lab, cluster: FakeCluster) -> None:
     wish = lab.params(cluster, node_ids=["n1", "n4"], state="absent")
     predicted = run(wish, check=True)
     assert list(cluster.members) == ["n1", "n2", "n3", "n4", "n5"]
@@ -38,7 +38,7 @@ def test_removes_two_the_leader_among_them(lab: Lab, cluster: FakeCluster) -> No
 
 
 def test_a_voter_that_gets_no_log_does_not_count(lab: Lab, cluster: FakeCluster, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Autopilot calls it healthy; with it and one other, nothing could be written any more."""
+    """Autopilot calls it healthy, but a cluster of this voter and one other could not commit writes."""
     monkeypatch.setattr(replication, "ARRIVAL", 0.2)
     run(lab.params(cluster, node_ids=["n4", "n5"], state="absent"))
     lab.nodes["n3"].stuck_at = cluster.index
@@ -50,13 +50,13 @@ def test_a_voter_that_gets_no_log_does_not_count(lab: Lab, cluster: FakeCluster,
 
 
 @pytest.mark.parametrize("given", ["n4, n5", " n4 ,n5", ["n4 ", " n5"]])
-def test_names_with_blanks(lab: Lab, cluster: FakeCluster, given: t.Any) -> None:
-    """The second was an unknown server, which counts as absent already."""
+def test_whitespace_in_node_ids_is_ignored(lab: Lab, cluster: FakeCluster, given: t.Any) -> None:
+    """Otherwise the second ID would be an unknown server, which counts as already absent."""
     assert run(lab.params(cluster, node_ids=given, state="absent"))["steps"] == ["remove n4", "remove n5"]
 
 
-def test_started_at_a_server_that_is_removed(lab: Lab, cluster: FakeCluster) -> None:
-    """Only the leader's address is given; the others are learnt on the way."""
+def test_the_only_given_server_can_be_removed(lab: Lab, cluster: FakeCluster) -> None:
+    """Only the leader's address is given. The module discovers the others."""
     result = run(lab.params(cluster, url=[lab.nodes["n1"].url], node_ids=["n1"], state="absent"))
     assert "n1" not in result["members"]
 
@@ -67,13 +67,13 @@ def test_an_unknown_server_is_no_change(lab: Lab, cluster: FakeCluster) -> None:
     assert cluster.calls == []
 
 
-def test_dead_before_live(lab: Lab, cluster: FakeCluster) -> None:
+def test_dead_servers_are_removed_before_live_ones(lab: Lab, cluster: FakeCluster) -> None:
     cluster.members["n5"].healthy = False
     result = run(lab.params(cluster, node_ids=["n2", "n5"], state="absent"))
     assert result["steps"] == ["remove n5", "remove n2"]
 
 
-def test_refused_before_anything_is_done(lab: Lab, cluster: FakeCluster) -> None:
+def test_an_unsafe_removal_is_refused_before_any_step(lab: Lab, cluster: FakeCluster) -> None:
     """The second removal would be unsafe, so the first is not done either."""
     cluster.members["n4"].healthy = cluster.members["n5"].healthy = False
     with pytest.raises(ModuleFailed, match="not a majority"):
@@ -83,7 +83,7 @@ def test_refused_before_anything_is_done(lab: Lab, cluster: FakeCluster) -> None
     assert cluster.calls == ["remove-peer n2"]
 
 
-def test_the_last_voter(lab: Lab) -> None:
+def test_the_last_voter_is_never_removed(lab: Lab) -> None:
     alone = lab.cluster("m1")
     for force in (False, True):
         with pytest.raises(ModuleFailed, match="last voter"):
@@ -109,25 +109,25 @@ def test_promote_and_demote(lab: Lab, cluster: FakeCluster) -> None:
     assert promoted["members"]["n5"] == "voter"
 
 
-def test_a_server_without_promote(lab: Lab, cluster: FakeCluster) -> None:
+def test_a_server_without_demote_support_is_reported(lab: Lab, cluster: FakeCluster) -> None:
     for node in lab.nodes.values():
         node.extensions = False
     with pytest.raises(ModuleFailed, match="does not support demote"):
         run(lab.params(cluster, node_ids=["n5"], role="non_voter"))
 
 
-def test_a_stranger_must_join_first(lab: Lab, cluster: FakeCluster) -> None:
+def test_an_unknown_server_must_join_first(lab: Lab, cluster: FakeCluster) -> None:
     with pytest.raises(ModuleFailed, match="not a member of this cluster: n8, n9"):
         run(lab.params(cluster, node_ids=["n1", "n9", "n8"]))
 
 
-def test_autopilot_knows_nothing_right_after_an_election(lab: Lab, cluster: FakeCluster) -> None:
+def test_missing_autopilot_state_after_an_election_is_waited_out(lab: Lab, cluster: FakeCluster) -> None:
     cluster.silent_readings = 3
     assert run(lab.params(cluster, node_ids=["n4"], state="absent"))["changed"]
 
 
-def test_an_error_of_autopilot_that_passes_is_waited_out(lab: Lab, cluster: FakeCluster, monkeypatch: pytest.MonkeyPatch) -> None:
-    """It was taken for a missing right."""
+def test_a_transient_autopilot_error_is_waited_out(lab: Lab, cluster: FakeCluster, monkeypatch: pytest.MonkeyPatch) -> None:
+    """It must not be mistaken for a missing permission."""
     answers = iter([(500, ["local node not active but active cluster node not found"])])
     for node in lab.nodes.values():
         plain = node._autopilot_state
@@ -136,8 +136,8 @@ def test_an_error_of_autopilot_that_passes_is_waited_out(lab: Lab, cluster: Fake
 
 
 @pytest.mark.parametrize("leaving", ["n1", "n4"])
-def test_a_token_that_may_not_see_who_is_healthy(lab: Lab, cluster: FakeCluster, monkeypatch: pytest.MonkeyPatch, leaving: str) -> None:
-    """The advice was to recover the quorum of a healthy cluster."""
+def test_a_token_that_cannot_read_health_is_reported(lab: Lab, cluster: FakeCluster, monkeypatch: pytest.MonkeyPatch, leaving: str) -> None:
+    """The error must not advise quorum recovery for a healthy cluster."""
     for node in lab.nodes.values():
         monkeypatch.setattr(node, "_autopilot_state", lambda: (403, ["permission denied"]))
     with pytest.raises(ModuleFailed, match="the token needs the capability read on sys/storage/raft/autopilot/state") as caught:
@@ -148,7 +148,7 @@ def test_a_token_that_may_not_see_who_is_healthy(lab: Lab, cluster: FakeCluster,
 
 
 @pytest.mark.parametrize("check", [True, False])
-def test_a_right_that_a_later_step_needs_is_missed_first(lab: Lab, cluster: FakeCluster, check: bool) -> None:
+def test_permissions_for_later_steps_are_checked_first(lab: Lab, cluster: FakeCluster, check: bool) -> None:
     cluster.denied = {"sys/step-down"}
     with pytest.raises(ModuleFailed, match="no policy of this token allows to update and sudo sys/step-down"):
         run(lab.params(cluster, node_ids=["n1", "n4"], state="absent"), check)
@@ -158,15 +158,15 @@ def test_a_right_that_a_later_step_needs_is_missed_first(lab: Lab, cluster: Fake
         run(lab.params(cluster, node_ids=["n4"], state="absent"), check)
 
 
-def test_a_failure_halfway_tells_what_was_done(lab: Lab, cluster: FakeCluster, monkeypatch: pytest.MonkeyPatch) -> None:
-    """A token that may not ask for its rights."""
+def test_a_partial_failure_reports_the_completed_steps(lab: Lab, cluster: FakeCluster, monkeypatch: pytest.MonkeyPatch) -> None:
+    """The token cannot query its capabilities, so the failure is not detected in advance."""
     cluster.capabilities, cluster.denied = [], {"sys/step-down"}
     with pytest.raises(ModuleFailed, match="permission denied; done by then: remove n4") as caught:
         run(lab.params(cluster, node_ids=["n1", "n4"], state="absent"))
     assert (caught.value.result["changed"], caught.value.result["steps"]) == (True, ["remove n4"])
 
 
-def test_leadership_that_does_not_move(lab: Lab, cluster: FakeCluster) -> None:
+def test_a_failed_leadership_transfer_stops_the_removal(lab: Lab, cluster: FakeCluster) -> None:
     cluster.transferable = False
     with pytest.raises(ModuleFailed, match="the effect of transfer n1"):
         run(lab.params(cluster, node_ids=["n1"], state="absent", wait_timeout=1))
@@ -181,8 +181,8 @@ def test_one_address_of_many_is_enough(lab: Lab, cluster: FakeCluster) -> None:
         run(lab.params(cluster, url=urls[:2], node_ids=["n5"], state="absent", wait_timeout=1))
 
 
-def test_a_lost_majority_is_told(lab: Lab) -> None:
-    """The example of this module promised to remove the others by force."""
+def test_quorum_loss_is_reported(lab: Lab) -> None:
+    """Members cannot be removed without a quorum, even with force."""
     cluster = lab.cluster("m1", "m2", "m3")
     cluster.leader = ""
     for node_id in ("m2", "m3"):
@@ -191,13 +191,13 @@ def test_a_lost_majority_is_told(lab: Lab) -> None:
         run(lab.params(cluster, node_ids=["m2", "m3"], state="absent", force=True, wait_timeout=1))
 
 
-def test_bad_token(lab: Lab, cluster: FakeCluster) -> None:
+def test_a_wrong_token_is_refused(lab: Lab, cluster: FakeCluster) -> None:
     with pytest.raises(ModuleFailed, match="permission denied") as caught:
         run(lab.params(cluster, node_ids=["n4"], state="absent", token="s.wrong"))
     assert caught.value.result["status"] == 403
 
 
-def test_no_token_where_one_is_needed(lab: Lab, cluster: FakeCluster, tmp_path: pathlib.Path) -> None:
+def test_a_missing_token_is_reported(lab: Lab, cluster: FakeCluster, tmp_path: pathlib.Path) -> None:
     wish = lab.params(cluster, token=None, token_file=str(tmp_path / "empty"), node_ids=["n4"], state="absent")
     with pytest.raises(ModuleFailed, match="cannot be read: No such file"):
         run(wish)
@@ -207,10 +207,10 @@ def test_no_token_where_one_is_needed(lab: Lab, cluster: FakeCluster, tmp_path: 
 
 
 @pytest.mark.parametrize("holdfast", [True, False])
-def test_a_dr_operation_token_goes_along_and_stays_secret(
+def test_a_dr_operation_token_is_sent_and_stays_secret(
     lab: Lab, cluster: FakeCluster, monkeypatch: pytest.MonkeyPatch, holdfast: bool
 ) -> None:
-    """holdfast answers with a warning (here one that repeats the token), OpenBao with nothing."""
+    """holdfast responds with a warning, which here repeats the token. OpenBao returns no body."""
     cluster.holdfast = holdfast
     warnings: list[str] = []
     monkeypatch.setattr(basic.AnsibleModule, "warn", lambda self, text: warnings.append(text))
@@ -225,8 +225,8 @@ def test_a_dr_operation_token_goes_along_and_stays_secret(
 
 
 @pytest.mark.parametrize("check", [True, False])
-def test_nobody_to_remove_changes_nothing(lab: Lab, cluster: FakeCluster, check: bool) -> None:
-    """What the playbook shrink asks for when it runs again."""
+def test_an_empty_list_changes_nothing(lab: Lab, cluster: FakeCluster, check: bool) -> None:
+    """The shrink playbook passes an empty list when it is run again."""
     result = run(lab.params(cluster, node_ids=[], state="absent"), check)
     assert (result["changed"], result["steps"]) == (False, [])
 
@@ -247,8 +247,8 @@ def test_nobody_to_remove_changes_nothing(lab: Lab, cluster: FakeCluster, check:
         ({"url": []}, "url names no address"),
     ],
 )
-def test_bad_input(lab: Lab, cluster: FakeCluster, extra: dict[str, t.Any], text: str, check: bool) -> None:
-    """Refused before anything is asked, in check mode too."""
+def test_bad_input_is_refused_before_any_request(lab: Lab, cluster: FakeCluster, extra: dict[str, t.Any], text: str, check: bool) -> None:
+    """This also applies in check mode."""
     with pytest.raises(ModuleFailed, match=text) as caught:
         run({**lab.params(cluster, node_ids=["n4"], state="absent"), **extra}, check)
     assert "planted-secret" not in str(caught.value.result)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What a build cannot finish is refused before its first change."""
+"""Tests that a build which could not finish is refused before its first change."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from ansible_collections.holdfast.raft.tests.unit.plugins.fake_shared import sha
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_state import Seal, record
 
 
-def test_a_pending_change_with_keys(build: Build) -> None:
+def test_a_pending_change_is_allowed_with_the_keys(build: Build) -> None:
     build.pending()
     result = build.run()
     assert result["restarting"] == LEADER_LAST
@@ -25,13 +25,13 @@ def test_a_pending_change_with_keys(build: Build) -> None:
 
 
 def test_audit_devices_wait_until_the_upgrade_is_finished(build: Build) -> None:
-    """The first server would have been restarted and stayed sealed."""
+    """Otherwise the first server would restart and stay sealed."""
     build.options["audit"] = True
     build.pending()
-    assert "holdfast_audit has to wait" in build.refused()  # a version that knows no formats
+    assert "holdfast_audit has to wait" in build.refused()  # This version has no data formats.
     build.cluster.holdfast, build.cluster.format = True, 2
     assert "holdfast_finish_upgrade=true, and then set it" in build.refused()
-    build.options["restart"] = False  # the configuration would be written all the same
+    build.options["restart"] = False  # The configuration would still be written.
     assert "holdfast_audit has to wait" in build.refused()
     build.cluster.format = 3
     assert build.run()["waiting"] == LEADER_LAST
@@ -51,14 +51,14 @@ def test_a_seal_waits_until_the_upgrade_is_finished(build: Build) -> None:
         build.run()
 
 
-def test_a_controller_without_the_libraries(build: Build, monkeypatch: pytest.MonkeyPatch) -> None:
-    """A first build, which asks no server yet, installed all of them before it said so."""
+def test_missing_libraries_on_the_controller_are_reported(build: Build, monkeypatch: pytest.MonkeyPatch) -> None:
+    """A first build contacts no server at this stage, so the check must be explicit."""
     monkeypatch.setattr(raft_preflight.preflight_checks, "LIBRARIES", ("requests", "no_such_library"))
     assert build.refused() == f"run: pip install no_such_library, for {sys.executable}, which runs ansible-playbook; nothing was changed"
 
 
-def test_restarts_that_the_run_does_not_make(build: Build) -> None:
-    """Nothing is asked for them: neither the unseal shares nor servers that can do without."""
+def test_deferred_restarts_are_not_validated(build: Build) -> None:
+    """They need neither the unseal keys nor a spare voter."""
     build.pending()
     build.keep({"root_token": build.cluster.token})
     build.options["restart"] = False
@@ -73,8 +73,8 @@ def test_restarts_that_the_run_does_not_make(build: Build) -> None:
     assert "n1 has a pending change" in build.refused()
 
 
-def test_where_nothing_is_to_be_done_the_state_is_told_at_once(build: Build) -> None:
-    """The playbook shows it, and asks no more."""
+def test_the_cluster_state_is_returned_when_there_is_nothing_to_do(build: Build) -> None:
+    """The playbook shows it without further requests."""
     result = build.run()
     info = run_module(raft_info.main, {"url": result["asked"], "ca_cert": build.ca, "token_file": str(build.keys)})
     assert result["settled"]
@@ -83,8 +83,8 @@ def test_where_nothing_is_to_be_done_the_state_is_told_at_once(build: Build) -> 
     assert "info" not in build.run()
 
 
-def test_certificates_that_are_due(build: Build, tmp_path: pathlib.Path) -> None:
-    assert build.run()["certificates_due"] is False  # somebody else makes them
+def test_certificates_that_are_due_are_detected(build: Build, tmp_path: pathlib.Path) -> None:
+    assert build.run()["certificates_due"] is False  # The certificates are managed externally.
     options = {"path": str(tmp_path / "pki"), "servers": [{"host": "n1", "names": ["DNS:n1"]}]}
     build.options["pki"] = options
     assert build.run()["certificates_due"] is True
@@ -97,8 +97,8 @@ def test_certificates_that_are_due(build: Build, tmp_path: pathlib.Path) -> None
 
 
 @pytest.mark.parametrize("records", [0, 2000])
-def test_shares_of_another_cluster_are_found_out_before_the_first_restart(build: Build, records: int) -> None:
-    """The first server would have been restarted and stayed sealed."""
+def test_another_clusters_keys_are_detected_before_the_first_restart(build: Build, records: int) -> None:
+    """Otherwise the first server would restart and stay sealed."""
     seal = Seal.make(5, 3)
     rest = b"".join(record(f"logical/{number:05}", b"x" * 4000) for number in range(records))
     build.cluster.state = seal.state("holdfast") + rest
@@ -109,7 +109,7 @@ def test_shares_of_another_cluster_are_found_out_before_the_first_restart(build:
     assert "do not open the cluster's root key" in build.refused()
 
 
-def test_shares_that_cannot_be_tried_are_believed(build: Build) -> None:
+def test_keys_that_cannot_be_verified_are_accepted(build: Build) -> None:
     build.cluster.state = b"no state of a secret store"
     build.pending()
     assert build.run()["restarting"] == LEADER_LAST
@@ -187,7 +187,7 @@ FAULTS: list[tuple[t.Callable[[Build], None], str]] = [
 
 
 @pytest.mark.parametrize(("fault", "text"), FAULTS, ids=lambda value: getattr(value, "__name__", None))
-def test_a_pending_change_that_cannot_be_finished(build: Build, fault: t.Callable[[Build], None], text: str) -> None:
+def test_a_pending_change_that_cannot_be_finished_is_refused(build: Build, fault: t.Callable[[Build], None], text: str) -> None:
     build.pending("n2", "n3")
     fault(build)
     sentence = build.refused()
@@ -197,7 +197,7 @@ def test_a_pending_change_that_cannot_be_finished(build: Build, fault: t.Callabl
     assert "holdfast_leave_sealed=true" in sentence
 
 
-def test_a_token_left_over_in_the_environment(build: Build, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_denied_token_from_the_environment_is_named_as_such(build: Build, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.delenv("BAO_TOKEN", raising=False)
     monkeypatch.setenv("VAULT_TOKEN", "s.of-another-cluster")
     build.pending()
@@ -215,7 +215,7 @@ def test_nothing_pending_needs_no_keys(build: Build, fault: t.Callable[[Build], 
 
 @pytest.mark.parametrize("fault", [no_file, too_few, failing_command])
 @pytest.mark.parametrize("how", ["sealed", "stopped", "new", "wiped"])
-def test_what_must_be_unsealed_counts_too(build: Build, how: str, fault: t.Callable[[Build], None]) -> None:
+def test_servers_that_must_be_unsealed_also_need_the_keys(build: Build, how: str, fault: t.Callable[[Build], None]) -> None:
     if how == "sealed":
         build.lab.nodes["n3"].sealed = True
     elif how == "stopped":
@@ -235,8 +235,8 @@ def test_what_must_be_unsealed_counts_too(build: Build, how: str, fault: t.Calla
     assert ("n4 to join" if how == "new" else "n3 to join" if how == "wiped" else "n3 sealed or stopped") in sentence
 
 
-def test_what_holds_nothing_yet_is_restarted_at_once(build: Build) -> None:
-    """A corrected inventory heals: a server that came up with a wrong configuration has no data, and no voter depends on it."""
+def test_servers_without_data_are_restarted_at_once(build: Build) -> None:
+    """This lets a corrected inventory fix a misconfigured server, which has no data and which no voter depends on."""
     build.lab.node("n4")
     build.hosts["n4"] = build.host("n4", restart=True)
     build.pending("n2")
@@ -247,7 +247,7 @@ def test_what_holds_nothing_yet_is_restarted_at_once(build: Build) -> None:
     assert build.hosts["n4"]["url"] in build.run()["asked"], "it answers after that"
 
 
-def test_a_voter_that_lost_its_disk(build: Build) -> None:
+def test_a_voter_that_lost_its_disk_is_refused_with_instructions(build: Build) -> None:
     build.lab.nodes["n3"].cluster, build.lab.nodes["n3"].sealed = None, True
     build.hosts["n3"].update(state=False)
     assert "-e holdfast_remove=n3 -e holdfast_wipe=false" in build.refused()
@@ -274,7 +274,7 @@ def test_leave_sealed_needs_a_token_and_no_shares(build: Build) -> None:
     assert "n1 is sealed" in build.refused(), "the gate is not opened by it"
 
 
-def test_no_advice_that_is_followed_already(build: Build) -> None:
+def test_errors_omit_advice_that_is_already_followed(build: Build) -> None:
     build.pending()
     revoked(build)
     build.options = {"leave_sealed": True}
@@ -285,8 +285,10 @@ def test_no_advice_that_is_followed_already(build: Build) -> None:
     assert "If you have no valid token" in sentence
 
 
-def test_a_database_whose_raft_clusters_are_lost(lab: Lab, tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """A build forms a new one, though its servers run and are initialised: they were taken for servers that join one without a leader."""
+def test_a_new_cluster_is_formed_on_a_database_whose_raft_state_is_lost(
+    lab: Lab, tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """The servers are running and initialised, but must not be treated as joining a leaderless cluster."""
     monkeypatch.setattr(raft_preflight, "ELECTION_PATIENCE", 0.3)
     nodes = shared(lab, *IDS)
     cluster = nodes[0].cluster
@@ -310,7 +312,7 @@ def test_a_sealed_server_is_unsealed_first(build: Build) -> None:
     assert build.run()["unsealing"] == list(IDS), "nobody leads: whether a restart is safe is asked again before each"
 
 
-def test_a_restart_that_the_others_outside_of_the_run_cannot_bear(build: Build) -> None:
+def test_a_restart_that_would_lose_the_quorum_outside_the_run_is_refused(build: Build) -> None:
     build.pending("n1")
     build.hosts["n3"].update(present=False)
     build.cluster.members["n3"].healthy = False
@@ -320,13 +322,13 @@ def test_a_restart_that_the_others_outside_of_the_run_cannot_bear(build: Build) 
     assert "n3 is sealed" in build.refused()
 
 
-def test_nobody_leads_and_nothing_is_to_be_unsealed(build: Build) -> None:
+def test_no_leader_and_nothing_to_unseal(build: Build) -> None:
     build.pending("n1")
     build.cluster.leader = "n9"
     assert "membership cannot be read" in build.refused()
 
 
-def test_joining_a_cluster_without_leader(build: Build) -> None:
+def test_joining_a_cluster_without_a_leader_is_refused(build: Build) -> None:
     build.lab.node("n4")
     build.hosts["n4"] = build.host("n4")
     for node_id in IDS:
@@ -335,7 +337,7 @@ def test_joining_a_cluster_without_leader(build: Build) -> None:
     assert "n4 cannot join" in build.refused()
 
 
-def test_a_new_cluster(lab: Lab, tmp_path: pathlib.Path) -> None:
+def test_a_new_cluster_is_recognised(lab: Lab, tmp_path: pathlib.Path) -> None:
     for node_id in IDS:
         lab.node(node_id)
     build = Build(lab, FakeCluster(5, 3), tmp_path)
@@ -349,7 +351,7 @@ def test_a_new_cluster(lab: Lab, tmp_path: pathlib.Path) -> None:
     assert "n2 of the group do not answer" in build.refused()
 
 
-def test_a_new_cluster_whose_shares_could_not_be_kept(lab: Lab, tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_new_cluster_is_refused_if_its_keys_cannot_be_stored(lab: Lab, tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> None:
     for node_id in IDS:
         lab.node(node_id)
     build = Build(lab, FakeCluster(5, 3), tmp_path)
@@ -370,8 +372,8 @@ def test_a_new_cluster_whose_shares_could_not_be_kept(lab: Lab, tmp_path: pathli
     assert not (tmp_path / "new").exists()
 
 
-def test_no_ca_is_made_in_a_container_of_awx(lab: Lab, tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Its key was gone after the job, and every later build was refused for that. The shares were with a program."""
+def test_no_ca_is_created_in_an_awx_container(lab: Lab, tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """The CA's key would disappear with the job, blocking all later builds. Here a command stores the unseal keys."""
     for node_id in IDS:
         lab.node(node_id)
     build = Build(lab, FakeCluster(5, 3), tmp_path)
@@ -389,8 +391,8 @@ def test_no_ca_is_made_in_a_container_of_awx(lab: Lab, tmp_path: pathlib.Path, m
     assert not (tmp_path / "pki" / "client-backup.pem").exists()
 
 
-def test_a_new_cluster_that_could_not_be_initialised(lab: Lab, tmp_path: pathlib.Path) -> None:
-    """Servers were installed and started first, which anybody could initialise then."""
+def test_invalid_init_settings_are_refused_before_installation(lab: Lab, tmp_path: pathlib.Path) -> None:
+    """Otherwise uninitialised servers would be left running, and anyone could initialise them."""
     for node_id in IDS:
         lab.node(node_id)
     build = Build(lab, FakeCluster(5, 3), tmp_path)
@@ -416,13 +418,13 @@ def test_a_new_cluster_that_could_not_be_initialised(lab: Lab, tmp_path: pathlib
         assert build.run()["initialized"] is False if fine else build.refused()
 
 
-def test_another_node_id_than_the_member_has(build: Build) -> None:
+def test_changing_a_members_node_id_is_refused(build: Build) -> None:
     build.hosts["n2"].update(node_id="renamed", restart=True)
     assert "n2 is the member n2 of the cluster, and the inventory calls it renamed" in build.refused()
 
 
-def test_hosts_with_other_names_where_nothing_is_installed(build: Build) -> None:
-    """The server at the address is the one that is restarted, and the leader comes last."""
+def test_unmanaged_servers_are_matched_by_address(build: Build) -> None:
+    """The server at each host's address is restarted, and the leader is last."""
     build.pending()
     for node_id, entry in build.hosts.items():
         entry["node_id"] = f"vault-{node_id}"
@@ -432,7 +434,7 @@ def test_hosts_with_other_names_where_nothing_is_installed(build: Build) -> None
     assert result["restarting"] == LEADER_LAST
 
 
-def test_an_init_that_was_cut_off_is_left_to_raft_bootstrap(build: Build) -> None:
+def test_an_interrupted_init_is_left_to_raft_bootstrap(build: Build) -> None:
     build.keys.rename(build.keys.with_name("init.json.pending"))
     build.lab.nodes["n3"].sealed = True
     build.lab.node("n4")
@@ -446,7 +448,6 @@ def test_an_init_that_was_cut_off_is_left_to_raft_bootstrap(build: Build) -> Non
 
 
 def test_a_first_build_with_limit_is_refused_before_there_is_a_ca(build: Build, tmp_path: pathlib.Path) -> None:
-    """It installed the server, and failed two minutes later."""
     build.options["ca_cert"] = str(tmp_path / "none" / "ca.pem")
     for name, host in build.hosts.items():
         host.update(present=name == "n1", running=False, state=False)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""No build puts a CA, a certificate or a key on the servers that is not theirs any more."""
+"""Tests that a build never installs an outdated or foreign CA, certificate or key on the servers."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._pki import certific
 from ansible_collections.holdfast.raft.tests.unit.plugins.building import IDS, LEADER_LAST, Build
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_cluster import FakeCluster, Lab
 
-# --- the CA ------------------------------------------------------------------------------------------------------------
+# The CA
 
 
 def make_ca(directory: pathlib.Path, name: str = "holdfast API CA") -> pathlib.Path:
@@ -27,7 +27,7 @@ def make_ca(directory: pathlib.Path, name: str = "holdfast API CA") -> pathlib.P
 
 @pytest.fixture
 def pki(build: Build, tmp_path: pathlib.Path) -> Build:
-    """The hosts have the CA of the lab, and so has the controller."""
+    """Provide a build in which the hosts and the controller have the lab's CA."""
     for name in ("ca.pem", "ca.key"):
         (tmp_path / name).write_bytes((build.lab.tls / name).read_bytes())
         (tmp_path / name).chmod(0o600)
@@ -37,14 +37,14 @@ def pki(build: Build, tmp_path: pathlib.Path) -> Build:
     return build
 
 
-def test_the_same_ca(pki: Build) -> None:
+def test_the_same_ca_is_accepted(pki: Build) -> None:
     assert pki.run()["initialized"]
     pki.hosts["n1"].update(ca="")
     pki.hosts["n2"].update(ca="", certificate="")
     assert pki.run()["initialized"]
 
 
-def test_a_ca_that_was_renewed_with_its_key(pki: Build) -> None:
+def test_a_ca_renewed_with_the_same_key_is_accepted(pki: Build) -> None:
     now = datetime.datetime.now(datetime.timezone.utc)
     place = certificate.CertificatePaths(pki.options["ca_cert"], pki.options["ca_key"], "", "")
     before = pathlib.Path(place.cert).read_text()
@@ -53,8 +53,8 @@ def test_a_ca_that_was_renewed_with_its_key(pki: Build) -> None:
     assert pki.run()["initialized"]
 
 
-def test_a_bundle_with_the_old_ca(pki: Build, tmp_path: pathlib.Path) -> None:
-    """Where others make the certificates, a rotation goes by way of a bundle."""
+def test_a_bundle_with_the_old_ca_is_accepted(pki: Build, tmp_path: pathlib.Path) -> None:
+    """With externally managed certificates, a CA rotation uses a bundle of both CAs."""
     other = make_ca(tmp_path / "other").read_text()
     pki.options["ca_key"] = ""
     pathlib.Path(pki.options["ca_cert"]).write_text(other + (pki.lab.tls / "ca.pem").read_text())
@@ -82,7 +82,7 @@ def test_no_ca_is_made_for_a_cluster_that_has_one(pki: Build, tmp_path: pathlib.
 
 
 @pytest.mark.parametrize("evidence", ["files", "certificate", "listener"])
-def test_another_ca(pki: Build, tmp_path: pathlib.Path, evidence: str) -> None:
+def test_another_ca_is_refused(pki: Build, tmp_path: pathlib.Path, evidence: str) -> None:
     for name in ("ca.pem", "ca.key"):
         (tmp_path / name).unlink()
     make_ca(tmp_path, "test CA")
@@ -97,22 +97,22 @@ def test_another_ca(pki: Build, tmp_path: pathlib.Path, evidence: str) -> None:
     assert pki.run()["restarting"] == []
 
 
-def test_another_key_beside_the_right_ca(pki: Build, tmp_path: pathlib.Path) -> None:
+def test_a_key_that_does_not_match_the_ca_is_refused(pki: Build, tmp_path: pathlib.Path) -> None:
     (tmp_path / "ca.key").write_bytes(make_ca(tmp_path / "other").with_name("ca.key").read_bytes())
     assert "is not the key of" in pki.refused()
 
 
-def test_another_name_of_the_ca(pki: Build) -> None:
+def test_a_changed_ca_name_is_refused(pki: Build) -> None:
     pki.options["ca_common_name"] = "another"
     assert "holdfast_pki_ca_common_name is now 'another'" in pki.refused()
 
 
-# --- the certificates --------------------------------------------------------------------------------------------------
+# The certificates
 
 
 @pytest.fixture
 def two_controllers(pki: Build, tmp_path: pathlib.Path) -> tuple[Build, pathlib.Path]:
-    """The hosts have what the first controller has made; the build is that of the second one, with a copy of the same directory."""
+    """Provide a second controller's build. It has a copy of the first controller's directory, whose certificates the hosts use."""
     first, second = tmp_path / "first", tmp_path / "second"
     first.mkdir()
     for name in ("ca.pem", "ca.key"):
@@ -130,7 +130,7 @@ def servers(build: Build) -> list[dict[str, t.Any]]:
 
 
 def made(build: Build, directory: pathlib.Path, day: str, new_key: bool = True) -> None:
-    """Gives all hosts certificates of that day, which stay in the directory."""
+    """Issue certificates dated `day` in the directory, and give them to all hosts."""
     now = datetime.datetime.fromisoformat(f"{day}T00:00:00+00:00")
     for node_id, entry in build.hosts.items():
         files = [str(directory / name) for name in (f"{node_id}.pem", f"{node_id}.key", "ca.pem", "ca.key")]
@@ -139,8 +139,8 @@ def made(build: Build, directory: pathlib.Path, day: str, new_key: bool = True) 
         entry["certificate"] = pathlib.Path(files[0]).read_text()
 
 
-def test_keys_that_were_replaced_do_not_come_back(two_controllers: tuple[Build, pathlib.Path]) -> None:
-    """After a leak the first administrator gave all servers new ones. The second one's build put the leaked keys back."""
+def test_replaced_keys_are_not_reinstalled(two_controllers: tuple[Build, pathlib.Path]) -> None:
+    """After a leak, one administrator replaces all keys. A second administrator's build must not bring the leaked keys back."""
     build, first = two_controllers
     assert build.run()["certificates_due"] is False
     made(build, first, "2026-01-03")
@@ -148,17 +148,17 @@ def test_keys_that_were_replaced_do_not_come_back(two_controllers: tuple[Build, 
     for node_id in build.hosts:
         (pathlib.Path(build.options["certificate_dir"]) / f"{node_id}.pem").unlink()
     assert "n1, n2, n3: " in build.refused(), "the leaked key would get a new certificate"
-    build.options["pki"]["older_than"] = 0  # a rotation from here ...
+    build.options["pki"]["older_than"] = 0  # A rotation from this controller is allowed only ...
     assert "newer" in build.refused()
-    build.options["pki"]["new_keys"] = True  # ... gives all of them new keys
+    build.options["pki"]["new_keys"] = True  # ... if it generates new keys for all servers.
     assert build.run()["certificates_due"] is True
     shutil.copytree(first, build.options["certificate_dir"], dirs_exist_ok=True)
     del build.options["pki"]["older_than"]
     assert build.run()["certificates_due"] is False
 
 
-def test_a_renewal_elsewhere_is_no_reason_to_refuse_one_here(two_controllers: tuple[Build, pathlib.Path]) -> None:
-    """It keeps the keys, so both controllers may renew what expires soon, or is for other names now."""
+def test_a_renewal_on_another_controller_does_not_block_one_here(two_controllers: tuple[Build, pathlib.Path]) -> None:
+    """Renewal keeps the keys, so either controller may renew certificates that expire soon or need other names."""
     build, first = two_controllers
     made(build, first, "2026-01-03", new_key=False)
     assert "newer" in build.refused()
@@ -167,8 +167,8 @@ def test_a_renewal_elsewhere_is_no_reason_to_refuse_one_here(two_controllers: tu
     assert build.run()["certificates_due"] is True
 
 
-def test_a_ca_that_was_changed_elsewhere(two_controllers: tuple[Build, pathlib.Path], tmp_path: pathlib.Path) -> None:
-    """The hosts trust both until the change has ended, and have certificates of the next one: they would get those of the one before."""
+def test_a_ca_rotated_on_another_controller_is_not_reverted(two_controllers: tuple[Build, pathlib.Path], tmp_path: pathlib.Path) -> None:
+    """During the rotation, the hosts trust both CAs and use certificates from the new one. They must not get the old ones back."""
     build, first = two_controllers
     before = (first / "ca.pem").read_text()
     for name in ("ca.pem", "ca.key"):
@@ -180,7 +180,7 @@ def test_a_ca_that_was_changed_elsewhere(two_controllers: tuple[Build, pathlib.P
     assert "newer" in build.refused()
 
 
-def test_certificates_from_elsewhere(two_controllers: tuple[Build, pathlib.Path], tmp_path: pathlib.Path) -> None:
+def test_externally_managed_certificates_are_validated(two_controllers: tuple[Build, pathlib.Path], tmp_path: pathlib.Path) -> None:
     build, first = two_controllers
     company = tmp_path / "company"
     shutil.copytree(first, company)
@@ -196,7 +196,7 @@ def test_certificates_from_elsewhere(two_controllers: tuple[Build, pathlib.Path]
 
 
 def test_a_restart_needs_the_certificates_and_not_the_key_of_the_ca(two_controllers: tuple[Build, pathlib.Path]) -> None:
-    """It makes none, and was refused with the advice to make a new CA."""
+    """A restart issues no certificates, so the error must not advise creating a new CA."""
     build, _first = two_controllers
     build.options.update(ca_key="", pki=None)
     here = pathlib.Path(build.options["certificate_dir"])

@@ -57,7 +57,7 @@ def test_the_same_state_is_no_change(lab: Lab, cluster: FakeCluster, path: pathl
     assert run(lab.params(cluster, path=str(path)))["changed"]
 
 
-def test_a_cut_off_download_leaves_the_old_file(lab: Lab, cluster: FakeCluster, path: pathlib.Path) -> None:
+def test_an_interrupted_download_keeps_the_old_file(lab: Lab, cluster: FakeCluster, path: pathlib.Path) -> None:
     run(lab.params(cluster, path=str(path)))
     before = path.read_bytes()
     cluster.state = b"another"
@@ -70,8 +70,7 @@ def test_a_cut_off_download_leaves_the_old_file(lab: Lab, cluster: FakeCluster, 
 
 @pytest.mark.parametrize("layout", ["openbao", "holdfast"])
 def test_the_snapshot_of_another_cluster_is_not_replaced(lab: Lab, cluster: FakeCluster, path: pathlib.Path, layout: str) -> None:
-    """A workflow over two of them named one file, and the first one's data was gone. One of the same cluster is replaced every night, also
-    after its keys were changed."""
+    """A workflow over two clusters may use one file name. A snapshot of the same cluster can be replaced, even after a rekey."""
 
     def state(origin: bytes, more: bytes) -> bytes:
         names = (*(name for name in NAMES[layout] if name != "core/cluster/local/info"), "core/keyring", "logical/x")
@@ -92,10 +91,10 @@ def test_the_snapshot_of_another_cluster_is_not_replaced(lab: Lab, cluster: Fake
 
 
 @pytest.mark.parametrize("check", [True, False], ids=["check", "run"])
-def test_nothing_is_saved_in_a_container_of_awx(
+def test_nothing_is_saved_in_an_awx_container(
     lab: Lab, cluster: FakeCluster, path: pathlib.Path, monkeypatch: pytest.MonkeyPatch, check: bool
 ) -> None:
-    """The job was green, and its snapshot gone with it."""
+    """The snapshot would disappear with the job, although the job succeeded."""
     monkeypatch.setenv("AWX_PRIVATE_DATA_DIR", "/runner")
     wish = lab.params(cluster, path=str(path))
     with pytest.raises(ModuleFailed, match=r"a\.snap would be written inside an execution environment.*holdfast_allow_ephemeral"):
@@ -109,13 +108,13 @@ def test_nothing_is_saved_in_a_container_of_awx(
     assert run({**wish, "backup": False}, check=check)["changed"]
 
 
-def test_no_directory(lab: Lab, cluster: FakeCluster, tmp_path: pathlib.Path) -> None:
+def test_a_missing_directory_is_reported(lab: Lab, cluster: FakeCluster, tmp_path: pathlib.Path) -> None:
     for check in (True, False):
         with pytest.raises(ModuleFailed, match="no file can be created in"):
             run(lab.params(cluster, path=str(tmp_path / "absent" / "a.snap")), check=check)
 
 
-def test_restores(lab: Lab, cluster: FakeCluster, path: pathlib.Path) -> None:
+def test_restores_a_snapshot(lab: Lab, cluster: FakeCluster, path: pathlib.Path) -> None:
     run(lab.params(cluster, path=str(path)))
     good, cluster.state = cluster.state, b"damaged by somebody"
     wish = lab.params(cluster, path=str(path), state="restored")
@@ -128,7 +127,7 @@ def test_restores(lab: Lab, cluster: FakeCluster, path: pathlib.Path) -> None:
 
 
 @pytest.mark.parametrize("change", [gzip.compress, gzip.decompress], ids=["gzipped again", "unpacked"])
-def test_restores_what_was_packed_otherwise_on_its_way(
+def test_restores_a_snapshot_that_was_recompressed_in_transit(
     lab: Lab, cluster: FakeCluster, path: pathlib.Path, change: t.Callable[[bytes], bytes]
 ) -> None:
     run(lab.params(cluster, path=str(path)))
@@ -148,11 +147,13 @@ def test_check_mode_tries_the_token(lab: Lab, cluster: FakeCluster, path: pathli
 
 
 @pytest.mark.parametrize(("state", "needed"), [("saved", "read"), ("restored", "update")])
-def test_a_token_is_judged_by_what_it_is_needed_for(lab: Lab, cluster: FakeCluster, path: pathlib.Path, state: str, needed: str) -> None:
-    """Not by the membership, which one that saves snapshots may not read, and one that shows the status may."""
+def test_a_token_is_checked_for_the_permission_that_the_operation_needs(
+    lab: Lab, cluster: FakeCluster, path: pathlib.Path, state: str, needed: str
+) -> None:
+    """Reading the membership proves nothing: a snapshot token may lack that permission, and a status token has it."""
     run(lab.params(cluster, path=str(path)))
     wish = lab.params(cluster, path=str(path), state=state)
-    for allowed in ([needed], []):  # without the policy default it may not ask
+    for allowed in ([needed], []):  # Without the default policy, the token cannot query its capabilities.
         cluster.capabilities = allowed
         assert run(wish, check=True)["changed"]
     cluster.capabilities = ["list"]
@@ -164,12 +165,12 @@ def test_a_token_is_judged_by_what_it_is_needed_for(lab: Lab, cluster: FakeClust
         assert [file.name for file in path.parent.iterdir()] == [path.name], "the present state was saved for nothing"
 
 
-def test_a_directory_is_no_file(lab: Lab, cluster: FakeCluster, tmp_path: pathlib.Path) -> None:
+def test_a_directory_as_path_is_refused(lab: Lab, cluster: FakeCluster, tmp_path: pathlib.Path) -> None:
     with pytest.raises(ModuleFailed, match="is a directory"):
         run(lab.params(cluster, path=str(tmp_path)), check=True)
 
 
-def test_what_is_no_snapshot_is_not_sent(lab: Lab, cluster: FakeCluster, path: pathlib.Path) -> None:
+def test_an_invalid_snapshot_is_not_sent(lab: Lab, cluster: FakeCluster, path: pathlib.Path) -> None:
     run(lab.params(cluster, path=str(path)))
     for content in (b"", b"garbage", path.read_bytes()[:-1]):
         path.write_bytes(content)
@@ -180,7 +181,7 @@ def test_what_is_no_snapshot_is_not_sent(lab: Lab, cluster: FakeCluster, path: p
 
 @pytest.fixture
 def foreign(lab: Lab, cluster: FakeCluster, path: pathlib.Path) -> FakeCluster:
-    """Another cluster, a snapshot of which is in C(path)."""
+    """Create another cluster, save its snapshot to `path`, and return the cluster."""
     other = lab.cluster("m1")
     run(lab.params(other, path=str(path)))
     return other
@@ -206,8 +207,10 @@ def test_another_clusters_snapshot_needs_force_and_shares(lab: Lab, cluster: Fak
 
 
 @pytest.mark.parametrize("slow", [0, 2])
-def test_another_clusters_snapshot(lab: Lab, cluster: FakeCluster, foreign: FakeCluster, path: pathlib.Path, slow: int) -> None:
-    """A server that does not hold the snapshot's state yet refuses its shares; they are given again until they are taken."""
+def test_another_clusters_snapshot_is_restored_and_unsealed(
+    lab: Lab, cluster: FakeCluster, foreign: FakeCluster, path: pathlib.Path, slow: int
+) -> None:
+    """A server rejects the snapshot's keys until it has the snapshot's state, so the module retries them."""
     lab.nodes["n2"].after_force_unsealable = slow
     before = cluster.state
     shares = [base64.b64decode(share).hex() for share in foreign.shares[:1]] + foreign.shares
@@ -248,8 +251,8 @@ def test_shares_are_tried_before_anything_is_sent(
     assert backups(path) == []
 
 
-def test_one_share_of_one(lab: Lab, cluster: FakeCluster, path: pathlib.Path) -> None:
-    """It is the key itself, without a last byte."""
+def test_a_single_unseal_key_works(lab: Lab, cluster: FakeCluster, path: pathlib.Path) -> None:
+    """A single share is the key itself, without the trailing coordinate byte."""
     other = lab.cluster("m1")
     other.__init__(1, 1)  # type: ignore[misc]
     path.write_bytes(archive(other.state, other.key_id))
@@ -259,14 +262,14 @@ def test_one_share_of_one(lab: Lab, cluster: FakeCluster, path: pathlib.Path) ->
     assert run({**wish, "shares": other.shares})["foreign"]
 
 
-def test_other_numbers_of_shares_are_told_before_anything_is_sent(lab: Lab, cluster: FakeCluster, path: pathlib.Path) -> None:
+def test_different_key_counts_are_reported_before_anything_is_sent(lab: Lab, cluster: FakeCluster, path: pathlib.Path) -> None:
     path.write_bytes(archive(Seal.make(3, 2).state(), "another"))
     with pytest.raises(ModuleFailed, match="was taken of a cluster with other unseal shares"):
         run(lab.params(cluster, path=str(path), state="restored"), check=True)
     assert sent(cluster) == []
 
 
-def test_leave_sealed(lab: Lab, cluster: FakeCluster, foreign: FakeCluster, path: pathlib.Path) -> None:
+def test_leave_sealed_restores_without_unsealing(lab: Lab, cluster: FakeCluster, foreign: FakeCluster, path: pathlib.Path) -> None:
     result = run(lab.params(cluster, path=str(path), state="restored", force=True, leave_sealed=True))
     assert result["foreign"]
     assert cluster.state == foreign.state
@@ -275,7 +278,7 @@ def test_leave_sealed(lab: Lab, cluster: FakeCluster, foreign: FakeCluster, path
 
 
 def test_the_state_before_a_restore_is_kept(lab: Lab, cluster: FakeCluster, path: pathlib.Path) -> None:
-    """Also when the snapshot is one of the same cluster."""
+    """This also applies to a snapshot of the same cluster."""
     path.write_bytes(archive(cluster.state, cluster.key_id))
     before = cluster.state
     result = run(lab.params(cluster, path=str(path), state="restored"))
@@ -284,7 +287,7 @@ def test_the_state_before_a_restore_is_kept(lab: Lab, cluster: FakeCluster, path
     assert run(lab.params(cluster, path=str(path), state="restored", backup=False))["backup_file"] == ""
 
 
-def test_what_cannot_be_saved_is_not_replaced(lab: Lab, cluster: FakeCluster, foreign: FakeCluster, path: pathlib.Path) -> None:
+def test_a_failed_backup_prevents_the_restore(lab: Lab, cluster: FakeCluster, foreign: FakeCluster, path: pathlib.Path) -> None:
     lab.nodes["n1"].cut_download = True
     before = cluster.state
     wish = lab.params(cluster, path=str(path), state="restored", force=True, shares=foreign.shares)
@@ -312,7 +315,7 @@ def test_a_leader_that_refuses_proven_shares_is_not_waited_for(
 def test_openbao_asks_for_the_old_number_of_shares_until_it_is_restarted(
     lab: Lab, cluster: FakeCluster, path: pathlib.Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Told at once; shares that cannot be taken are not sent."""
+    """This is reported immediately, and keys that the server cannot accept are not sent."""
     other = lab.cluster("m1")
     other.__init__(3, 2)  # type: ignore[misc]
     path.write_bytes(archive(other.state, other.key_id))
@@ -324,7 +327,9 @@ def test_openbao_asks_for_the_old_number_of_shares_until_it_is_restarted(
     assert ("PUT", "sys/unseal") not in node.requests
 
 
-def test_a_follower_that_goes_on_refusing_is_named(lab: Lab, cluster: FakeCluster, foreign: FakeCluster, path: pathlib.Path) -> None:
+def test_a_follower_that_keeps_rejecting_the_keys_is_reported(
+    lab: Lab, cluster: FakeCluster, foreign: FakeCluster, path: pathlib.Path
+) -> None:
     lab.nodes["n2"].after_force_unsealable = 10**6
     with pytest.raises(ModuleFailed, match=rf"{lab.nodes['n2'].url} refused the unseal shares") as caught:
         run(lab.params(cluster, path=str(path), state="restored", force=True, shares=foreign.shares, wait_timeout=2))
@@ -346,7 +351,7 @@ LAYOUTS = [
 @pytest.mark.parametrize("check", [True, False], ids=["check", "run"])
 @pytest.mark.parametrize("limited", [True, False], ids=["limited", "root"])
 @pytest.mark.parametrize(("layout", "holdfast", "text"), LAYOUTS)
-def test_each_layout_into_its_own_kind(
+def test_a_snapshot_is_restored_only_into_a_compatible_product(
     lab: Lab,
     cluster: FakeCluster,
     path: pathlib.Path,
@@ -376,7 +381,7 @@ def test_each_layout_into_its_own_kind(
         assert backups(path) == []
 
 
-def test_a_missing_file_is_told_before_anything_is_asked(lab: Lab, cluster: FakeCluster, path: pathlib.Path) -> None:
+def test_a_missing_file_is_reported_before_any_request(lab: Lab, cluster: FakeCluster, path: pathlib.Path) -> None:
     with pytest.raises(ModuleFailed, match=r"is not there .*nothing was restored"):
         run(lab.params(cluster, path=str(path), state="restored"))
     assert lab.nodes["n1"].requests == []
@@ -398,7 +403,7 @@ def test_auto_unseal_needs_no_shares(lab: Lab, cluster: FakeCluster, path: pathl
         (Seal.make(5, 3).state()[:-1], "state.bin cannot be read"),
     ],
 )
-def test_a_state_that_nobody_could_unseal(lab: Lab, cluster: FakeCluster, path: pathlib.Path, state: bytes, text: str) -> None:
+def test_a_snapshot_that_cannot_be_unsealed_is_refused(lab: Lab, cluster: FakeCluster, path: pathlib.Path, state: bytes, text: str) -> None:
     path.write_bytes(archive(state, cluster.key_id))
     with pytest.raises(ModuleFailed, match=text):
         run(lab.params(cluster, path=str(path), state="restored"))
@@ -414,10 +419,10 @@ def test_force_is_not_used_where_it_is_not_needed(lab: Lab, cluster: FakeCluster
 
 
 @pytest.mark.parametrize("leader", ["n1", "n3"])
-def test_writes_meanwhile_keep_no_restore_from_ending(
+def test_a_restore_completes_despite_concurrent_writes(
     lab: Lab, cluster: FakeCluster, path: pathlib.Path, monkeypatch: pytest.MonkeyPatch, leader: str
 ) -> None:
-    """With them no server is ever where the leader is by the time that it is asked. Another leader in the middle changes nothing."""
+    """With concurrent writes, no server ever matches the leader's latest index. A leader change must not matter either."""
     run(lab.params(cluster, path=str(path)))
     cluster.leader = leader
     asked: list[str] = []
@@ -435,10 +440,10 @@ def test_writes_meanwhile_keep_no_restore_from_ending(
 
 
 @pytest.mark.parametrize("leave_sealed", [False, True])
-def test_a_snapshot_from_before_the_shares_were_replaced(
+def test_restoring_a_snapshot_from_before_a_rekey_warns_about_the_keys(
     lab: Lab, cluster: FakeCluster, path: pathlib.Path, monkeypatch: pytest.MonkeyPatch, leave_sealed: bool
 ) -> None:
-    """No server is sealed by it, which was waited for; and nobody said which shares are the valid ones."""
+    """The restore seals no server, so the module must not wait for that. It reports which keys are now valid."""
     warnings: list[str] = []
     monkeypatch.setattr(basic.AnsibleModule, "warn", lambda self, text: warnings.append(text))
     run(lab.params(cluster, path=str(path)))
@@ -451,7 +456,9 @@ def test_a_snapshot_from_before_the_shares_were_replaced(
     assert [text for text in warnings if "the unseal shares of the snapshot are the valid ones from now on" in text] == warnings
 
 
-def test_a_server_that_stays_sealed_is_told(lab: Lab, cluster: FakeCluster, path: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_server_that_stays_sealed_is_reported(
+    lab: Lab, cluster: FakeCluster, path: pathlib.Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     run(lab.params(cluster, path=str(path)))
     snapshot = lab.nodes["n1"]._snapshot
 
@@ -464,7 +471,7 @@ def test_a_server_that_stays_sealed_is_told(lab: Lab, cluster: FakeCluster, path
         run(lab.params(cluster, path=str(path), state="restored", wait_timeout=1))
 
 
-def test_a_line_that_is_slower_than_the_server_reads(
+def test_an_upload_timeout_names_the_server_setting(
     lab: Lab, cluster: FakeCluster, path: pathlib.Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """OpenBao and Vault end a request after 30 seconds."""
@@ -474,8 +481,8 @@ def test_a_line_that_is_slower_than_the_server_reads(
         run(lab.params(cluster, path=str(path), state="restored", backup=False))
 
 
-def test_what_is_no_file_is_never_replaced_by_one(lab: Lab, cluster: FakeCluster, tmp_path: pathlib.Path) -> None:
-    """/dev/null became a snapshot, and so did a link."""
+def test_special_files_and_symlinks_are_never_replaced(lab: Lab, cluster: FakeCluster, tmp_path: pathlib.Path) -> None:
+    """For example, /dev/null must not be replaced by a snapshot."""
     os.mkfifo(tmp_path / "pipe")
     (tmp_path / "link").symlink_to("target.snap")
     for name in ("pipe", "link", ""):
@@ -487,21 +494,21 @@ def test_what_is_no_file_is_never_replaced_by_one(lab: Lab, cluster: FakeCluster
         transfer.check_target("a\0b")
 
 
-def test_an_empty_share_hides_no_message(lab: Lab, cluster: FakeCluster, path: pathlib.Path) -> None:
-    """Each character of it was masked."""
+def test_an_empty_key_does_not_mask_the_error_message(lab: Lab, cluster: FakeCluster, path: pathlib.Path) -> None:
+    """Masking an empty string would affect every character of the message."""
     path.write_bytes(b"none")
     with pytest.raises(ModuleFailed, match="not a complete snapshot"):
         run(lab.params(cluster, path=str(path), state="restored", shares=["abc", ""]))
 
 
-# --- the token of the run ----------------------------------------------------------------------------------------------
+# The run's token
 
 NOW = int(time.time())
 
 
 @pytest.fixture
 def dated(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Snapshots are a day old."""
+    """Make snapshots appear one day old."""
     check = snapshot_archive.check
     monkeypatch.setattr(snapshot_archive, "check", lambda *given: dataclasses.replace(check(*given), made=NOW - 86400))
 
@@ -515,13 +522,13 @@ def dated(monkeypatch: pytest.MonkeyPatch) -> None:
         ({"creation_time": NOW - 90000}, ""),
         ({"creation_time": NOW - 90000, "period": 172800, "creation_ttl": 172800}, ""),
         ({"creation_time": NOW - 3600, "type": "batch"}, ""),
-        ({}, ""),  # it may not ask
+        ({}, ""),  # The token may not look itself up.
     ],
 )
-def test_a_token_that_the_snapshot_does_not_know(
+def test_a_token_that_is_newer_than_the_snapshot_is_refused(
     lab: Lab, cluster: FakeCluster, path: pathlib.Path, about: dict[str, t.Any], refused: str
 ) -> None:
-    """Nobody could go back with it."""
+    """The restore would invalidate the token, so the operator could not undo it."""
     run(lab.params(cluster, path=str(path)))
     cluster.about_token = about
     wish = lab.params(cluster, path=str(path), state="restored")
@@ -533,14 +540,14 @@ def test_a_token_that_the_snapshot_does_not_know(
     assert run({**wish, "force": bool(refused)})["changed"]
 
 
-def test_a_token_that_is_used_now_and_then_never_ends(lab: Lab, cluster: FakeCluster, path: pathlib.Path) -> None:
-    """Jobs had 403 after a month."""
+def test_a_token_is_renewed_when_it_is_used(lab: Lab, cluster: FakeCluster, path: pathlib.Path) -> None:
+    """Otherwise scheduled jobs would fail with 403 once the token's TTL has passed."""
     wish = lab.params(cluster, path=str(path))
     for left, renewed in ((90, 0), (40, 1), (100, 1)):
         cluster.about_token = {"renewable": True, "period": 3600, "creation_ttl": 100, "ttl": left}
         run(wish)
         assert sum(node.requests.count(("PUT", "auth/token/renew-self")) for node in lab.nodes.values()) == renewed
-    cluster.about_token = {"renewable": True, "creation_ttl": 100, "ttl": 40}  # it ends whatever is done
+    cluster.about_token = {"renewable": True, "creation_ttl": 100, "ttl": 40}  # Renewal cannot prevent this token from expiring.
     run(wish)
     assert sum(node.requests.count(("PUT", "auth/token/renew-self")) for node in lab.nodes.values()) == 1
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Snapshots that would harm: into servers that could not be unsealed with them, or in the place of a cluster that lives."""
+"""Tests that refuse harmful restores: snapshots that the servers could not unseal, or that would take over a live cluster."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ BOTH = pytest.mark.parametrize("check", [True, False], ids=["check", "run"])
 
 
 def born(cluster: FakeCluster, name: str, kind: str = "shamir") -> None:
-    """Gives it the state of a cluster that is known by C(name)."""
+    """Give the cluster a state whose identity is `name`."""
     cluster.state = record("core/cluster/local/info", name.encode()) + cluster.seal.state(kind=kind)
 
 
@@ -40,8 +40,10 @@ def untouched(cluster: FakeCluster, path: pathlib.Path) -> bool:
         ("awskms", "transit", "with the seal awskms, and .* has the seal transit"),
     ],
 )
-def test_another_kind_of_seal(lab: Lab, tmp_path: pathlib.Path, theirs: str, ours: str, text: str, check: bool) -> None:
-    """Every server sealed itself, and the way out that was named led nowhere."""
+def test_a_snapshot_with_another_seal_type_is_refused(
+    lab: Lab, tmp_path: pathlib.Path, theirs: str, ours: str, text: str, check: bool
+) -> None:
+    """Every server would seal itself, with no way to unseal it."""
     cluster, other, path = lab.cluster("n1"), lab.cluster("m1"), tmp_path / "a.snap"
     lab.nodes["n1"].seal_type = ours
     path.write_bytes(archive(other.seal.state(kind=theirs), other.key_id))
@@ -51,8 +53,8 @@ def test_another_kind_of_seal(lab: Lab, tmp_path: pathlib.Path, theirs: str, our
     assert untouched(cluster, path)
 
 
-def test_another_key_of_the_same_kind(lab: Lab, tmp_path: pathlib.Path) -> None:
-    """Only the server can tell; it changes nothing then."""
+def test_a_snapshot_with_another_key_of_the_same_seal_type_is_refused(lab: Lab, tmp_path: pathlib.Path) -> None:
+    """Only the server can detect this, and it changes nothing in that case."""
     cluster, other, path = lab.cluster("n1"), lab.cluster("m1"), tmp_path / "a.snap"
     lab.nodes["n1"].seal_type = "transit"
     path.write_bytes(archive(other.seal.state(kind="transit"), other.key_id))
@@ -64,8 +66,8 @@ def test_another_key_of_the_same_kind(lab: Lab, tmp_path: pathlib.Path) -> None:
 @BOTH
 @pytest.mark.parametrize("kind", ["shamir", "transit"])
 @pytest.mark.parametrize("readable", [True, False])
-def test_in_the_place_of_another_cluster(lab: Lab, tmp_path: pathlib.Path, kind: str, readable: bool, check: bool) -> None:
-    """The copy dropped users of the real database, and changed passwords there."""
+def test_another_clusters_snapshot_needs_take_over(lab: Lab, tmp_path: pathlib.Path, kind: str, readable: bool, check: bool) -> None:
+    """The copy would revoke the original's leases, dropping users and changing passwords in real databases."""
     cluster, other, path = lab.cluster("n1"), lab.cluster("m1"), tmp_path / "a.snap"
     lab.nodes["n1"].seal_type = kind
     born(cluster, "here", kind)
@@ -80,8 +82,8 @@ def test_in_the_place_of_another_cluster(lab: Lab, tmp_path: pathlib.Path, kind:
 
 
 @BOTH
-def test_its_own_snapshot_needs_no_word(lab: Lab, tmp_path: pathlib.Path, check: bool) -> None:
-    """Also with shares that were replaced since."""
+def test_the_clusters_own_snapshot_needs_no_take_over(lab: Lab, tmp_path: pathlib.Path, check: bool) -> None:
+    """This holds even after a rekey."""
     cluster, path = lab.cluster("n1"), tmp_path / "a.snap"
     born(cluster, "here")
     path.write_bytes(archive(cluster.state, cluster.key_id))
@@ -91,8 +93,8 @@ def test_its_own_snapshot_needs_no_word(lab: Lab, tmp_path: pathlib.Path, check:
 
 
 @BOTH
-def test_nodes_of_holdfast_need_no_word(lab: Lab, tmp_path: pathlib.Path, check: bool) -> None:
-    """They have nothing that reaches other systems."""
+def test_holdfast_servers_need_no_take_over(lab: Lab, tmp_path: pathlib.Path, check: bool) -> None:
+    """They have no secrets engines that modify other systems."""
     cluster, other, path = lab.cluster("n1"), lab.cluster("m1"), tmp_path / "a.snap"
     cluster.holdfast = True
     other.state = other.seal.state("holdfast")
@@ -101,8 +103,8 @@ def test_nodes_of_holdfast_need_no_word(lab: Lab, tmp_path: pathlib.Path, check:
 
 
 @pytest.mark.parametrize("size", [1, 511, 512, 100_000])
-def test_the_beginning_of_an_archive(size: int) -> None:
-    """In pieces of any size; what fills the last block is no part of the state."""
+def test_the_start_of_an_archive_is_read_in_chunks(size: int) -> None:
+    """Chunks may have any size. The padding of the last block is not part of the state."""
     state, seen = bytes(range(1, 256)) * 9, b""
 
     def look(piece: bytes) -> None:

@@ -22,7 +22,7 @@ def run(params: dict[str, t.Any], check: bool = False) -> dict[str, t.Any]:
 
 @pytest.fixture
 def cluster(lab: Lab) -> FakeCluster:
-    """Three servers, two of them sealed."""
+    """Provide three servers, two of which are sealed."""
     found = lab.cluster("n1", "n2", "n3")
     lab.nodes["n2"].sealed = lab.nodes["n3"].sealed = True
     return found
@@ -32,7 +32,7 @@ def params(lab: Lab, **extra: t.Any) -> dict[str, t.Any]:
     return lab.params(url=[node.url for node in lab.nodes.values()], **extra)
 
 
-def test_unseals_what_is_sealed_with_as_many_shares_as_needed(lab: Lab, cluster: FakeCluster) -> None:
+def test_unseals_sealed_servers_with_only_the_required_keys(lab: Lab, cluster: FakeCluster) -> None:
     predicted = run(params(lab, shares=cluster.shares), check=True)
     assert lab.nodes["n2"].sealed
     result = run(params(lab, shares=cluster.shares))
@@ -47,7 +47,7 @@ def test_unseals_what_is_sealed_with_as_many_shares_as_needed(lab: Lab, cluster:
     assert again["diff"]["before"] == again["diff"]["after"]
 
 
-def test_from_a_file_and_from_a_command(lab: Lab, cluster: FakeCluster, tmp_path: pathlib.Path) -> None:
+def test_keys_are_read_from_a_file_or_a_command(lab: Lab, cluster: FakeCluster, tmp_path: pathlib.Path) -> None:
     path = tmp_path / "init.json"
     path.write_text(json.dumps({"keys_base64": cluster.shares, "root_token": "s.x"}))
     assert run(params(lab, shares_file=str(path)))["changed"]
@@ -70,7 +70,7 @@ def test_from_a_file_and_from_a_command(lab: Lab, cluster: FakeCluster, tmp_path
         ("{}", "contains no unseal shares"),
     ],
 )
-def test_a_damaged_file_of_shares(lab: Lab, cluster: FakeCluster, tmp_path: pathlib.Path, content: str, text: str) -> None:
+def test_a_damaged_key_file_is_reported(lab: Lab, cluster: FakeCluster, tmp_path: pathlib.Path, content: str, text: str) -> None:
     path = tmp_path / "init.json"
     path.write_text(content)
     with pytest.raises(ModuleFailed, match=text):
@@ -78,7 +78,7 @@ def test_a_damaged_file_of_shares(lab: Lab, cluster: FakeCluster, tmp_path: path
 
 
 def printed(cluster: FakeCluster) -> str:
-    """As operator init prints it for people."""
+    """Return the keys in the human-readable format of `operator init`."""
     keys = "".join(f"Unseal Key {number}: {share}\n" for number, share in enumerate(cluster.shares, 1))
     about = "Vault initialized with 5 key shares and a key threshold of 3. Please securely\ndistribute the key shares printed above."
     return f"{keys}\nInitial Root Token: {cluster.token}\n\n{about}\n"
@@ -86,8 +86,8 @@ def printed(cluster: FakeCluster) -> str:
 
 @pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16"])
 @pytest.mark.parametrize("form", ["printed", "lines", "json"])
-def test_files_as_operators_have_them(lab: Lab, cluster: FakeCluster, tmp_path: pathlib.Path, form: str, encoding: str) -> None:
-    """Of every word a share was made, and each was masked in the message; some editors and shells put a mark before the text."""
+def test_key_files_in_common_formats_are_accepted(lab: Lab, cluster: FakeCluster, tmp_path: pathlib.Path, form: str, encoding: str) -> None:
+    """Ordinary words must not be treated as keys and masked. Some editors and shells add a byte order mark."""
     text = {
         "printed": printed(cluster),
         "lines": "".join(f" {share} \r\n" for share in cluster.shares),
@@ -99,7 +99,7 @@ def test_files_as_operators_have_them(lab: Lab, cluster: FakeCluster, tmp_path: 
 
 
 @pytest.mark.parametrize("content", ["the shares are 1 in the safe", "cXE=\ncXE=\ncXE=\n", '{"keys": ["%s"]}' % ("ab" * 300)])
-def test_what_is_no_share_is_neither_masked_nor_sent(lab: Lab, cluster: FakeCluster, tmp_path: pathlib.Path, content: str) -> None:
+def test_text_that_is_not_a_key_is_neither_masked_nor_sent(lab: Lab, cluster: FakeCluster, tmp_path: pathlib.Path, content: str) -> None:
     path = tmp_path / "notes 1 in the safe"
     path.write_text(content)
     with pytest.raises(ModuleFailed, match="notes 1 in the safe gives unseal shares that are encrypted or damaged"):
@@ -111,14 +111,14 @@ def test_what_is_no_share_is_neither_masked_nor_sent(lab: Lab, cluster: FakeClus
     assert lab.nodes["n2"].given == ["another keeper's"]
 
 
-def test_foreign_progress_is_reset(lab: Lab, cluster: FakeCluster) -> None:
+def test_unseal_progress_from_others_is_reset(lab: Lab, cluster: FakeCluster) -> None:
     lab.nodes["n2"].given = ["somebody's", "wrong ones"]
     assert run(params(lab, shares=cluster.shares))["changed"]
     assert not lab.nodes["n2"].sealed
 
 
-def test_one_keeper_after_the_other(lab: Lab, cluster: FakeCluster) -> None:
-    """Each gives his own share to all servers."""
+def test_key_holders_unseal_one_after_another(lab: Lab, cluster: FakeCluster) -> None:
+    """Each holder submits one key to all servers."""
     sealed = [lab.nodes[name].url for name in ("n2", "n3")]
 
     def keeper(number: int, check: bool = False) -> dict[str, t.Any]:
@@ -136,13 +136,13 @@ def test_one_keeper_after_the_other(lab: Lab, cluster: FakeCluster) -> None:
     assert not keeper(3)["changed"]
 
 
-def test_a_server_that_takes_its_time(lab: Lab, cluster: FakeCluster) -> None:
+def test_a_slow_server_is_waited_for(lab: Lab, cluster: FakeCluster) -> None:
     lab.nodes["n3"].sealed_reads = 3
     assert run(params(lab, shares=cluster.shares))["changed"]
     assert lab.nodes["n3"].sealed_reads == 0
 
 
-def test_wrong_shares(lab: Lab, cluster: FakeCluster) -> None:
+def test_wrong_keys_are_reported_without_being_shown(lab: Lab, cluster: FakeCluster) -> None:
     other = FakeCluster(5, 3)
     with pytest.raises(ModuleFailed, match="refused the unseal shares") as caught:
         run(params(lab, shares=other.shares))
@@ -151,26 +151,26 @@ def test_wrong_shares(lab: Lab, cluster: FakeCluster) -> None:
 
 
 def test_shares_are_not_blamed_for_other_faults(lab: Lab, cluster: FakeCluster, monkeypatch: pytest.MonkeyPatch) -> None:
-    """A joining server whose cluster port is taken, for instance."""
+    """An example is a joining server whose cluster port is in use."""
     monkeypatch.setattr(lab.nodes["n2"], "unseal", lambda body: (500, ["failed to join: address already in use"]))
     with pytest.raises(ModuleFailed, match="could not be unsealed: failed to join: address already in use") as caught:
         run(params(lab, shares=cluster.shares))
     assert "the shares of this cluster" not in str(caught.value)
 
 
-def test_too_few_shares_are_told_before_anything_is_sent(lab: Lab, cluster: FakeCluster) -> None:
+def test_too_few_keys_are_reported_before_anything_is_sent(lab: Lab, cluster: FakeCluster) -> None:
     with pytest.raises(ModuleFailed, match="needs 3 different unseal shares, 2 were given"):
         run(params(lab, shares=[cluster.shares[0], cluster.shares[1], cluster.shares[0]]))
     assert lab.nodes["n2"].requests.count(("PUT", "sys/unseal")) == 0
 
 
-def test_not_initialised(lab: Lab, cluster: FakeCluster) -> None:
+def test_an_uninitialised_server_is_an_error(lab: Lab, cluster: FakeCluster) -> None:
     lab.node("n4")
     with pytest.raises(ModuleFailed, match="is not initialised: use raft_bootstrap"):
         run(params(lab, shares=cluster.shares))
 
 
-def test_unreachable(lab: Lab, cluster: FakeCluster) -> None:
+def test_an_unreachable_server_is_an_error(lab: Lab, cluster: FakeCluster) -> None:
     with pytest.raises(ModuleFailed, match=r"no connection to https://127\.0\.0\.1:1"):
         run({**params(lab, shares=cluster.shares), "url": ["https://127.0.0.1:1"], "wait_timeout": 1})
 
@@ -188,8 +188,8 @@ def test_a_server_that_listens_later_is_waited_for(lab: Lab, cluster: FakeCluste
     assert readings.count(lab.nodes["n2"].url) == 4, "twice in vain, then before and after the shares"
 
 
-def test_a_hung_server_holds_no_other_up(lab: Lab, cluster: FakeCluster, monkeypatch: pytest.MonkeyPatch) -> None:
-    """It takes the connection and answers only when all others are unsealed."""
+def test_a_hung_server_does_not_block_the_others(lab: Lab, cluster: FakeCluster, monkeypatch: pytest.MonkeyPatch) -> None:
+    """It accepts the connection but responds only after all others are unsealed."""
     hung, found = lab.nodes["n2"], []
 
     def answer(*request: t.Any, said: t.Any = hung.answer) -> t.Any:
@@ -203,7 +203,7 @@ def test_a_hung_server_holds_no_other_up(lab: Lab, cluster: FakeCluster, monkeyp
 
 
 def test_no_request_outlives_the_deadline(lab: Lab, cluster: FakeCluster, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Each cost the whole time-out of the connection."""
+    """Otherwise each request could take the full connection timeout."""
     allowed: list[float] = []
     monkeypatch.setattr(raft_unseal, "try_node", lambda client: allowed.append(client.settings.timeout) or Node(client.url, error="silent"))
     with pytest.raises(ModuleFailed, match="last state: silent; silent; silent"):
@@ -211,14 +211,14 @@ def test_no_request_outlives_the_deadline(lab: Lab, cluster: FakeCluster, monkey
     assert max(allowed) <= LEAST
 
 
-def test_left_out(lab: Lab, cluster: FakeCluster) -> None:
+def test_uninitialised_and_unreachable_servers_can_be_ignored(lab: Lab, cluster: FakeCluster) -> None:
     lab.node("n4")
     wish = params(lab, shares=cluster.shares, ignore=["uninitialized", "unreachable"])
     result = run({**wish, "url": [*wish["url"], "https://127.0.0.1:1"]})
     assert result["unsealed"] == [lab.nodes["n2"].url, lab.nodes["n3"].url]
 
 
-def test_check_mode_after_a_bootstrap_that_it_has_only_predicted(lab: Lab, tmp_path: pathlib.Path) -> None:
+def test_check_mode_works_after_a_predicted_bootstrap(lab: Lab, tmp_path: pathlib.Path) -> None:
     node = lab.node("n4")
     wish = lab.params(url=[node.url], shares_file=str(tmp_path / "init.json"))
     assert run(wish, check=True)["unsealed"] == [node.url]
@@ -229,7 +229,7 @@ def test_check_mode_after_a_bootstrap_that_it_has_only_predicted(lab: Lab, tmp_p
         run(wish, check=True)
 
 
-def test_no_server_waits_for_a_silent_one(lab: Lab, cluster: FakeCluster) -> None:
+def test_an_unreachable_server_does_not_block_the_others(lab: Lab, cluster: FakeCluster) -> None:
     wish = params(lab, shares=cluster.shares, wait_timeout=1)
     with pytest.raises(ModuleFailed, match=r"no connection to https://127\.0\.0\.1:1") as caught:
         run({**wish, "url": ["https://127.0.0.1:1", *wish["url"]]})
@@ -237,8 +237,8 @@ def test_no_server_waits_for_a_silent_one(lab: Lab, cluster: FakeCluster) -> Non
     assert not any(node.sealed for node in lab.nodes.values())
 
 
-def test_recovery_keys_in_place_of_shares(lab: Lab, cluster: FakeCluster, tmp_path: pathlib.Path) -> None:
-    """Servers with an automatic seal are only waited for; one with a Shamir seal says what it lacks."""
+def test_auto_unseal_servers_need_no_keys(lab: Lab, cluster: FakeCluster, tmp_path: pathlib.Path) -> None:
+    """The module only waits for servers with auto-unseal. For a server with a Shamir seal, it reports the missing keys."""
     path = tmp_path / "init.json"
     path.write_text(json.dumps({"keys": [], "keys_base64": [], "recovery_keys_base64": ["YQ=="], "root_token": "s.x"}))
     with pytest.raises(ModuleFailed, match="needs 3 different unseal shares, 0 were given"):
@@ -251,14 +251,16 @@ def test_recovery_keys_in_place_of_shares(lab: Lab, cluster: FakeCluster, tmp_pa
     assert not any(("PUT", "sys/unseal") in node.requests for node in lab.nodes.values())
 
 
-def test_an_automatic_seal_that_only_a_restart_opens(lab: Lab, cluster: FakeCluster, monkeypatch: pytest.MonkeyPatch) -> None:
-    """It was waited for until the end, and then lacked "0 of 3 shares"."""
+def test_a_sealed_auto_unseal_server_is_reported_as_needing_a_restart(
+    lab: Lab, cluster: FakeCluster, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """The module must not wait for the timeout or report missing keys."""
     monkeypatch.setattr(raft_unseal, "OPENS_ITSELF", 0.2)
     lab.nodes["n2"].seal_type = "transit"
     with pytest.raises(ModuleFailed, match=f"^{lab.nodes['n2'].url} is sealed and .* unseals only when it is restarted$") as caught:
         run(params(lab, shares=cluster.shares, wait_timeout=3600))
     assert caught.value.result["unsealed"] == [lab.nodes["n3"].url]
-    with pytest.raises(ModuleFailed, match=r"unseals only when it is restarted$"):  # it promised to unseal it
+    with pytest.raises(ModuleFailed, match=r"unseals only when it is restarted$"):  # Check mode must not predict an unseal.
         run(params(lab, shares=cluster.shares), check=True)
     said: list[str] = []
     monkeypatch.setattr(raft_unseal._module, "warn", lambda _module, text: said.append(text))
@@ -268,15 +270,15 @@ def test_an_automatic_seal_that_only_a_restart_opens(lab: Lab, cluster: FakeClus
         assert "unseals only when it is restarted" in said.pop()
 
 
-def test_check_mode_waits_for_a_seal_that_opens_by_itself(lab: Lab, cluster: FakeCluster) -> None:
+def test_check_mode_waits_for_auto_unseal(lab: Lab, cluster: FakeCluster) -> None:
     for node in lab.nodes.values():
         node.seal_type, node.sealed, node.sealed_reads = "transit", False, 2
     assert len(run(params(lab, shares=[]), check=True)["unsealed"]) == 3
 
 
 @pytest.mark.parametrize("certificate", ["server", "named"])
-def test_a_certificate_that_is_refused_is_not_waited_for(lab: Lab, cluster: FakeCluster, certificate: str) -> None:
-    """The client's is missing, or the server's is for another name."""
+def test_a_tls_failure_is_not_retried(lab: Lab, cluster: FakeCluster, certificate: str) -> None:
+    """Either the client certificate is missing, or the server's certificate has the wrong name."""
     lab.node("n4", certificate, mutual=certificate == "server").cluster = cluster
     with pytest.raises(ModuleFailed, match=r"^no TLS connection to .*ertificate"):
         run(params(lab, shares=cluster.shares, wait_timeout=3600))

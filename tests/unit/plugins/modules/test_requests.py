@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""How many requests a run takes, and that a leader that is remembered is never believed once it leads no more."""
+"""Tests of the number of requests per run, and that a cached leader is not used after it loses leadership."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ def cluster(lab: Lab) -> FakeCluster:
 
 @pytest.fixture
 def reader(lab: Lab, cluster: FakeCluster) -> Cluster:
-    """A reader of the cluster that has seen it once, led by n1."""
+    """Provide a cluster client that has already seen n1 as the leader."""
     settings = Settings(ca_cert=str(lab.tls / "ca.pem"), token=cluster.token, timeout=5)
     found = Cluster([node.url for node in lab.nodes.values()], settings)
     assert led_by(found) == "n1"
@@ -36,7 +36,7 @@ def led_by(reader: Cluster) -> str:
 
 
 def counted(lab: Lab, main: t.Callable[[], None], params: dict[str, t.Any]) -> tuple[int, dict[str, t.Any]]:
-    """The number of requests that all servers got during one run of a module, and its result."""
+    """Run a module. Return the total number of requests that the servers received, and the result."""
     before = sum(len(node.requests) for node in lab.nodes.values())
     result = run_module(main, {"wait_timeout": 15, **params})
     return sum(len(node.requests) for node in lab.nodes.values()) - before, result
@@ -51,24 +51,24 @@ def joining(lab: Lab, cluster: FakeCluster) -> dict[str, t.Any]:
     return lab.params(cluster, url=lab.nodes["n6"].url, node_id="n6", leader_api_addr=leader, shares=cluster.shares)
 
 
-def test_nothing_to_do(lab: Lab, cluster: FakeCluster) -> None:
+def test_request_count_without_changes(lab: Lab, cluster: FakeCluster) -> None:
     requests, result = counted(lab, raft_peer.main, lab.params(cluster, node_ids=["n1", "n2"]))
     assert (result["changed"], requests) == (False, 4)
 
 
-def test_removing_one(lab: Lab, cluster: FakeCluster) -> None:
+def test_request_count_for_removing_one_server(lab: Lab, cluster: FakeCluster) -> None:
     requests, result = counted(lab, raft_peer.main, lab.params(cluster, node_ids=["n4"], state="absent"))
     assert result["steps"] == ["remove n4"]
-    assert requests == 14  # six of them to see that every voter gets the log
+    assert requests == 14  # Six of them check that every voter receives the log.
 
 
-def test_removing_two_the_leader_among_them(lab: Lab, cluster: FakeCluster) -> None:
+def test_request_count_for_removing_two_servers_including_the_leader(lab: Lab, cluster: FakeCluster) -> None:
     requests, result = counted(lab, raft_peer.main, lab.params(cluster, node_ids=["n1", "n4"], state="absent"))
     assert result["steps"] == ["remove n4", "transfer n1", "remove n1"]
     assert requests <= 26
 
 
-def test_a_join_and_a_join_that_changes_nothing(lab: Lab, cluster: FakeCluster) -> None:
+def test_request_counts_for_a_join_and_its_repetition(lab: Lab, cluster: FakeCluster) -> None:
     lab.node("n6")
     cluster.members.pop("n5")
     requests, result = counted(lab, raft_join.main, joining(lab, cluster))
@@ -89,8 +89,8 @@ def test_the_leader_is_found_once(lab: Lab, reader: Cluster) -> None:
     assert asked(lab, "n1", "sys/leader") == 2
 
 
-def test_a_leader_that_moved_is_found_anew(lab: Lab, cluster: FakeCluster, reader: Cluster) -> None:
-    """The server that led still answers, with what the new leader told it."""
+def test_a_leader_change_is_detected(lab: Lab, cluster: FakeCluster, reader: Cluster) -> None:
+    """The former leader still responds, with information from the new leader."""
     cluster.leader = "n3"
     assert led_by(reader) == "n3"
     assert reader.leader(confirm=False).url == lab.nodes["n3"].url
@@ -98,7 +98,7 @@ def test_a_leader_that_moved_is_found_anew(lab: Lab, cluster: FakeCluster, reade
 
 
 @pytest.mark.parametrize("gone", ["sealed", "stopped", "removed"])
-def test_a_leader_that_is_gone_is_found_anew(lab: Lab, cluster: FakeCluster, reader: Cluster, gone: str) -> None:
+def test_a_lost_leader_is_replaced_by_the_new_one(lab: Lab, cluster: FakeCluster, reader: Cluster, gone: str) -> None:
     cluster.leader = "n2"
     if gone == "removed":
         cluster.members.pop("n1")
@@ -110,8 +110,8 @@ def test_a_leader_that_is_gone_is_found_anew(lab: Lab, cluster: FakeCluster, rea
     assert reader.leader(confirm=False).url == lab.nodes["n2"].url
 
 
-def test_leadership_that_moves_while_it_is_looked_for(lab: Lab, cluster: FakeCluster, monkeypatch: pytest.MonkeyPatch) -> None:
-    """n1 says that it leads, then n2 leads before the membership is read: n1 is not remembered as the leader."""
+def test_a_leader_change_during_discovery_is_detected(lab: Lab, cluster: FakeCluster, monkeypatch: pytest.MonkeyPatch) -> None:
+    """n1 reports itself as leader, but n2 takes over before the membership is read. n1 must not be cached."""
     n1 = lab.nodes["n1"]
     said = n1.leader
 
@@ -127,8 +127,10 @@ def test_leadership_that_moves_while_it_is_looked_for(lab: Lab, cluster: FakeClu
     assert reader.leader(confirm=False).url == lab.nodes["n2"].url
 
 
-def test_a_token_that_may_not_read_the_addresses(lab: Lab, cluster: FakeCluster, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Nothing in a view shows which address leads, so it is asked every time, as before every change."""
+def test_the_leader_is_looked_up_each_time_if_the_token_cannot_read_addresses(
+    lab: Lab, cluster: FakeCluster, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """The cluster view then does not show the leader's address, so a cached leader cannot be confirmed from it."""
     for node in lab.nodes.values():
         routed = node.routed
         monkeypatch.setattr(
@@ -143,8 +145,8 @@ def test_a_token_that_may_not_read_the_addresses(lab: Lab, cluster: FakeCluster,
     assert cluster.calls == ["remove-peer n4", "step-down", "remove-peer n1"]
 
 
-def test_leadership_that_moves_between_two_steps(lab: Lab, cluster: FakeCluster, monkeypatch: pytest.MonkeyPatch) -> None:
-    """The step-down goes to the server that leads when it is sent, not to the one of the view before."""
+def test_a_leader_change_between_two_steps_is_followed(lab: Lab, cluster: FakeCluster, monkeypatch: pytest.MonkeyPatch) -> None:
+    """The step-down request goes to the current leader, not to the leader in the previous view."""
     cluster.members["n4"] = Member(lab.nodes["n4"].address, voter=True)
     original = cluster.reading
     readings: list[int] = []
@@ -152,7 +154,7 @@ def test_leadership_that_moves_between_two_steps(lab: Lab, cluster: FakeCluster,
     def moving() -> None:
         original()
         readings.append(1)
-        if len(readings) == 2:  # the reading after n4 left
+        if len(readings) == 2:  # The first read after n4 was removed.
             cluster.leader = "n2"
 
     monkeypatch.setattr(cluster, "reading", moving)
@@ -169,7 +171,7 @@ def test_a_leader_that_is_being_elected_is_waited_for(lab: Lab) -> None:
     assert run_module(raft_autopilot.main, wish)["changed"]
 
 
-def test_a_cluster_without_a_majority_is_not_waited_for_for_ever(lab: Lab, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_waiting_for_a_cluster_without_quorum_times_out(lab: Lab, monkeypatch: pytest.MonkeyPatch) -> None:
     cluster = lab.cluster("n1", "n2", "n3")
     cluster.leader = ""
     monkeypatch.setattr(_module, "ELECTION", 0.5)

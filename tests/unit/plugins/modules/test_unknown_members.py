@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A run that installs servers of holdfast asks first who answers where they would listen."""
+"""Tests that a run checks for existing servers at its addresses before it installs any."""
 
 from __future__ import annotations
 
@@ -13,8 +13,8 @@ from ansible_collections.holdfast.raft.tests.unit.plugins.building import Build
 
 
 @pytest.mark.parametrize("known", [True, False])
-def test_others_servers_are_left_alone(build: Build, known: bool) -> None:
-    """Also where the controller has no CA of them yet, as before a first build."""
+def test_unmanaged_servers_are_left_alone(build: Build, known: bool) -> None:
+    """This holds even if the controller does not have their CA yet, as before a first build."""
     assert build.run()
     if not known:
         build.ca += ".not-there"
@@ -25,7 +25,7 @@ def test_others_servers_are_left_alone(build: Build, known: bool) -> None:
     assert "set holdfast_service to their systemd unit" in text
 
 
-def test_what_installs_nothing_works_with_them(build: Build) -> None:
+def test_playbooks_that_install_nothing_accept_unmanaged_servers(build: Build) -> None:
     build.lab.nodes["n2"].holdfast = False
     build.options["installs"] = False
     assert build.run()["initialized"]
@@ -39,7 +39,7 @@ def test_other_programs_are_left_alone(build: Build, monkeypatch: pytest.MonkeyP
     assert who in build.refused()
 
 
-def test_a_load_balancer_that_waits_for_servers_is_none(build: Build, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_load_balancer_without_backends_is_not_a_server(build: Build, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(build.lab.nodes["n3"], "answer", lambda *request: (503, ["nobody there"]))
     assert build.run()
 
@@ -47,8 +47,10 @@ def test_a_load_balancer_that_waits_for_servers_is_none(build: Build, monkeypatc
 @pytest.mark.parametrize(
     ("reason", "reached"), [("timed out", False), ("No route to host", False), ("[Errno 111] Connection refused", True)]
 )
-def test_a_server_that_only_a_jump_host_reaches(build: Build, monkeypatch: pytest.MonkeyPatch, reason: str, reached: bool) -> None:
-    """It was installed and started, and then not found."""
+def test_a_server_reachable_only_through_a_jump_host_is_refused(
+    build: Build, monkeypatch: pytest.MonkeyPatch, reason: str, reached: bool
+) -> None:
+    """Otherwise it would be installed and started before the controller fails to reach it."""
     url = build.hosts["n3"]["url"]
 
     class Way(session.Client):
@@ -65,7 +67,7 @@ def test_a_server_that_only_a_jump_host_reaches(build: Build, monkeypatch: pytes
         assert f"cannot reach {url} of n3 ({reason})" in build.refused()
 
 
-def test_servers_of_the_kind_that_is_installed_are_welcome(build: Build) -> None:
+def test_servers_of_the_product_being_installed_are_accepted(build: Build) -> None:
     for node in build.lab.nodes.values():
         node.holdfast = False
     build.options["servers"] = ["OpenBao"]
@@ -74,7 +76,7 @@ def test_servers_of_the_kind_that_is_installed_are_welcome(build: Build) -> None
     assert "and this playbook installs servers of OpenBao" in build.refused()
 
 
-def test_a_cluster_has_one_kind_of_servers(build: Build) -> None:
+def test_mixing_products_in_a_cluster_is_refused(build: Build) -> None:
     build.options["servers"] = ["OpenBao", "holdfast", "OpenBao"]
     assert "servers of OpenBao and holdfast, which cannot form one cluster" in build.refused()
 
