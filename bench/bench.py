@@ -1,9 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
 """An end-to-end benchmark of a local three-server cluster, with TLS for clients, mTLS between servers and fdatasync.
 
-`make bench` runs `python -m bench [--seconds N] [--rounds N] [--only NAME,…]`. As in production, the servers run from the installed wheel
-on the system's Python (bench/programs.py). `wrk -t1` generates the load on the same machine, so compare ratios within one run rather than
-absolute numbers. If `BAO_BIN` is the path of an OpenBao or Vault binary, each workload also runs against a cluster of that product.
+`make bench` runs `python -m bench [--seconds N] [--rounds N] [--only NAME,…]`. As in production, the servers run from
+the installed wheel on the system's Python (bench/programs.py). `wrk -t1` generates the load on the same machine, so
+compare ratios within one run rather than absolute numbers. If `BAO_BIN` is the path of an OpenBao or Vault binary, each
+workload also runs against a cluster of that product.
 """
 
 from __future__ import annotations

@@ -1,9 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
 """A comparison of this checkout with an older commit: KV v2 throughput on the leader of three servers, and outage times.
 
-`make bench BASE=COMMIT` runs `python -m bench.compare COMMIT [--pairs N] [--seconds N]`. The commit gets its own git worktree and venv in
-.state/bench/, which later runs reuse. Each pair of measurements uses two new clusters with TLS. Every workload runs on them back to back,
-and the order alternates between pairs. An interrupted run prints its partial results.
+`make bench BASE=COMMIT` runs `python -m bench.compare COMMIT [--pairs N] [--seconds N]`. The commit gets its own git
+worktree and venv in .state/bench/, which later runs reuse. Each pair of measurements uses two new clusters with TLS.
+Every workload runs on them back to back, and the order alternates between pairs. An interrupted run prints its partial
+results.
 """
 
 from __future__ import annotations

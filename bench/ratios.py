@@ -12,8 +12,8 @@ HEADING = ("work", "old", "new", "new/old", "quartiles", "min to max", "pairs")
 def table(pairs: Mapping[str, Sequence[tuple[float, float]]]) -> list[str]:
     """Return the lines of a Markdown table. `pairs` maps each workload to its (old, new) rates in requests per second.
 
-    The columns `old` and `new` are median rates. The others describe the ratios within each pair, which are barely affected by other load
-    on the machine.
+    The columns `old` and `new` are median rates. The others describe the ratios within each pair, which are barely
+    affected by other load on the machine.
     """
     lines = [_line(HEADING), _line(["---"] * len(HEADING))]
     return lines + [_line(_row(work, found)) for work, found in pairs.items() if found]

@@ -39,7 +39,7 @@ class Recap(t.NamedTuple):
 
 
 class LocalCluster:
-    """A cluster of up to five servers, as defined in inventories/local-grow.yml. Its files are in `state`, and its ports start at `base`."""
+    """A cluster of up to five servers from inventories/local-grow.yml. It uses the directory `state` and ports from `base` up."""
 
     def __init__(self, state: pathlib.Path, archive: str = "", base: int = 0) -> None:
         self.state = state

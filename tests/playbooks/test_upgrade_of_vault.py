@@ -10,7 +10,7 @@ import pytest
 from live_server import OLDER, VERSION, installed, release
 from local_cluster import LocalCluster
 
-# This keeps the original leader from starting with the new release.
+# Invalid settings that keep n1, the original leader, from starting.
 BROKEN = "{{ {'default_lease_ttl': '24h', 'max_lease_ttl': '1h'} if inventory_hostname == 'n1' else {} }}"
 
 

@@ -322,7 +322,7 @@ def test_a_restart_that_would_lose_the_quorum_outside_the_run_is_refused(build: 
     assert "n3 is sealed" in build.refused()
 
 
-def test_no_leader_and_nothing_to_unseal(build: Build) -> None:
+def test_a_restart_is_refused_without_a_leader(build: Build) -> None:
     build.pending("n1")
     build.cluster.leader = "n9"
     assert "membership cannot be read" in build.refused()
