@@ -14,16 +14,22 @@ from ansible.plugins.action import ActionBase
 
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 from ansible_collections.holdfast.raft.plugins.modules.cluster_plan import SPEC
-from ansible_collections.holdfast.raft.plugins.plugin_utils._controller import Templated, Values, completed, move, run_module
+from ansible_collections.holdfast.raft.plugins.plugin_utils._controller import (
+    Templated,
+    Values,
+    run_module,
+    use_controller,
+    with_api_defaults,
+)
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.templates import check_templates
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.values import RunVariables
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.variables import used_by
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import PlanResult
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.validation import refused
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.validation import first_error
 from ansible_collections.holdfast.raft.plugins.plugin_utils._steps import step
 
-PLANS = ("read", "plan")  # These steps return a new plan. The other steps use the existing one.
+PLANNING_STEPS = ("read", "plan")  # These steps return a new plan. The other steps use the existing one.
 
 
 class ActionModule(ActionBase):  # type: ignore[misc]
@@ -48,9 +54,9 @@ class ActionModule(ActionBase):  # type: ignore[misc]
             check_mode=bool(self._task.check_mode),
         )
         try:
-            if options["step"] in PLANS and earlier.get("playbook") != plan.playbook:
+            if options["step"] in PLANNING_STEPS and earlier.get("playbook") != plan.playbook:
                 self._check_templates(plan, values)
-            return {**result, "changed": False, **self._run_step(plan, options["step"], earlier, move(self, values))}
+            return {**result, "changed": False, **self._run_step(plan, options["step"], earlier, use_controller(self, values))}
         except (AnsibleError, RaftError) as exc:
             return {**result, "failed": True, "msg": str(exc)}
 
@@ -70,15 +76,15 @@ class ActionModule(ActionBase):  # type: ignore[misc]
     def _run_step(self, plan: Plan, name: str, earlier: PlanResult, values: Values) -> Values:
         # The previous play has validated the run, and the files that it checked may have changed since.
         validated = name == "plan" and earlier.get("playbook") == plan.playbook
-        if name in PLANS and not validated and (fault := refused(plan)):
+        if name in PLANNING_STEPS and not validated and (fault := first_error(plan)):
             raise RaftError(fault)
 
         def run(module: str, tolerate: bool = False, **options: t.Any) -> Values:
-            api = plan.api() if name in PLANS else earlier["api"]
+            api = plan.api() if name in PLANNING_STEPS else earlier["api"]
             return run_module(
-                self, values, module, tolerate, **completed(module, options, {**api, "token": plan.given.text("holdfast_token")})
+                self, values, module, tolerate, **with_api_defaults(module, options, {**api, "token": plan.given.text("holdfast_token")})
             )
 
         function = step(plan.playbook, name)
         found = dict(function(plan, run, earlier)) if function else {}
-        return {"versions": earlier.get("versions", []), **plan.described(), **found} if name in PLANS else found
+        return {"versions": earlier.get("versions", []), **plan.described(), **found} if name in PLANNING_STEPS else found

@@ -33,7 +33,15 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._role.package import
 
 TLS = ("tls_ca", "tls_cert", "tls_key")
 # Options that are used on the controller and not passed to the module.
-OWN = ("archive", "archive_cache", "extras", "seen", "seal_key_src", "previous_seal_key_src", *(f"{name}_src" for name in TLS))
+CONTROLLER_OPTIONS = (
+    "archive",
+    "archive_cache",
+    "extras",
+    "seen",
+    "seal_key_src",
+    "previous_seal_key_src",
+    *(f"{name}_src" for name in TLS),
+)
 # A random key for this run, shared by the forked workers. It keeps secrets from being guessed from the digest in a result.
 SALT = secrets.token_bytes(32)
 
@@ -56,7 +64,7 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         # The role is used without the playbooks.
         if self._task._role is not None and options["state"] == "present" and "holdfast_plan" not in task_vars:
             check_templates(self._templar, task_vars["inventory_hostname"], task_vars, used_by("build"))
-        arguments = {name: value for name, value in self._task.args.items() if name not in OWN}
+        arguments = {name: value for name, value in self._task.args.items() if name not in CONTROLLER_OPTIONS}
         if options["state"] in ("absent", "previous"):
             return self._call(arguments, task_vars)
         dry = bool(self._task.check_mode) or options["state"] == "planned"
@@ -74,7 +82,7 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         self._validate(options, package, auto_join, pgp=needed["pgp"])
         contents = {name: _content(self._loader, options, name, dry) for name in TLS}
         if not dry:
-            _judge_certificate(options, contents)
+            _check_certificate(options, contents)
         given: Values = {"version": package.version, "extras": package.extras, "path": "", "release": list(package.release or ())}
         # With holdfast_reboot, rolling_restart only inspects the host and installs nothing.
         given["looks"] = options["state"] == "planned" and boolean(reboot or False, strict=False)
@@ -102,19 +110,19 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         """
         variables = json.loads(options["service_environment"])
         stanzas = [{key: value for key, value in stanza.items() if value is not None} for stanza in options["retry_join"]]
-        found = [f"holdfast_retry_join: {fault}" for fault in validation.retry_join_faults(stanzas)]
-        found += [f"holdfast_environment: {fault}" for fault in validation.environment_faults(variables)]
+        found = [f"holdfast_retry_join: {fault}" for fault in validation.retry_join_errors(stanzas)]
+        found += [f"holdfast_environment: {fault}" for fault in validation.environment_errors(variables)]
         if not found:
-            found = validation.storage_faults(options["storage"], options["postgresql_url"], variables, [stanzas, auto_join])
+            found = validation.storage_errors(options["storage"], options["postgresql_url"], variables, [stanzas, auto_join])
         if found:
             raise RaftError(f"the configuration cannot be used: {'; '.join(found)}. Nothing was changed")
         server = package.release.server if package.release else HOLDFAST.name
-        fault = validation.protection_fault(json.loads(options["seal"]), json.loads(options["audit"]), server, package.version)
+        fault = validation.seal_or_audit_error(json.loads(options["seal"]), json.loads(options["audit"]), server, package.version)
         if fault:
             raise RaftError(f"{fault}. Nothing was changed")
         if package.release:
-            fault = validation.release_fault(package.release, options["storage"], options["non_voter"])
-            fault = fault or validation.seal_plugin_fault(package.release, json.loads(options["seal"]), options["settings"])
+            fault = validation.release_error(package.release, options["storage"], options["non_voter"])
+            fault = fault or validation.seal_plugin_error(package.release, json.loads(options["seal"]), options["settings"])
             if fault:
                 raise RaftError(f"{fault}. Nothing was changed")
             return  # OpenBao and Vault need no extras.
@@ -189,7 +197,7 @@ def _seal_key(loader: t.Any, path: str) -> str:
     return key
 
 
-def _judge_certificate(options: Values, contents: dict[str, str]) -> None:
+def _check_certificate(options: Values, contents: dict[str, str]) -> None:
     """Raise RaftError if clients could not trust the certificate. This runs before anything is copied."""
     if not contents["tls_cert"]:
         return

@@ -9,7 +9,7 @@ from __future__ import annotations
 from ansible.plugins.action import ActionBase
 
 from ansible_collections.holdfast.raft.plugins.modules.on_controller import SPEC
-from ansible_collections.holdfast.raft.plugins.plugin_utils._controller import Values, move
+from ansible_collections.holdfast.raft.plugins.plugin_utils._controller import Values, use_controller
 
 MODULES = {"command": "ansible.builtin.command", "file": "ansible.builtin.file", "pki": "holdfast.raft.holdfast_pki"}
 
@@ -21,7 +21,7 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         result: Values = super().run(tmp, task_vars)
         self.validate_argument_spec(argument_spec=SPEC, mutually_exclusive=[list(SPEC)], required_one_of=[list(SPEC)])
         ((name, arguments),) = self._task.args.items()
-        variables = move(self, task_vars or {})
+        variables = use_controller(self, task_vars or {})
         if name in MODULES:
             return {**result, **self._execute_module(MODULES[name], dict(arguments), task_vars=variables)}
         task = self._task.copy()  # copy is an action plugin itself, and takes its arguments from the task.

@@ -17,7 +17,7 @@ import typing as t
 from ansible.errors import AnsibleActionFail
 from ansible.plugins.action.normal import ActionModule as NormalAction
 
-from ansible_collections.holdfast.raft.plugins.plugin_utils._controller import Values, completed, move
+from ansible_collections.holdfast.raft.plugins.plugin_utils._controller import Values, use_controller, with_api_defaults
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.vault_files import with_decrypted_files
 
 
@@ -28,11 +28,11 @@ class ActionModule(NormalAction):  # type: ignore[misc]
         values = task_vars or {}
         api = self._templar.template(values.get("holdfast_api"))
         if isinstance(api, dict):
-            self._task.args = completed(self._task.action.rpartition(".")[2], self._task.args, api)
+            self._task.args = with_api_defaults(self._task.action.rpartition(".")[2], self._task.args, api)
             if not self._task.delegate_to:
                 if self._task.async_val:
                     raise AnsibleActionFail("with holdfast_api this runs on the controller, where async has no use: set delegate_to")
-                values = move(self, values)
+                values = use_controller(self, values)
         if self._connection.transport.rpartition(".")[2] == "local":
             self._task.args = with_decrypted_files(self._loader, self._task.args)
         return t.cast(Values, super().run(tmp, values))

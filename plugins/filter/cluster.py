@@ -22,7 +22,7 @@ def members(hostvars: t.Mapping[str, t.Any], hosts: t.Sequence[str], playbook: b
     With `playbook`, reject variables that only apply when the roles are used directly.
     """
     for host in hosts if playbook else ():
-        inventory_hosts.refuse_taken(host, hostvars[host])
+        inventory_hosts.check_role_only_variables(host, hostvars[host])
     return [dataclasses.asdict(Member.of(host, hostvars[host])) for host in hosts]
 
 
@@ -33,7 +33,7 @@ def conflicts(hostvars: t.Mapping[str, t.Any], hosts: t.Sequence[str]) -> list[s
 
 def survey(hostvars: t.Mapping[str, t.Any], hosts: t.Sequence[str], present: t.Sequence[str]) -> list[dict[str, t.Any]]:
     """Return `members` for raft_preflight, with what the role found on the hosts that take part in the run (`present`)."""
-    return [inventory_hosts.surveyed(Member.of(host, hostvars[host]), hostvars[host], host in present) for host in hosts]
+    return [inventory_hosts.preflight_host(Member.of(host, hostvars[host]), hostvars[host], host in present) for host in hosts]
 
 
 def ephemeral(path: str) -> str:

@@ -102,7 +102,7 @@ from urllib.parse import urlsplit
 from ansible.errors import AnsibleParserError
 from ansible.plugins.inventory import BaseInventoryPlugin, Cacheable, Constructable
 
-from ansible_collections.holdfast.raft.plugins.module_utils._address import located
+from ansible_collections.holdfast.raft.plugins.module_utils._address import infer_api_addresses
 from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Settings
 from ansible_collections.holdfast.raft.plugins.module_utils._api.models import NON_VOTER, ClusterView, role_of
 from ansible_collections.holdfast.raft.plugins.module_utils._api.session import Cluster, read_nodes
@@ -112,7 +112,7 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory import va
 
 Host = t.Dict[str, t.Any]
 ENDINGS = ("holdfast.yml", "holdfast.yaml")
-RIGHT = "The token needs the capability read on {}, which the policy holdfast-status gives it"
+PERMISSION_HINT = "The token needs the capability read on {}, which the policy holdfast-status gives it"
 
 
 def _ips(host: str) -> set[str]:
@@ -133,7 +133,7 @@ def _read(cluster: Cluster) -> ClusterView:
     except Forbidden as exc:
         if not cluster.settings.token:
             raise RaftError(f"{exc}. No token was given: set token_file, or BAO_TOKEN or VAULT_TOKEN in the environment") from exc
-        raise RaftError(f"{exc}. {RIGHT.format('sys/storage/raft/configuration')}") from exc
+        raise RaftError(f"{exc}. {PERMISSION_HINT.format('sys/storage/raft/configuration')}") from exc
     except Unreachable as exc:
         if not any(node.sealed and node.initialized for node in read_nodes(cluster.urls, cluster.settings)):
             raise
@@ -197,13 +197,13 @@ class InventoryModule(BaseInventoryPlugin, Constructable, Cacheable):  # type: i
         told = {server.node_id: server.api_address for server in view.servers}
         if view.leader and not view.leader.api_address:
             told[view.leader.node_id] = str(cluster.leader(confirm=False).get("sys/leader").body.get("leader_address") or "")
-        addresses = located({server.node_id: (told[server.node_id], server.address) for server in view.servers}, urls, _ips)
+        addresses = infer_api_addresses({server.node_id: (told[server.node_id], server.address) for server in view.servers}, urls, _ips)
         unknown = [server.node_id for server in view.servers if server.node_id not in addresses]
         if view.unlisted:
             left = f", which does not show those of {', '.join(unknown)}" if unknown else ""
             self.display.warning(
                 f"the addresses of the members are taken from url{left}, since the cluster does not tell them: {view.unlisted}. "
-                f"{RIGHT.format('sys/ha-status')}"
+                f"{PERMISSION_HINT.format('sys/ha-status')}"
             )
         elif unknown:
             self.display.warning(f"the API address of {', '.join(unknown)} is not known: add it to url")

@@ -67,8 +67,8 @@ from ansible.release import __version__
 
 RUNTIME = pathlib.Path(__file__).parents[2] / "meta" / "runtime.yml"
 PLAYBOOKS = pathlib.Path(__file__).parents[2] / "playbooks"
-BESIDE = "~/.venvs/ansible"
-NOBODY = "all:!all"
+SUGGESTED_VENV = "~/.venvs/ansible"
+NO_HOSTS = "all:!all"
 LISTS = ("syntax", "listhosts", "listtasks", "listtags")  # command-line options that run no tasks
 
 
@@ -79,8 +79,8 @@ def outdated(version: str, needed: str) -> str:
         return ""
     return (
         f"this is ansible-core {version}, and the collection holdfast.raft needs {'.'.join(map(str, oldest))} or later, so nothing was "
-        f"done: install a newer one beside it, with Python 3.10 or later (python3 -m venv {BESIDE} && {BESIDE}/bin/pip install "
-        f"ansible-core requests cryptography), and run the same command with {BESIDE}/bin/ansible-playbook"
+        f"done: install a newer one beside it, with Python 3.10 or later (python3 -m venv {SUGGESTED_VENV} && {SUGGESTED_VENV}/bin/pip install "
+        f"ansible-core requests cryptography), and run the same command with {SUGGESTED_VENV}/bin/ansible-playbook"
     )
 
 
@@ -102,7 +102,7 @@ def _planned(hostvars: t.Mapping[str, t.Any], group: t.Sequence[str], key: str, 
         from ansible_collections.holdfast.raft.plugins.plugin_utils._lock import hold  # pylint: disable=import-outside-toplevel
 
         hold(plan["home"])
-    return ",".join(plan.get(key) or [NOBODY])
+    return ",".join(plan.get(key) or [NO_HOSTS])
 
 
 class LookupModule(LookupBase):  # type: ignore[misc]
@@ -118,7 +118,7 @@ class LookupModule(LookupBase):  # type: ignore[misc]
         # Imported after the version check, because these modules need features that an old ansible-core lacks.
         # pylint: disable=import-outside-toplevel
         from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.unmanaged import group_of
-        from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.variables import faults
+        from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.variables import variable_errors
 
         known = variables or {}
         groups: dict[str, list[str]] = known.get("groups") or {}
@@ -127,7 +127,7 @@ class LookupModule(LookupBase):  # type: ignore[misc]
             return [group if any(map(context.CLIARGS.get, LISTS)) else _planned(known["hostvars"], groups[group], key, kwargs.get("lock"))]
         wanted = [group, *(name for name in terms[1:] if name in groups)]
         if not context.CLIARGS.get("syntax"):
-            found = faults(known)
+            found = variable_errors(known)
             if found:
                 raise AnsibleLookupError(f"{'; '.join(found)}. Nothing was changed")
             self._require(group, wanted, groups, str(known.get("ansible_limit") or ""))

@@ -83,7 +83,9 @@ def overlap(one: Endpoint, other: Endpoint) -> bool:
     return len(hosts) == 1 or bool(hosts & {"", "::"}) or ("0.0.0.0" in hosts and not any(":" in host for host in hosts))
 
 
-def located(members: t.Mapping[str, tuple[str, str]], urls: t.Iterable[str], ips: t.Callable[[str], set[str]]) -> dict[str, str]:
+def infer_api_addresses(
+    members: t.Mapping[str, tuple[str, str]], urls: t.Iterable[str], ips: t.Callable[[str], set[str]]
+) -> dict[str, str]:
     """Map each member to its API address, inferring the addresses that the cluster does not report.
 
     `members` maps each member to its API address ("" if unknown) and its cluster address. `ips` resolves a host name.
@@ -96,7 +98,7 @@ def located(members: t.Mapping[str, tuple[str, str]], urls: t.Iterable[str], ips
     free = [address for address in urls if endpoint(address) not in taken]
     lost = {name: endpoint(cluster) for name, (api, cluster) in members.items() if not api}
     hosts = {host: {host} | ips(host) for host in {endpoint(address)[0] for address in free} | {host for host, _port in lost.values()}}
-    distances = {_distance(members[name][1], api) for name, api in found.items()}
+    distances = {_port_offset(members[name][1], api) for name, api in found.items()}
     usual = distances.pop() if len(distances) == 1 else 1
     for exactly in (True, False):  # Match by the usual port offset first, because several members may share a machine.
         for name, (host, port) in lost.items():
@@ -107,7 +109,7 @@ def located(members: t.Mapping[str, tuple[str, str]], urls: t.Iterable[str], ips
                 found[name] = there[0]
                 free.remove(there[0])
     schemes, ports = {address.split("://")[0] for address in found.values()}, {endpoint(address)[1] for address in found.values()}
-    distances = {_distance(members[name][1], address) for name, address in found.items()}
+    distances = {_port_offset(members[name][1], address) for name, address in found.items()}
     if len(schemes) == 1 and (len(ports) == 1 or len(distances) == 1):
         taken = {endpoint(address) for address in found.values()}
         for name, (_host, port) in lost.items():
@@ -117,6 +119,6 @@ def located(members: t.Mapping[str, tuple[str, str]], urls: t.Iterable[str], ips
     return found
 
 
-def _distance(cluster: str, api: str) -> int:
+def _port_offset(cluster: str, api: str) -> int:
     """Return the offset of a server's cluster port from its API port."""
     return endpoint(cluster)[1] - endpoint(api)[1]

@@ -46,7 +46,7 @@ def is_mounted(path: str, table: str) -> bool:
     return point not in ("", "/") and kind not in IN_MEMORY and "kubernetes.io~empty-dir" not in source
 
 
-def is_fleeting(path: str) -> bool:
+def is_ephemeral(path: str) -> bool:
     """Return whether `path` would be lost with the job's container."""
     try:
         with open("/proc/self/mountinfo", encoding="utf-8", errors="surrogateescape") as stream:
@@ -57,7 +57,7 @@ def is_fleeting(path: str) -> bool:
 
 def fault(path: str, way_out: str = "") -> str:
     """Return an error message if `path` would be lost after the job, or "". `way_out` suggests an alternative to a mount."""
-    if not in_execution_environment() or not is_fleeting(path):
+    if not in_execution_environment() or not is_ephemeral(path):
         return ""
     other = f"{way_out}, or " if way_out else ""
     return (

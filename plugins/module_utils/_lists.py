@@ -11,18 +11,18 @@ import typing as t
 
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 
-HOMELESS = "{} begins with a home directory that is not known here (HOME is not set, or there is no such user)"
-AS_GIVEN = "_command"  # the suffix of options that hold a command, where whitespace matters
-TOLERANT = ("shares", "extras", "url")  # may have empty elements: surveys produce them, and an empty URL has its own error
+UNKNOWN_HOME = "{} begins with a home directory that is not known here (HOME is not set, or there is no such user)"
+COMMAND_SUFFIX = "_command"  # the suffix of options that hold a command, where whitespace matters
+ALLOW_EMPTY_ELEMENTS = ("shares", "extras", "url")  # may have empty elements: surveys produce them, and an empty URL has its own error
 
 
 def tidy(params: t.MutableMapping[str, t.Any]) -> None:
     """Strip whitespace from the elements of every list option. Raises RaftError if an element is then empty."""
     for name, value in params.items():
-        if not isinstance(value, list) or name.endswith(AS_GIVEN):
+        if not isinstance(value, list) or name.endswith(COMMAND_SUFFIX):
             continue
         params[name] = [_tidied(element) for element in value]
-        if "" in params[name] and name not in TOLERANT:
+        if "" in params[name] and name not in ALLOW_EMPTY_ELEMENTS:
             raise RaftError(f"a {name.removesuffix('s')} in {name} is empty")
 
 

@@ -18,12 +18,12 @@ from ansible.module_utils.basic import AnsibleModule, env_fallback, missing_requ
 from ansible.module_utils.common.parameters import remove_values
 from ansible.module_utils.errors import AnsibleFallbackNotFound
 
-from ansible_collections.holdfast.raft.plugins.module_utils._api.client import PATIENCE, Settings
-from ansible_collections.holdfast.raft.plugins.module_utils._api.session import ELECTION, Cluster
+from ansible_collections.holdfast.raft.plugins.module_utils._api.client import RATE_LIMIT_TIMEOUT_S, Settings
+from ansible_collections.holdfast.raft.plugins.module_utils._api.session import ELECTION_TIMEOUT_S, Cluster
 from ansible_collections.holdfast.raft.plugins.module_utils._api.waiter import Waiter
 from ansible_collections.holdfast.raft.plugins.module_utils._duration import seconds
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import Forbidden, KeyStoreError, MissingLibrary, RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._lists import HOMELESS, tidy
+from ansible_collections.holdfast.raft.plugins.module_utils._lists import UNKNOWN_HOME, tidy
 from ansible_collections.holdfast.raft.plugins.module_utils._seal import pgp
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import (
     DECRYPTED,
@@ -152,7 +152,7 @@ def settings_of(module: AnsibleModule, needs_token: bool = True, given: t.Iterab
         timeout=params["timeout"],
         use_proxy=params["use_proxy"],
         given=(*([params["url"]] if isinstance(params["url"], str) else params["url"]), *given),
-        deadline=time.monotonic() + params.get("wait_timeout", PATIENCE),
+        deadline=time.monotonic() + params.get("wait_timeout", RATE_LIMIT_TIMEOUT_S),
     )
 
 
@@ -225,7 +225,11 @@ def waiter_of(module: AnsibleModule) -> Waiter:
 def cluster_of(module: AnsibleModule) -> Cluster:
     """Return the Cluster for the option `url`. Its first leader search allows time for an election."""
     waits = module.params.get("wait", True)
-    return Cluster(module.params["url"], settings_of(module), min(ELECTION, module.params.get("wait_timeout", ELECTION)) if waits else 0.0)
+    return Cluster(
+        module.params["url"],
+        settings_of(module),
+        min(ELECTION_TIMEOUT_S, module.params.get("wait_timeout", ELECTION_TIMEOUT_S)) if waits else 0.0,
+    )
 
 
 def warn(module: AnsibleModule, text: str) -> None:
@@ -244,7 +248,7 @@ def _check_homes(module: AnsibleModule) -> None:
         values = module.params.get(name)
         for value in values if isinstance(values, list) else [values]:
             if "path" in (spec.get("type"), spec.get("elements")) and str(value or "").startswith("~"):
-                raise RaftError(f"{name}: {HOMELESS.format(value)}; give an absolute path")
+                raise RaftError(f"{name}: {UNKNOWN_HOME.format(value)}; give an absolute path")
 
 
 def run(module: AnsibleModule, action: t.Callable[[AnsibleModule], dict[str, t.Any]]) -> t.NoReturn:

@@ -97,7 +97,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._errors import NotFo
 from ansible_collections.holdfast.raft.plugins.module_utils._policy import tokens
 
 
-def wishes(params: dict[str, t.Any]) -> dict[str, str | None]:
+def desired_policies(params: dict[str, t.Any]) -> dict[str, str | None]:
     """Map each policy name to its desired text, or to None if it should be deleted. Raises RaftError for invalid input."""
     given = params["policies"] if params["name"] is None else {params["name"]: params["policy"]}
     absent, found = params["state"] == "absent", {}
@@ -129,7 +129,7 @@ class Plan(t.NamedTuple):
         return f"sys/policies/acl/{quote(self.name, safe='')}"
 
 
-def planned(leader: Client, name: str, wanted: str | None) -> Plan:
+def plan_policy(leader: Client, name: str, wanted: str | None) -> Plan:
     """Return the plan for one policy. An existing policy that is equivalent to `wanted` keeps its text."""
     plan = Plan(name, None, wanted)
     try:
@@ -156,11 +156,11 @@ def write(leader: Client, todo: list[Plan]) -> None:
 
 
 def run(module: AnsibleModule) -> dict[str, object]:
-    wanted = wishes(module.params)
+    wanted = desired_policies(module.params)
     for text in wanted.values():
         tokens(text or "")  # reject a policy that cannot be parsed before anything is written
     leader = _module.cluster_of(module).leader()
-    plans = [planned(leader, name, text) for name, text in wanted.items()]
+    plans = [plan_policy(leader, name, text) for name, text in wanted.items()]
     todo = [plan for plan in plans if plan.before != plan.after]
     if module.check_mode or len(todo) > 1:  # a single denied request cannot leave a partial change
         capabilities.check(

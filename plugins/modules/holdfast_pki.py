@@ -142,7 +142,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._pki import certific
 from ansible_collections.holdfast.raft.plugins.module_utils._pki import store, x509
 
 
-def leaving(directory: str, servers: t.Sequence[str]) -> list[str]:
+def files_to_remove(directory: str, servers: t.Sequence[str]) -> list[str]:
     """Return the files to remove: those of `servers`, plus the CA and client files if no other server remains."""
     found = sorted(os.listdir(directory)) if os.path.isdir(directory) else []
     stems = {name: os.path.splitext(name)[0] for name in found if name.endswith((".pem", ".key"))}
@@ -151,7 +151,7 @@ def leaving(directory: str, servers: t.Sequence[str]) -> list[str]:
     return [name for name, stem in stems.items() if (stem in shared and last) or (stem in servers and stem not in shared)]
 
 
-def is_of(directory: str, server: dict[str, t.Any]) -> bool:
+def owns_files(directory: str, server: dict[str, t.Any]) -> bool:
     """Return whether the files named after `server` belong to it. Hosts in two inventories may have the same name."""
     certificate = pki_certificate.load_certificate(os.path.join(directory, f"{server.get('host')}.pem"))
     names = pki_certificate.normal_names([str(name) for name in (server.get("names") or [])[:1]])
@@ -162,7 +162,7 @@ def remove(module: AnsibleModule) -> dict[str, object]:
     directory = module.params["path"]
     if os.path.isdir(directory):
         x509.require_library()
-    files = leaving(directory, [str(server.get("host")) for server in module.params["servers"] if is_of(directory, server)])
+    files = files_to_remove(directory, [str(server.get("host")) for server in module.params["servers"] if owns_files(directory, server)])
     if not module.check_mode:
         for name in files:
             os.unlink(os.path.join(directory, name))

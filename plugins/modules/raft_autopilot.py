@@ -88,8 +88,8 @@ from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftE
 DURATIONS = ("last_contact_threshold", "dead_server_last_contact_threshold", "server_stabilization_time")
 NUMBERS = ("min_quorum", "max_trailing_logs")
 
-LEAST_QUORUM = 3  # the lowest min_quorum that dead server cleanup accepts
-LEAST_SILENCE = 60  # seconds
+LOWEST_MIN_QUORUM = 3  # the lowest min_quorum that dead server cleanup accepts
+MIN_DEAD_THRESHOLD_S = 60  # seconds
 
 
 def differing(asked: dict[str, object], stored: dict[str, object]) -> dict[str, object]:
@@ -114,10 +114,10 @@ def check(configuration: dict[str, object]) -> None:
     """Raise RaftError for a configuration that every server would reject."""
     if not configuration.get("cleanup_dead_servers"):
         return
-    if int(str(configuration.get("min_quorum") or 0)) < LEAST_QUORUM:
-        raise RaftError(f"cleanup_dead_servers needs a min_quorum of at least {LEAST_QUORUM}; nothing was changed")
+    if int(str(configuration.get("min_quorum") or 0)) < LOWEST_MIN_QUORUM:
+        raise RaftError(f"cleanup_dead_servers needs a min_quorum of at least {LOWEST_MIN_QUORUM}; nothing was changed")
     threshold = configuration.get("dead_server_last_contact_threshold")
-    if threshold is not None and seconds(threshold) < LEAST_SILENCE:
+    if threshold is not None and seconds(threshold) < MIN_DEAD_THRESHOLD_S:
         raise RaftError("with cleanup_dead_servers, dead_server_last_contact_threshold must be at least 1m; nothing was changed")
 
 

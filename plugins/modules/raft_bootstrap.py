@@ -190,20 +190,20 @@ from ansible_collections.holdfast.raft.plugins.module_utils._seal import init as
 from ansible_collections.holdfast.raft.plugins.module_utils._seal import pgp
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_store import (
     CommandKeyStore,
-    Custody,
     FileKeyStore,
+    KeyStore,
     NoKeyStore,
 )
 
 
-def custody_of(params: dict[str, t.Any]) -> Custody:
+def key_store_of(params: dict[str, t.Any]) -> KeyStore:
     if params["shares_file"]:
         return FileKeyStore(params["shares_file"], params["allow_ephemeral"])
     return CommandKeyStore(params["shares_command"]) if params["shares_command"] else NoKeyStore()
 
 
 def run(module: AnsibleModule) -> dict[str, object]:
-    custody = custody_of(module.params)
+    custody = key_store_of(module.params)
     custody.lock(change=not module.check_mode)
     try:
         return bootstrap(module, custody)
@@ -211,7 +211,7 @@ def run(module: AnsibleModule) -> dict[str, object]:
         custody.release()
 
 
-def bootstrap(module: AnsibleModule, custody: Custody) -> dict[str, object]:
+def bootstrap(module: AnsibleModule, custody: KeyStore) -> dict[str, object]:
     """Initialise the server. The caller holds the key store's lock."""
     params = module.params
     if params["pgp_key_files"]:
@@ -239,13 +239,13 @@ def bootstrap(module: AnsibleModule, custody: Custody) -> dict[str, object]:
     _claim(custody, params, proven=not job.initialized_url)
     answer = job.initialize()
     try:
-        return _go_on(module, job, answer, before, result)
+        return _after_init(module, job, answer, before, result)
     except RaftError as exc:
         exc.details.update({**result, "changed": True} if answer is not None else {})
         raise
 
 
-def _go_on(
+def _after_init(
     module: AnsibleModule, job: seal_init.Bootstrap, answer: bytes | None, before: dict[str, t.Any], result: dict[str, object]
 ) -> dict[str, object]:
     """Run the steps after initialisation. A failure here must still return `result`, because the server issues the keys only once."""
@@ -253,7 +253,7 @@ def _go_on(
     if answer is not None and params["return_shares"]:
         result["init"] = json.loads(answer)
     if answer is not None and params["share_dir"]:
-        result["share_files"] = _apart(module, json.loads(answer)["keys_base64"])
+        result["share_files"] = _write_share_files(module, json.loads(answer)["keys_base64"])
     if params["unseal"]:
         job.unseal(params["wait"])
     if params["ha_storage"] and not job.activate_ha_storage():
@@ -265,14 +265,14 @@ def _go_on(
     return {**_module.changes(before, after), **result, "initialized_url": job.initialized_url}
 
 
-def _claim(custody: Custody, params: dict[str, t.Any], proven: bool) -> None:
+def _claim(custody: KeyStore, params: dict[str, t.Any], proven: bool) -> None:
     """Record which servers the key file belongs to, if that is `proven` or the record already lists one of them."""
     urls = [url.rstrip("/") for url in dict.fromkeys([params["url"], *params["peers"]])]
     if isinstance(custody, FileKeyStore) and (proven or set(urls) & set(custody.servers())):
         custody.claim(urls)
 
 
-def _apart(module: AnsibleModule, shares: list[str]) -> list[str]:
+def _write_share_files(module: AnsibleModule, shares: list[str]) -> list[str]:
     """Write each encrypted key to its own file. The keys are already stored, so a failure only causes a warning."""
     params = module.params
     try:

@@ -151,7 +151,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._errors import Archi
 from ansible_collections.holdfast.raft.plugins.module_utils._snapshot import transfer
 from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.metadata import SnapshotContents
 from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.pg_restore import Restore
-from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.postgres import Database, Dump, beside, publish
+from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.postgres import Database, Dump, publish, temporary_file_for
 
 
 def as_dict(dump: Dump | None) -> dict[str, object]:
@@ -172,7 +172,7 @@ def saved(module: AnsibleModule, database: Database) -> dict[str, object]:
     if module.check_mode:
         transfer.writable(os.path.dirname(os.path.abspath(path)))
         return {"changed": True, "diff": {"before": as_dict(old), "after": {"sha256": "that of the database"}}}
-    with beside(path) as partial:
+    with temporary_file_for(path) as partial:
         new = database.save(partial, after)
         changed = old is None or old.sha256 != new.sha256
         if changed:
@@ -197,7 +197,7 @@ def restored(module: AnsibleModule, database: Database) -> dict[str, object]:
     if job.unsealed and not params["force"]:
         with contextlib.suppress(Unreachable):  # a dump has no timestamp, but it is at least as old as its file
             leader = Cluster([node.url for node in job.unsealed], job.settings).leader()
-            api_token.check_outlives(leader, params["path"], int(os.path.getmtime(params["path"])))
+            api_token.check_survives_restore(leader, params["path"], int(os.path.getmtime(params["path"])))
     for url in job.silent:
         module.warn(
             f"{url} does not answer, so it was not sealed; after the restore, the database rejects its writes unless it is elected "

@@ -326,7 +326,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_store impo
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.unseal import opens_by_restart
 
 SEEN = ("host", "node_id", "url", "non_voter", "present", "running", "state", "restart")
-ELECTION_PATIENCE = 15.0
+ELECTION_WAIT_S = 15.0
 
 
 class Keys(t.NamedTuple):
@@ -353,17 +353,17 @@ def preflight(module: AnsibleModule) -> dict[str, object]:
     if params["installs"]:
         kind = preflight_checks.kind_to_install(params["servers"], nodes.values())
         preflight_checks.check_servers(hosts, strangers([host.url for host in hosts], settings, nodes, kind), kind)
-        preflight_checks.check_ways(hosts, cut_off([host.url for host in hosts if host.present and not host.running], settings))
+        preflight_checks.check_reachable(hosts, cut_off([host.url for host in hosts if host.present and not host.running], settings))
     if params["ca_cert"] and not params["new_ca"]:
         own = ca_checks.ControllerCa(params["ca_cert"], params["ca_key"] or "", params["ca_common_name"])
-        ca_checks.check(own, [_evidence(entry, params) for entry in params["hosts"]])
+        ca_checks.check(own, [_host_certificates(entry, params) for entry in params["hosts"]])
     certificates_due = _check_certificates(params)
     work = preflight_checks.work_of(hosts, nodes, no_ca=blind and not os.path.exists(params["ca_cert"]))
     waiting: tuple[preflight_checks.Host, ...] = ()
     if not params["restart"]:
         work, waiting = dataclasses.replace(work, restarting=()), work.restarting
     keys = _keys(module)
-    reason = keys.problem or preflight_checks.shares_problem(work, keys.shares, _place(module))
+    reason = keys.problem or preflight_checks.shares_problem(work, keys.shares, _key_source(module))
     settings = settings if settings.token else dataclasses.replace(settings, token=keys.token)
     sight = ClusterObservation(None, {})
     if params["installs"]:
@@ -375,19 +375,19 @@ def preflight(module: AnsibleModule) -> dict[str, object]:
         preflight_checks.check_shares(work, leave_sealed, reason)
         if settings.token and not blind:
             try:
-                sight = _look(hosts, settings, patient=bool(work.restarting and not work.sealed))
+                sight = _observe_cluster(hosts, settings, patient=bool(work.restarting and not work.sealed))
             except Forbidden as exc:
                 problem = f"{exc}{_module.from_environment(module)}"
         if work.restarting or work.joining:
             preflight_checks.check_token(
-                work, leave_sealed, problem or ("" if settings.token else f"there is no token in {_place(module)}")
+                work, leave_sealed, problem or ("" if settings.token else f"there is no token in {_key_source(module)}")
             )
         if not reason and sight.view is not None and work.threshold and work.needing_shares(leave_sealed):
             foreign = (
                 share_checks.prove_keys(Cluster([host.url for host in hosts], settings).leader(), keys.shares).shares.status == "wrong"
             )
             preflight_checks.check_shares(
-                work, leave_sealed, f"those in {_place(module)} do not open the cluster's root key" if foreign else ""
+                work, leave_sealed, f"those in {_key_source(module)} do not open the cluster's root key" if foreign else ""
             )
         audited = params["audit"] and preflight_checks.kind_to_install(params["servers"], ()) == HOLDFAST.name
         if audited and sight.view is not None and (work.restarting or work.joining or work.sealed or waiting):
@@ -398,7 +398,7 @@ def preflight(module: AnsibleModule) -> dict[str, object]:
             if params["installs"]:
                 preflight_checks.check_identities(hosts, nodes, sight)
             else:
-                hosts, work = preflight_checks.as_called(hosts, work, sight)
+                hosts, work = preflight_checks.with_member_ids(hosts, work, sight)
             preflight_checks.check_joins(work, sight, leave_sealed)
             preflight_checks.check_restarts(work, hosts, sight, leave_sealed)
     settled = preflight_checks.is_settled(work, hosts, sight)
@@ -479,11 +479,11 @@ def _check_certificates(params: dict[str, t.Any]) -> bool:
     if params["certificate_dir"]:
         # A run that installs nothing gives no certificate to a host that does not already have one from us.
         present = [entry for entry in params["hosts"] if entry["present"] and (params["installs"] or entry["certificate"])]
-        ca_checks.check_there([_evidence(entry, params) for entry in present if entry["tls_cert"] or not options])
+        ca_checks.check_there([_host_certificates(entry, params) for entry in present if entry["tls_cert"] or not options])
         if not params["new_ca"] and not params["older_certificates"]:
             remade = {entry["host"] for entry in present if f"{entry['host']}.pem" in due and not entry["tls_cert"]}
             new_keys = bool(options) and boolean(options.get("new_keys") or False)
-            ca_checks.check_newest(params["ca_cert"] or "", [_evidence(entry, params) for entry in present], remade, new_keys)
+            ca_checks.check_newest(params["ca_cert"] or "", [_host_certificates(entry, params) for entry in present], remade, new_keys)
     return bool(due)
 
 
@@ -511,7 +511,7 @@ def _check_init(params: dict[str, t.Any], hosts: list[preflight_checks.Host]) ->
             raise Refused(f"no server is initialised, and {obstacle}; {preflight_checks.UNCHANGED}")
 
 
-def _look(hosts: list[preflight_checks.Host], settings: Settings, patient: bool) -> ClusterObservation:
+def _observe_cluster(hosts: list[preflight_checks.Host], settings: Settings, patient: bool) -> ClusterObservation:
     """Observe the cluster. With `patient`, wait for an election to finish and for autopilot to learn the voters' health."""
     cluster, seen = Cluster([host.url for host in hosts], settings), []
 
@@ -523,12 +523,12 @@ def _look(hosts: list[preflight_checks.Host], settings: Settings, patient: bool)
         return sight.view is not None and all(server.healthy is not None for server in sight.view.voters)
 
     try:
-        return Waiter(ELECTION_PATIENCE if patient else 0.0).until(read, known, "the state of the cluster")
+        return Waiter(ELECTION_WAIT_S if patient else 0.0).until(read, known, "the state of the cluster")
     except TimedOut:
         return seen[-1]
 
 
-def _evidence(entry: dict[str, t.Any], params: dict[str, t.Any]) -> ca_checks.HostCertificates:
+def _host_certificates(entry: dict[str, t.Any], params: dict[str, t.Any]) -> ca_checks.HostCertificates:
     directory = params["certificate_dir"]
     here = {ending: os.path.join(directory, f"{entry['host']}.{ending}") if directory else "" for ending in ("pem", "key")}
     own, key = entry["tls_cert"] or here["pem"], entry["tls_key"] or here["key"]
@@ -562,7 +562,7 @@ def _keys(module: AnsibleModule) -> Keys:
     return Keys(shares, "" if shares else "no source for them was given")
 
 
-def _place(module: AnsibleModule) -> str:
+def _key_source(module: AnsibleModule) -> str:
     params = module.params
     return str(params["shares_file"] or (params["shares_command"] or ["the option shares"])[0])
 

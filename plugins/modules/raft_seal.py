@@ -60,7 +60,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils import _module
 from ansible_collections.holdfast.raft.plugins.module_utils._api import capabilities
 from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client, Settings
 from ansible_collections.holdfast.raft.plugins.module_utils._api.models import Node
-from ansible_collections.holdfast.raft.plugins.module_utils._api.session import AGAIN, Cluster, read_nodes
+from ansible_collections.holdfast.raft.plugins.module_utils._api.session import POLL_INTERVAL_S, Cluster, read_nodes
 from ansible_collections.holdfast.raft.plugins.module_utils._api.waiter import Waiter
 from ansible_collections.holdfast.raft.plugins.module_utils._api.workers import for_each
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import (
@@ -73,7 +73,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._errors import (
 from ansible_collections.holdfast.raft.plugins.module_utils._products import KINDS
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.unseal import OPENS_BY_RESTART, opens_by_restart
 
-NEXT_LEADER = 20.0  # seconds to wait for the remaining servers to elect a leader
+NEXT_LEADER_TIMEOUT_S = 20.0  # seconds to wait for the remaining servers to elect a leader
 
 
 def seal(module: AnsibleModule) -> dict[str, object]:
@@ -104,14 +104,14 @@ def seal(module: AnsibleModule) -> dict[str, object]:
             refused[0].url,
         )
     standbys = [node.url for node, fault in done if fault and _is_standby(fault)]
-    left, fault = _foresee(nodes, settings) if module.check_mode else _in_turn(standbys, settings)
+    left, fault = _predict_unsealable(nodes, settings) if module.check_mode else _seal_each_leader(standbys, settings)
     faults = [fault for fault in (*faults, fault) if fault and not _is_standby(fault)]
     failed = [node.url for node, fault in done if fault and not _is_standby(fault)]
     sealed = [node for node in unsealed if node.url not in (*left, *failed)]
-    so_far = _so_far([] if module.check_mode else [node.url for node in sealed])
+    so_far = _partial_result([] if module.check_mode else [node.url for node in sealed])
     if faults:
         unsealed = [node for node in unsealed if node.url in (*left, *failed)]
-        raise RaftError(f"not every server could be sealed: {'; '.join(map(str, faults))}. {_by_hand(unsealed)}", **so_far)
+        raise RaftError(f"not every server could be sealed: {'; '.join(map(str, faults))}. {_manual_seal_advice(unsealed)}", **so_far)
     if unknown:
         raise Unreachable(
             f"{', '.join(node.url for node in unknown)}: not sealed, because the TLS certificate check failed ({unknown[0].error})",
@@ -121,7 +121,7 @@ def seal(module: AnsibleModule) -> dict[str, object]:
         _module.warn(
             module,
             f"{', '.join(left)}: cannot be sealed over the API, since no server leads after the others were sealed. They serve no "
-            f"requests, but keep their keys in memory. {_by_hand([node for node in unsealed if node.url in left])}",
+            f"requests, but keep their keys in memory. {_manual_seal_advice([node for node in unsealed if node.url in left])}",
         )
     before = {node.url: node.sealed for node in nodes if node.reachable}
     after = {**before, **{node.url: True for node in sealed}}
@@ -131,13 +131,14 @@ def seal(module: AnsibleModule) -> dict[str, object]:
     return {**_module.changes({"sealed": before}, {"sealed": after}), "sealed": [node.url for node in sealed]}
 
 
-def _by_hand(nodes: list[Node]) -> str:
+def _manual_seal_advice(nodes: list[Node]) -> str:
     """Return advice on clearing the keys from servers that the API cannot seal."""
     return "Stop those: a restart would unseal them" if any(map(opens_by_restart, nodes)) else "Restart those: they come up sealed"
 
 
-def _foresee(nodes: list[Node], settings: Settings) -> tuple[list[str], RaftError | None]:
-    """Predict the result of `_in_turn` when only leaders can be sealed. The prediction assumes one of the possible leader orders."""
+def _predict_unsealable(nodes: list[Node], settings: Settings) -> tuple[list[str], RaftError | None]:
+    """Predict the result of `_seal_each_leader` when only leaders can be sealed. The prediction assumes one of the possible leader
+    orders."""
     unsealed = sorted(
         (node for node in nodes if _serves(node) and not KINDS[node.product].seals_standbys), key=lambda node: not node.is_leader
     )
@@ -147,25 +148,25 @@ def _foresee(nodes: list[Node], settings: Settings) -> tuple[list[str], RaftErro
     return left, None if unsealed[0].is_leader else _still_led(left, settings)
 
 
-def _in_turn(left: list[str], settings: Settings) -> tuple[list[str], RaftError | None]:
+def _seal_each_leader(left: list[str], settings: Settings) -> tuple[list[str], RaftError | None]:
     """Seal each standby as soon as it becomes the leader.
 
     Returns the standbys that never did, and an error if they may still be serving requests.
     """
-    waiter = Waiter(NEXT_LEADER)
+    waiter = Waiter(NEXT_LEADER_TIMEOUT_S)
     while left and waiter.left():
         nodes = read_nodes(left, settings)
         left = [node.url for node in nodes if _serves(node) or not node.reachable]
         leader = next((node.url for node in nodes if node.is_leader), "")
         if not leader:
-            time.sleep(AGAIN)
+            time.sleep(POLL_INTERVAL_S)
             continue
         fault = _seal(Client(leader, settings))
         if fault and not _is_standby(fault):
             return left, fault
         if not fault:
             left.remove(leader)
-            waiter = Waiter(NEXT_LEADER)
+            waiter = Waiter(NEXT_LEADER_TIMEOUT_S)
     return left, _still_led(left, settings)
 
 
@@ -177,7 +178,7 @@ def _still_led(left: list[str], settings: Settings) -> RaftError | None:
     return None
 
 
-def _so_far(sealed: list[str]) -> dict[str, object]:
+def _partial_result(sealed: list[str]) -> dict[str, object]:
     """Return the result fields that report which servers a failed run did seal."""
     return {"changed": True, "sealed": sealed} if sealed else {}
 

@@ -302,7 +302,7 @@ def restored(module: AnsibleModule, cluster: Cluster, file: str) -> dict[str, ob
     if job.unproven:
         module.warn(job.unproven)
     if not params["force"]:
-        api_token.check_outlives(leader, params["path"], found.made)
+        api_token.check_survives_restore(leader, params["path"], found.made)
     module.no_log_values.update(job.shares)
     for url in job.left_out():
         module.warn(f"{url} is sealed or does not answer; the restore does not wait for it")

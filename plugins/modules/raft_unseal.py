@@ -98,7 +98,7 @@ from ansible.module_utils.basic import AnsibleModule
 from ansible_collections.holdfast.raft.plugins.module_utils import _module
 from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client
 from ansible_collections.holdfast.raft.plugins.module_utils._api.models import Node
-from ansible_collections.holdfast.raft.plugins.module_utils._api.session import ELECTION, Cluster, read_nodes, try_node
+from ansible_collections.holdfast.raft.plugins.module_utils._api.session import ELECTION_TIMEOUT_S, Cluster, read_nodes, try_node
 from ansible_collections.holdfast.raft.plugins.module_utils._api.waiter import Waiter
 from ansible_collections.holdfast.raft.plugins.module_utils._api.workers import for_each, within
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import KeyStoreError, RaftError, TimedOut, Unreachable
@@ -111,7 +111,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._seal.unseal import 
     takes_shares,
 )
 
-OPENS_ITSELF = 30.0  # seconds that auto-unseal may take, counted from the server's first response
+AUTO_UNSEAL_TIMEOUT_S = 30.0  # seconds that auto-unseal may take, counted from the server's first response
 
 
 @dataclasses.dataclass
@@ -157,7 +157,7 @@ class Unsealing:
         for node in nodes:
             if not node.reachable:
                 raise Unreachable(node.error)
-        patience = Waiter(min(OPENS_ITSELF, self.waiter.left()))
+        patience = Waiter(min(AUTO_UNSEAL_TIMEOUT_S, self.waiter.left()))
         shut = [node for node in nodes if node.sealed and opens_by_restart(node) and not self._takes_recovery_keys(node)]
         late = [node for node in shut if not self._opens(node.url, patience)]
         if self.wait and late:
@@ -195,7 +195,7 @@ class Unsealing:
             )
         if self.wait and opened and len(self.urls) > 1:
             with contextlib.suppress(RaftError):  # there is no leader if too few servers are unsealed
-                Cluster(self.urls, self.settings, min(ELECTION, self.waiter.left())).leader()
+                Cluster(self.urls, self.settings, min(ELECTION_TIMEOUT_S, self.waiter.left())).leader()
         return found
 
     def stays_sealed(self, node: Node) -> bool:
@@ -283,7 +283,7 @@ def _needs_restart(nodes: list[Node]) -> str:
 
 def _stuck(server: Server) -> bool:
     """Return whether an auto-unseal server has used up the time that it is given to unseal itself."""
-    return server.now is not None and opens_by_restart(server.now) and time.monotonic() - server.seen > OPENS_ITSELF
+    return server.now is not None and opens_by_restart(server.now) and time.monotonic() - server.seen > AUTO_UNSEAL_TIMEOUT_S
 
 
 def run(module: AnsibleModule) -> dict[str, object]:

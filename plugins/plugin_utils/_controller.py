@@ -18,15 +18,15 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.vault_fil
 Values = t.Dict[str, t.Any]
 SHARES = ("shares_file", "shares_command")
 TOKEN = ("token", "token_file", "token_command")
-ASKS = ("url", "ca_cert", *TOKEN)
+CONNECTION_OPTIONS = ("url", "ca_cert", *TOKEN)
 # The options that each module takes from holdfast_api. The task itself names single servers and files.
-TAKES = {
+API_OPTIONS = {
     "raft_bootstrap": ("ca_cert", *SHARES),
     "raft_dump": ("ca_cert", *TOKEN),
     "raft_join": ("ca_cert", *TOKEN, *SHARES),
-    "raft_keys_info": (*ASKS, *SHARES),
-    "raft_preflight": (*ASKS, *SHARES),
-    "raft_rekey": (*ASKS, *SHARES),
+    "raft_keys_info": (*CONNECTION_OPTIONS, *SHARES),
+    "raft_preflight": (*CONNECTION_OPTIONS, *SHARES),
+    "raft_rekey": (*CONNECTION_OPTIONS, *SHARES),
     "raft_unseal": ("url", "ca_cert", *SHARES),
 }
 
@@ -50,20 +50,20 @@ class Templated(t.Mapping[str, t.Any]):
         return len(self._values)
 
 
-def completed(module: str, given: t.Mapping[str, t.Any], api: t.Mapping[str, t.Any]) -> Values:
+def with_api_defaults(module: str, given: t.Mapping[str, t.Any], api: t.Mapping[str, t.Any]) -> Values:
     """Return a task's arguments, completed with the defaults in `api`.
 
     If the task names any source of the token, no token source is taken from `api`. The same holds for the unseal keys. An empty token is
     left out, so that the environment applies.
     """
-    wanted = set(TAKES.get(module, ASKS))
+    wanted = set(API_OPTIONS.get(module, CONNECTION_OPTIONS))
     for places in (TOKEN, (*SHARES, "shares")):
         if set(places) & set(given):
             wanted -= set(places)
     return {**{name: value for name, value in api.items() if name in wanted and (value or name != "token")}, **given}
 
 
-def move(action: ActionBase, values: Values) -> Values:
+def use_controller(action: ActionBase, values: Values) -> Values:
     """Make `action` run its modules on the controller without `become`, and return the task variables to use."""
     action._connection = action._shared_loader_obj.connection_loader.get("ansible.builtin.local", action._play_context, None)
     return {**values, "ansible_python_interpreter": sys.executable}

@@ -22,8 +22,8 @@ from ansible import context
 from ansible.errors import AnsibleLookupError
 from ansible.utils.display import Display
 
-PAUSE = 0.5
-PATIENCE = 3600.0  # Longer than the longest build or restore.
+POLL_INTERVAL_S = 0.5
+LOCK_TIMEOUT_S = 3600.0  # Longer than the longest build or restore.
 
 _held: dict[str, socket.socket] = {}
 
@@ -68,10 +68,10 @@ def hold(cluster: str) -> None:
     """Wait for the lock and hold it until the process ends. Raise AnsibleLookupError if the wait times out."""
     if context.CLIARGS.get("check"):
         return
-    deadline = time.monotonic() + PATIENCE
+    deadline = time.monotonic() + LOCK_TIMEOUT_S
     if not _bind(cluster):
         Display().display(f"Another playbook is changing the cluster of {cluster}: waiting for its end.")
     while not _bind(cluster):
         if time.monotonic() > deadline:
             raise AnsibleLookupError(f"another playbook is still changing the cluster of {cluster}; nothing was changed")
-        time.sleep(PAUSE)
+        time.sleep(POLL_INTERVAL_S)

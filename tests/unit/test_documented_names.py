@@ -10,7 +10,7 @@ import typing as t
 
 import pytest
 
-from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.variables import faults, known
+from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.variables import known, variable_errors
 from ansible_collections.holdfast.raft.tests.unit.conftest import ROOT
 
 PAGES = sorted([ROOT / "README.md", *(ROOT / "docs").glob("*.md"), *(ROOT / "roles").glob("*/README.md"), ROOT / "awx" / "README.md"])
@@ -33,7 +33,7 @@ def test_documented_commands_use_existing_playbooks_and_valid_variables(page: pa
         assert (ROOT / "playbooks" / f"{playbook.removeprefix('holdfast.raft.')}.yml").exists(), command
         given = dict(word.split("=", 1) for option, word in zip(command, command[1:]) if option == "-e")
         assert set(given) <= known(), command
-        assert faults(given) == [], command
+        assert variable_errors(given) == [], command
 
 
 def test_documented_commands_are_found() -> None:

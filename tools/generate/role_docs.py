@@ -162,7 +162,7 @@ def variables() -> str:
     for name, setting in known.SETTINGS.items():
         text = setting.about + (f" One of {', '.join(f'`{choice}`' for choice in setting.choices)}." if setting.choices else "")
         rows.append(f"| `{name}` | {setting.kind} | {setting.default} | {setting.playbooks} | {text} |")
-    taken = ["| `{}` | {} |".format(name, re.sub(r"holdfast_[a-z_]+", r"`\g<0>`", other)) for name, other in known.TAKEN.items()]
+    taken = ["| `{}` | {} |".format(name, re.sub(r"holdfast_[a-z_]+", r"`\g<0>`", other)) for name, other in known.ROLE_ONLY.items()]
     return VARIABLES + "\n".join(rows) + "\n" + TAKEN + "\n".join(taken) + "\n"
 
 

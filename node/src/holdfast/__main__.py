@@ -11,9 +11,9 @@ def main() -> None:
     """Run the command line and exit with its status."""
     gc.disable()  # Imports create no garbage. The server enables collection again (cli/server.py).
     from holdfast.cli.main import run
-    from holdfast.cli.stdio import as_bao, flush_log
+    from holdfast.cli.stdio import flush_log, use_utf8
 
-    as_bao()
+    use_utf8()
     status = run(sys.argv[1:])
     flush_log()
     sys.exit(status)

@@ -17,7 +17,7 @@ _UNITS = {
 }
 _PART = re.compile(r"([0-9]+(?:\.[0-9]*)?|\.[0-9]+)(ns|us|µs|μs|ms|s|m|h)")
 _DAYS = re.compile(r"([0-9]+)d")
-_LONGEST = 100  # characters
+_MAX_CHARS = 100  # characters
 _MAX_SECONDS = 2**63 / 10**9  # a Go duration is an int64 of nanoseconds
 
 
@@ -34,8 +34,8 @@ def parse(value: object) -> float:
     if isinstance(value, int | float):
         return _bounded(float(value), value)
     text = str(value).strip()
-    if len(text) > _LONGEST:  # Parsing many parts would block the event loop.
-        raise ValueError(f'time: invalid duration "{text[:20]}…": it has more than {_LONGEST} characters')
+    if len(text) > _MAX_CHARS:  # Parsing many parts would block the event loop.
+        raise ValueError(f'time: invalid duration "{text[:20]}…": it has more than {_MAX_CHARS} characters')
     sign = -1 if text.startswith("-") else 1
     body = text[1:] if text[:1] in ("+", "-") else text
     if body.isascii() and body.isdigit():

@@ -30,11 +30,11 @@ from holdfast.core.seal.configured import ConfiguredSeals
 from holdfast.core.snapshot_sealer import CurrentSeal
 from holdfast.http.accept import ConnectionSlots
 from holdfast.http.app import Application
-from holdfast.http.budget import BODIES_LIMIT, STRANGERS_LIMIT, Budget
+from holdfast.http.budget import ANONYMOUS_TOTAL_LIMIT, BODIES_LIMIT, Budget
 from holdfast.http.complexity import JsonLimits
 from holdfast.http.context import Context
 from holdfast.http.message import Headers
-from holdfast.http.server import HttpServer, figures
+from holdfast.http.server import HttpServer, listener_metrics
 from holdfast.http.tls import TlsError, server_context
 from holdfast.logical.ttl import TtlLimits
 from holdfast.snapshot.restore import Restorer
@@ -42,8 +42,8 @@ from holdfast.storage.member import BackendContext
 from holdfast.storage.types import Backend
 from holdfast.telemetry import set_level
 
-_HANDOVER = 3.0  # The time to transfer leadership before the process exits.
-_GRACE = 10.0  # The time for running requests to finish.
+_STEP_DOWN_TIMEOUT_S = 3.0  # The time to transfer leadership before the process exits.
+_SHUTDOWN_GRACE_S = 10.0  # The time for running requests to finish.
 
 
 class NodeError(Exception):
@@ -84,9 +84,9 @@ class Node:
             self.core.restorer = self._restorer(storage)
             pipeline = Pipeline(self.core, self.router)
             self.core.metrics.settings = self.config.telemetry
-            self.core.metrics.sources += [partial(figures, self.servers), pipeline.traffic.figures]
+            self.core.metrics.sources += [partial(listener_metrics, self.servers), pipeline.traffic.figures]
             bodies = Budget(max(BODIES_LIMIT, *(2 * listener.max_request_size for listener in self.config.listeners)))
-            strangers, places = Budget(STRANGERS_LIMIT), ConnectionSlots()
+            strangers, places = Budget(ANONYMOUS_TOTAL_LIMIT), ConnectionSlots()
             for listener in self.config.listeners:
                 app = Application(
                     Context(
@@ -176,7 +176,7 @@ class Node:
             await self._attempt("leadership was not handed over", self._step_down(self.storage))
         if hasattr(self, "core"):
             self.core.stop_joining()  # A join may be waiting for another server, so cancel it.
-        await asyncio.gather(*(server.stop(_GRACE) for server in self.servers), return_exceptions=True)
+        await asyncio.gather(*(server.stop(_SHUTDOWN_GRACE_S) for server in self.servers), return_exceptions=True)
         self.servers.clear()
         if hasattr(self, "core"):
             await self.core.audit.drain()
@@ -188,7 +188,7 @@ class Node:
         ha, raft = storage.high_availability, storage.membership
         alone = raft is not None and sum(server.voter for server in raft.servers()) <= 1
         if ha is not None and ha.is_leader() and not alone:
-            async with asyncio.timeout(_HANDOVER):
+            async with asyncio.timeout(_STEP_DOWN_TIMEOUT_S):
                 await ha.step_down()
 
     async def _attempt(self, trouble: str, work: Awaitable[None]) -> None:
@@ -204,8 +204,8 @@ class Node:
             cluster_addr=self.config.cluster_addr.partition("://")[2],
             api_addr=self.config.api_addr,
             version=__version__,
-            kept=storage_keys.KEPT,
-            first_key=storage_keys.FIRST,
+            kept=storage_keys.ALWAYS_READABLE_PREFIXES,
+            first_key=storage_keys.FIRST_STORED_KEY,
             seals=self.seals.keys,
         )
 

@@ -35,11 +35,11 @@ from ansible_collections.holdfast.raft.plugins.module_utils._errors import (
 )
 
 MAX_REDIRECTS = 3
-START = 8 << 20  # bytes to request when only the beginning of a download is needed
+PARTIAL_DOWNLOAD_BYTES = 8 << 20  # bytes to request when only the beginning of a download is needed
 CHUNK = 1 << 16
 REDIRECTS = (301, 302, 307, 308)
-TOO_MANY = 429  # rate-limited, except on sys/health, where it means a standby
-PATIENCE = 60.0  # default number of seconds for which rate-limited requests are retried
+TOO_MANY_REQUESTS = 429  # rate-limited, except on sys/health, where it means a standby
+RATE_LIMIT_TIMEOUT_S = 60.0  # default number of seconds for which rate-limited requests are retried
 CLASSES: dict[int, type[ApiError]] = {403: Forbidden, 404: NotFound, 503: Sealed}
 
 
@@ -63,7 +63,7 @@ class Settings:
     timeout: float = 30.0
     use_proxy: bool = False
     given: tuple[str, ...] = ()
-    deadline: float = dataclasses.field(default_factory=lambda: time.monotonic() + PATIENCE, compare=False)
+    deadline: float = dataclasses.field(default_factory=lambda: time.monotonic() + RATE_LIMIT_TIMEOUT_S, compare=False)
 
     def refuses(self, url: str) -> bool:
         """Return whether secrets must not be sent to `url`.
@@ -149,7 +149,7 @@ class Client:
         download as a backup.
         """
         length = 0
-        headers = {"Accept-Encoding": "identity", **({"Range": f"bytes=0-{START - 1}"} if only_start else {})}
+        headers = {"Accept-Encoding": "identity", **({"Range": f"bytes=0-{PARTIAL_DOWNLOAD_BYTES - 1}"} if only_start else {})}
         with self._send("GET", path, None, headers) as response:
             if response.status_code not in ((200, 206) if only_start else (200,)):
                 raise _error(response.status_code, self._where(path), _read(response))
@@ -163,7 +163,7 @@ class Client:
         """Send `stream` as the body of `POST path`."""
         headers = {"Content-Type": "application/octet-stream"}
         with self._send("POST", path, stream, headers, timeout) as response:
-            return _answer(response, self._where(path), (200, 204))
+            return _parse_response(response, self._where(path), (200, 204))
 
     def _json(
         self, method: str, path: str, body: t.Mapping[str, t.Any] | None, ok: t.Sequence[int], timeout: float | None = None
@@ -171,7 +171,7 @@ class Client:
         data = None if body is None else json.dumps(body).encode()
         headers = {} if body is None else {"Content-Type": "application/json"}
         with self._send(method, path, data, headers, timeout) as response:
-            return _answer(response, self._where(path), ok)
+            return _parse_response(response, self._where(path), ok)
 
     def _where(self, path: str) -> str:
         return f"{self.url}/v1/{path}"
@@ -207,7 +207,7 @@ class Client:
                     stream=True,
                     allow_redirects=False,
                 )
-            limited = response.status_code == TOO_MANY and not path.startswith("sys/health")
+            limited = response.status_code == TOO_MANY_REQUESTS and not path.startswith("sys/health")
             pause = _pause(response.headers.get("Retry-After", "")) if limited else 0.0
             if limited and time.monotonic() + pause < self.settings.deadline:
                 time.sleep(pause)
@@ -313,14 +313,14 @@ def _transport_errors(url: str) -> t.Iterator[None]:
         yield
     except requests.exceptions.SSLError as exc:
         reason = _reason(exc)
-        raise (Untrusted if _of_certificates(reason) else Unreachable)(f"no TLS connection to {url}: {reason}", url=url) from exc
+        raise (Untrusted if _is_certificate_error(reason) else Unreachable)(f"no TLS connection to {url}: {reason}", url=url) from exc
     except requests.exceptions.ConnectTimeout:
         raise Unreachable(f"no connection to {url}: timed out", url=url) from None
     except requests.exceptions.ReadTimeout:
         raise OutcomeUnknown(f"{url} did not answer in time; the request may have taken effect", url=url) from None
     except (requests.exceptions.ConnectionError, requests.exceptions.ChunkedEncodingError) as exc:
         reason = _reason(exc)
-        if _of_certificates(reason):
+        if _is_certificate_error(reason):
             raise Untrusted(f"no TLS connection to {url}: {reason}", url=url) from exc
         if isinstance(exc, requests.exceptions.ChunkedEncodingError) or "reset" in reason or "closed" in reason:
             raise OutcomeUnknown(f"{url} broke the connection off: {reason}", url=url) from exc
@@ -332,7 +332,7 @@ def _transport_errors(url: str) -> t.Iterator[None]:
         raise Unreachable(f"cannot ask {url}: {_reason(exc)}", url=url) from exc
 
 
-def _of_certificates(reason: str) -> bool:
+def _is_certificate_error(reason: str) -> bool:
     """Return whether OpenSSL's error means that a certificate was rejected or missing, by either side."""
     return any(
         word in reason.lower().replace("_", " ")
@@ -363,7 +363,7 @@ def _read(response: t.Any) -> bytes:
         return t.cast(bytes, response.content)
 
 
-def _answer(response: t.Any, where: str, ok: t.Sequence[int]) -> Response:
+def _parse_response(response: t.Any, where: str, ok: t.Sequence[int]) -> Response:
     content = _read(response)
     if response.status_code not in ok:
         raise _error(response.status_code, where, content)

@@ -35,11 +35,11 @@ HEALTH = (
 RAFT = "sys/storage/raft"
 HEAD_START = 1.0
 # The error that an unsealed OpenBao standby returns for its seal status until the leader has finished a seal migration.
-CHANGING = "barrier seal type of"
+SEAL_MIGRATION_ERROR = "barrier seal type of"
 NO_STORE = "a program that is no secret store"
-PROBE = 5.0  # timeout in seconds for a request that only identifies a server
-ELECTION = 45.0  # seconds to wait for a leader; OpenBao needs 15 to 30 after all servers were sealed
-AGAIN = 0.25
+PROBE_TIMEOUT_S = 5.0  # timeout in seconds for a request that only identifies a server
+ELECTION_TIMEOUT_S = 45.0  # seconds to wait for a leader; OpenBao needs 15 to 30 after all servers were sealed
+POLL_INTERVAL_S = 0.25
 T = t.TypeVar("T")
 
 
@@ -48,7 +48,7 @@ def read_node(client: Client) -> Node:
     try:
         seal = client.get("sys/seal-status").body
     except ApiError as exc:
-        if not exc.says(CHANGING):
+        if not exc.says(SEAL_MIGRATION_ERROR):
             raise
         return parse_node(client.url, {"initialized": True, "sealed": False, "commit_date": ""}, {}, client.get("sys/leader").body)
     health = client.get(HEALTH, ok=(200, 429, 472, 473, 474, 501, 503, 530)).body
@@ -92,7 +92,7 @@ def read_nodes(urls: t.Sequence[str], settings: Settings) -> list[Node]:
 
 def cut_off(urls: t.Sequence[str], settings: Settings) -> dict[str, str]:
     """Map each URL that this machine cannot reach to the reason. A refused connection counts as reachable."""
-    anybody = _anybody(urls, settings)
+    anybody = _probe_settings(urls, settings)
 
     def ask(url: str) -> str:
         try:
@@ -105,10 +105,16 @@ def cut_off(urls: t.Sequence[str], settings: Settings) -> dict[str, str]:
     return {url: reason for url, reason in zip(urls, for_each(urls, ask)) if reason}
 
 
-def _anybody(urls: t.Sequence[str], settings: Settings) -> Settings:
+def _probe_settings(urls: t.Sequence[str], settings: Settings) -> Settings:
     """Return settings for an anonymous probe. Any certificate is accepted, because the request contains no secret."""
     return dataclasses.replace(
-        settings, token=None, ca_cert=None, ca_path=None, validate_certs=False, given=tuple(urls), timeout=min(settings.timeout, PROBE)
+        settings,
+        token=None,
+        ca_cert=None,
+        ca_path=None,
+        validate_certs=False,
+        given=tuple(urls),
+        timeout=min(settings.timeout, PROBE_TIMEOUT_S),
     )
 
 
@@ -118,7 +124,7 @@ def strangers(urls: t.Sequence[str], settings: Settings, nodes: t.Mapping[str, N
     `nodes` holds the states that are already known, by URL.
     """
     known = {url: f"{node.product} {node.version}" for url, node in nodes.items() if node.reachable and node.product}
-    anybody = _anybody(urls, settings)
+    anybody = _probe_settings(urls, settings)
 
     def ask(url: str) -> str:
         try:
@@ -186,7 +192,7 @@ class Cluster:
             urls = sorted(self.urls, key=lambda url: known is None or url != known.client.url)
             reasons: list[str] = []
             standby = None
-            for found in _one_after_another(self._ask_for_leader, urls):
+            for found in _staggered(self._ask_for_leader, urls):
                 if isinstance(found, str):
                     reasons.append(found)
                 elif found.direct:
@@ -196,8 +202,8 @@ class Cluster:
             if standby is not None:
                 return self._led_by(standby)
             if time.monotonic() >= end or not any(isinstance(reason, _Leaderless) for reason in reasons):
-                raise Unreachable("no leader found: " + "; ".join(reasons) + _way_on(reasons))
-            time.sleep(AGAIN)
+                raise Unreachable("no leader found: " + "; ".join(reasons) + _no_leader_advice(reasons))
+            time.sleep(POLL_INTERVAL_S)
 
     def _led_by(self, leader: _Leader) -> Client:
         self._leader = leader
@@ -269,7 +275,7 @@ class Cluster:
         self.urls += [url for url in found if url not in self.urls]
 
 
-def _way_on(reasons: t.Sequence[str]) -> str:
+def _no_leader_advice(reasons: t.Sequence[str]) -> str:
     """Return advice for a cluster without a leader. `reasons` has one entry per server."""
     if any(isinstance(reason, _Sealed) for reason in reasons):
         return ". Unseal them first: raft_unseal, or the playbook unseal"
@@ -282,7 +288,7 @@ def _way_on(reasons: t.Sequence[str]) -> str:
     return ""
 
 
-def _one_after_another(ask: t.Callable[[str], T], urls: t.Sequence[str]) -> t.Iterator[T]:
+def _staggered(ask: t.Callable[[str], T], urls: t.Sequence[str]) -> t.Iterator[T]:
     """Call `ask` for each URL, staggered, and yield the results as they arrive.
 
     The next call starts when a result arrives or after HEAD_START seconds. An unresponsive server therefore causes little delay, and

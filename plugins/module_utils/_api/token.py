@@ -19,19 +19,19 @@ from ansible_collections.holdfast.raft.plugins.module_utils._errors import ApiEr
 
 def renew(client: Client) -> None:
     """Renew the client's token if it is periodic and half of its period has passed, so that regular use keeps it from expiring."""
-    about = _about(client)
+    about = _lookup_self(client)
     if about.get("renewable") and 2 * _number(about, "ttl") < _period(about):
         with contextlib.suppress(ApiError, Unreachable):
             client.put("auth/token/renew-self", {})
 
 
-def check_outlives(client: Client, path: str, made: int) -> None:
+def check_survives_restore(client: Client, path: str, made: int) -> None:
     """Raise Refused if the client's token would be invalid after restoring the snapshot `path`.
 
     `made` is the snapshot's Unix time, or 0 if unknown. The token would be invalid if it was created after the snapshot, or would have
     expired without the renewals since then.
     """
-    about = _about(client) if made else {}
+    about = _lookup_self(client) if made else {}
     if about.get("type") == "batch":
         return  # batch tokens are not stored
     created, period = _number(about, "creation_time"), _period(about)
@@ -62,7 +62,7 @@ def is_known(client: Client) -> bool:
     return True
 
 
-def _about(client: Client) -> t.Mapping[str, t.Any]:
+def _lookup_self(client: Client) -> t.Mapping[str, t.Any]:
     try:
         return client.get("auth/token/lookup-self").data if client.settings.token else {}
     except (ApiError, Unreachable):

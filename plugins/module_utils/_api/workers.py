@@ -16,7 +16,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._api.waiter import W
 T = t.TypeVar("T")
 U = t.TypeVar("U")
 
-LEAST = 2.0  # minimum request timeout in seconds, even just before a deadline
+MIN_REQUEST_TIMEOUT_S = 2.0  # minimum request timeout in seconds, even just before a deadline
 
 
 def for_each(servers: t.Sequence[T], work: t.Callable[[T], U]) -> list[U]:
@@ -35,4 +35,4 @@ def within(settings: Settings, waiter: Waiter) -> Settings:
     """
     if not waiter.timeout:
         return settings
-    return dataclasses.replace(settings, timeout=min(settings.timeout, max(LEAST, waiter.left())))
+    return dataclasses.replace(settings, timeout=min(settings.timeout, max(MIN_REQUEST_TIMEOUT_S, waiter.left())))

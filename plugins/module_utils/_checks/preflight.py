@@ -16,7 +16,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._api.client import C
 from ansible_collections.holdfast.raft.plugins.module_utils._api.models import NON_VOTER, VOTER, ClusterView, Node, Server
 from ansible_collections.holdfast.raft.plugins.module_utils._api.session import RAFT
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import Forbidden, NotFound, Refused
-from ansible_collections.holdfast.raft.plugins.module_utils._products import FOR_OTHERS, HOLDFAST, KINDS, version_numbers
+from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST, KINDS, UNMANAGED_PLAYBOOKS, version_numbers
 from ansible_collections.holdfast.raft.plugins.module_utils._raft.join import taken
 from ansible_collections.holdfast.raft.plugins.module_utils._raft.planner import check_restart, plan
 from ansible_collections.holdfast.raft.plugins.module_utils._raft.restart_check import ClusterObservation, name_of
@@ -178,12 +178,12 @@ def check_servers(hosts: t.Sequence[Host], strangers: t.Mapping[str, str], kind:
     if found:
         raise Refused(
             f"{', '.join(found)}, and this playbook installs servers of {kind}; {UNCHANGED}. These playbooks work with existing OpenBao "
-            f"and Vault servers: {FOR_OTHERS}; for a restart set holdfast_service to their systemd unit. To install new servers of "
+            f"and Vault servers: {UNMANAGED_PLAYBOOKS}; for a restart set holdfast_service to their systemd unit. To install new servers of "
             f"{kind} next to them, use other ports (holdfast_node_api_addr)"
         )
 
 
-def check_ways(hosts: t.Sequence[Host], unreached: t.Mapping[str, str]) -> None:
+def check_reachable(hosts: t.Sequence[Host], unreached: t.Mapping[str, str]) -> None:
     """Raise Refused if this controller could not reach a server that it installs. `unreached` maps each such URL to the reason."""
     found = [f"{host.url} of {host.host} ({unreached[host.url]})" for host in hosts if host.url in unreached]
     if found:
@@ -290,7 +290,7 @@ def check_identities(hosts: t.Sequence[Host], nodes: t.Mapping[str, Node], sight
                 )
 
 
-def as_called(hosts: t.Sequence[Host], work: Work, sight: ClusterObservation) -> tuple[list[Host], Work]:
+def with_member_ids(hosts: t.Sequence[Host], work: Work, sight: ClusterObservation) -> tuple[list[Host], Work]:
     """Return `hosts` and `work` with each node ID replaced by that of the member at the host's address."""
     named = {host: dataclasses.replace(host, node_id=name_of(sight.view, host.node_id, host.url)) for host in hosts}
     restarting, sealed, joining, fresh = (
@@ -303,7 +303,7 @@ def check_restarts(work: Work, hosts: t.Sequence[Host], sight: ClusterObservatio
     """Raise Refused if a restart would be unsafe even after all earlier steps of the run."""
     if sight.view is None and work.sealed and not leave_sealed:
         return  # unsealing comes first, and safety is checked again before each restart
-    foreseen = _foreseen(work, sight, leave_sealed)
+    foreseen = _predicted_state(work, sight, leave_sealed)
     for host in work.restarting:
         try:
             check_restart(foreseen.view, foreseen.serving, host.node_id, alone=len(hosts) == 1, unknown=foreseen.unknown)
@@ -336,7 +336,7 @@ def is_settled(work: Work, hosts: t.Sequence[Host], sight: ClusterObservation) -
         return False
 
 
-def _foreseen(work: Work, sight: ClusterObservation, leave_sealed: bool) -> ClusterObservation:
+def _predicted_state(work: Work, sight: ClusterObservation, leave_sealed: bool) -> ClusterObservation:
     """Predict the cluster's state before the first restart, when every other server in the run is started, unsealed and joined."""
     if sight.view is None:
         return sight

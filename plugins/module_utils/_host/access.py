@@ -17,7 +17,7 @@ import re
 import typing as t
 
 from ansible_collections.holdfast.raft.plugins.module_utils._host.config import InstancePaths, Options, audit_directories, variables
-from ansible_collections.holdfast.raft.plugins.module_utils._host.removal import left_over
+from ansible_collections.holdfast.raft.plugins.module_utils._host.removal import is_orphaned
 from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.libpq import environment_of
 
 # Hidden by the unit's ProtectHome and PrivateTmp.
@@ -44,7 +44,7 @@ class Account(t.NamedTuple):
             return cls(options["user"], None)
 
 
-def out_of_reach(options: Options, places: InstancePaths, home: str, interpreter: t.Sequence[str], unit: bool) -> str:
+def access_error(options: Options, places: InstancePaths, home: str, interpreter: t.Sequence[str], unit: bool) -> str:
     """Return the reason why the server could not start with these paths, or "" if none is found.
 
     - `home`: the installation directory.
@@ -57,8 +57,8 @@ def out_of_reach(options: Options, places: InstancePaths, home: str, interpreter
         _directories(options, unit),
         _mounted("prefix", home, os.ST_NOEXEC, "noexec"),
         _mounted("data_dir", places.data, os.ST_RDONLY, "read-only"),
-        *(_unseen(name, path, account, unit) for name, path in (*wanted, *_files(options))),
-        _written(options, places, account, unit),
+        *(_unreadable(name, path, account, unit) for name, path in (*wanted, *_files(options))),
+        _unwritable(options, places, account, unit),
     )
     return next((f"holdfast_node_{fault}" for fault in faults), "")
 
@@ -80,14 +80,14 @@ def _mounted(name: str, path: str, flag: int, word: str) -> t.Iterator[str]:
         yield f"{name}: {path} is on a file system that is mounted {word}: change the mount options, or choose another path"
 
 
-def _unseen(name: str, path: str, account: Account, unit: bool) -> t.Iterator[str]:
-    for place in _way(path):
+def _unreadable(name: str, path: str, account: Account, unit: bool) -> t.Iterator[str]:
+    for place in _link_chain(path):
         seen = path if place == path else f"{path}, which leads to {place},"
         for top in HIDDEN if unit else ():
             if _below(place, top) or _below(place, os.path.realpath(top)):
                 yield f"{name}: {seen} is hidden from the server by its unit, like everything under {top}: choose another path"
-        closed = [above for above in _above(place) if _barred(above, account, 0o011)]
-        closed += [place] if os.path.isfile(place) and _barred(place, account, 0o044) else []
+        closed = [above for above in _above(place) if _lacks_permission(above, account, 0o011)]
+        closed += [place] if os.path.isfile(place) and _lacks_permission(place, account, 0o044) else []
         if closed:
             yield (
                 f"{name}: {seen} cannot be read by the server, whose account {account.name} has no permission for {closed[0]}: grant it "
@@ -95,7 +95,7 @@ def _unseen(name: str, path: str, account: Account, unit: bool) -> t.Iterator[st
             )
 
 
-def _written(options: Options, places: InstancePaths, account: Account, unit: bool) -> t.Iterator[str]:
+def _unwritable(options: Options, places: InstancePaths, account: Account, unit: bool) -> t.Iterator[str]:
     """Yield an error for each configured path outside the data directory that the server must write to but cannot."""
     storage = "storage_settings" if options["storage"] == "raft" else "ha_storage_settings"
     for name, key, way_out in (
@@ -104,12 +104,12 @@ def _written(options: Options, places: InstancePaths, account: Account, unit: bo
     ):
         path = os.path.realpath(os.path.join("/", str(options[name].get(key) or places.data)))
         open_to_it = any(_below(path, place) for place in (os.path.realpath(places.data), *WRITABLE))
-        if not open_to_it and (unit or _barred(path if os.path.exists(path) else os.path.dirname(path), account, 0o022)):
+        if not open_to_it and (unit or _lacks_permission(path if os.path.exists(path) else os.path.dirname(path), account, 0o022)):
             yield f"{name}: the server may not write to {path}, its {key}: {way_out}"
     for directory in audit_directories(options):
         # only the supervisor can write there
         supervised = not unit and account.uid != os.getuid() and _below(directory, options["log_dir"])
-        if supervised or (os.path.isdir(directory) and _barred(directory, account, 0o022)):
+        if supervised or (os.path.isdir(directory) and _lacks_permission(directory, account, 0o022)):
             yield f"audit: the server may not write to {directory}: name a file in a directory of its own"
 
 
@@ -126,7 +126,7 @@ def _files(options: Options) -> t.Iterator[tuple[str, str]]:
             yield "postgresql_url", given["PGSSLROOTCERT"]
 
 
-def _way(path: str) -> list[str]:
+def _link_chain(path: str) -> list[str]:
     """Return `path` and every path that its symbolic links lead through."""
     found = [os.path.normpath(os.path.join("/", path))]
     while os.path.islink(found[-1]) and len(found) < 40:
@@ -142,7 +142,7 @@ def _above(path: str) -> list[str]:
     return [str(place) for place in reversed(pathlib.PurePath(path).parents)]
 
 
-def _barred(path: str, account: Account, bits: int) -> bool:
+def _lacks_permission(path: str, account: Account, bits: int) -> bool:
     """Return whether the account certainly lacks a permission, given as the mode `bits` for group and others.
 
     The group bits are also the upper limit of what an ACL can grant.
@@ -151,4 +151,4 @@ def _barred(path: str, account: Account, bits: int) -> bool:
         status = os.stat(path)
     except OSError:
         return False
-    return account.uid not in (0, status.st_uid) and not status.st_mode & bits and not left_over(path, 0o700)
+    return account.uid not in (0, status.st_uid) and not status.st_mode & bits and not is_orphaned(path, 0o700)

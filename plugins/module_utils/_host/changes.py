@@ -154,7 +154,7 @@ def _own(path: str, owner: Owner) -> None:
 
 
 def keep(place: str, files: t.Iterable[str]) -> None:
-    """Back up `files` to the directory `place` and record which are missing, so that `bring_back` can restore their state."""
+    """Back up `files` to the directory `place` and record which are missing, so that `restore_backup` can restore their state."""
     shutil.rmtree(place, ignore_errors=True)
     os.mkdir(place, 0o700)
     names = {}
@@ -175,7 +175,7 @@ def amend(place: str, file: str, edit: t.Callable[[str], str]) -> None:
             stream.write(after)
 
 
-def bring_back(place: str) -> bool:
+def restore_backup(place: str) -> bool:
     """Restore the files that `keep` backed up, and return whether there was a backup. A second call does nothing."""
     try:
         with open(os.path.join(place, LIST), encoding="utf-8") as stream:

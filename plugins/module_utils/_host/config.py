@@ -23,7 +23,7 @@ MANAGED = "# Managed by Ansible, with holdfast.raft.holdfast_node: changes made 
 SYSTEMD = "/etc/systemd/system"
 # needrestart restarts services after a library update, automatically on Ubuntu. All servers would then come back sealed.
 NEEDRESTART = ("/etc/needrestart", "/etc/needrestart/conf.d")
-LEFT_ALONE = f"""{MANAGED}
+NEEDRESTART_CONFIG = f"""{MANAGED}
 # A restart seals a server. The playbook rolling_restart restarts one after the other, and unseals each.
 $nrconf{{override_rc}}{{qr(^WORD)}} = 0;
 """
@@ -131,7 +131,7 @@ def joins(options: Options, places: InstancePaths) -> list[dict[str, t.Any]]:
     return result
 
 
-def lasting(options: Options, kind: Product = HOLDFAST) -> dict[str, t.Any]:
+def without_reloadable(options: Options, kind: Product = HOLDFAST) -> dict[str, t.Any]:
     """Return the options without the settings that a running node can reload.
 
     `seal` and `audit` are removed too, because they are hashed separately as secrets.

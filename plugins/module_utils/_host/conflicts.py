@@ -35,7 +35,7 @@ class Listener(t.NamedTuple):
     uid: int
 
 
-def in_the_way(options: t.Mapping[str, t.Any], places: InstancePaths, pid: int, unit: str) -> str:
+def find_conflict(options: t.Mapping[str, t.Any], places: InstancePaths, pid: int, unit: str) -> str:
     """Return a message about the first conflict that keeps the node from running on this host, or "" if there is none.
 
     `pid` is the node's own process, or 0 if it is not running. `unit` is the file of the existing systemd unit with its name.
@@ -104,7 +104,7 @@ def holder_of(listen: str, pid: int, configuration: str) -> str:
     for listener in listeners():
         if any(overlap(listener.place, place) for place in wanted):
             holder = process_of(listener.inode, pid)
-            own = holder == pid if holder else _would_be(listener, pid, configuration)
+            own = holder == pid if holder else _looks_like_own(listener, pid, configuration)
             if not own:
                 found.append(_described(holder, listener.uid))
             elif listener.place in wanted:
@@ -112,7 +112,7 @@ def holder_of(listen: str, pid: int, configuration: str) -> str:
     return found[0] if found else ""
 
 
-def _would_be(listener: Listener, pid: int, configuration: str) -> bool:
+def _looks_like_own(listener: Listener, pid: int, configuration: str) -> bool:
     """Return whether a socket with no visible process is the node's, judging by its UID and address.
 
     Only root can see the node's open files.

@@ -20,7 +20,7 @@ import ssl
 from ansible_collections.holdfast.raft.plugins.module_utils._address import endpoint
 from ansible_collections.holdfast.raft.plugins.module_utils._host import config
 
-LOST = "lost+found"  # exists at the root of many file systems, and is not node data
+LOST_AND_FOUND = "lost+found"  # exists at the root of many file systems, and is not node data
 
 
 @dataclasses.dataclass(frozen=True)
@@ -57,7 +57,7 @@ def has_state(data: str) -> bool:
         with open(journal, "rb") as stream:
             return os.path.getsize(journal) > 0 and mmap.mmap(stream.fileno(), 0, access=mmap.ACCESS_READ).find(b"CurrentTerm") >= 0
     places = (os.path.join(data, name) for name in ("raft", "identity"))
-    return any(os.path.isdir(path) and bool(set(os.listdir(path)) - {LOST}) for path in places)
+    return any(os.path.isdir(path) and bool(set(os.listdir(path)) - {LOST_AND_FOUND}) for path in places)
 
 
 def storage(configuration: str) -> str:

@@ -19,10 +19,10 @@ from ansible.module_utils.basic import AnsibleModule
 
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 
-LEAST = (3, 11)
+MIN_PYTHON = (3, 11)
 
 # This script runs on the node's interpreter, which may differ from the one that runs this module.
-ABOUT = """
+PROBE_SCRIPT = """
 import json, platform, sys, sysconfig
 name, version = platform.libc_ver()
 soabi = sysconfig.get_config_var("SOABI") or ""
@@ -53,7 +53,7 @@ class Python:
         path = shutil.which(os.path.expanduser(name))
         if path is None:
             raise RaftError(f"there is no Python interpreter {name} on this host; name one with holdfast_node_python. Nothing was changed")
-        status, output, error = module.run_command([path, "-I", "-c", ABOUT])
+        status, output, error = module.run_command([path, "-I", "-c", PROBE_SCRIPT])
         try:
             about = json.loads(output.strip().splitlines()[-1]) if status == 0 else {}
         except (IndexError, ValueError):
@@ -61,9 +61,9 @@ class Python:
         if not about:
             last = (error or output).strip().splitlines()[-1:]
             raise RaftError(f"{name} is not a working Python interpreter ({''.join(last) or f'status {status}'}). Nothing was changed")
-        if tuple(about["version"][:2]) < LEAST:
+        if tuple(about["version"][:2]) < MIN_PYTHON:
             raise RaftError(
-                f"the host has Python {'.'.join(map(str, about['version']))} as {name}; the node needs {'.'.join(map(str, LEAST))} or "
+                f"the host has Python {'.'.join(map(str, about['version']))} as {name}; the node needs {'.'.join(map(str, MIN_PYTHON))} or "
                 "later. Nothing was changed. Name another interpreter of that host with holdfast_node_python"
             )
         return cls(path, about["soabi"], about["target"], tuple(about.get("places", ())))

@@ -25,20 +25,20 @@ from ansible.module_utils.basic import AnsibleModule
 
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError, Refused
 from ansible_collections.holdfast.raft.plugins.module_utils._host import config, conflicts, facts
-from ansible_collections.holdfast.raft.plugins.module_utils._host.access import out_of_reach
-from ansible_collections.holdfast.raft.plugins.module_utils._host.changes import Changes, Owner, amend, bring_back, keep
+from ansible_collections.holdfast.raft.plugins.module_utils._host.access import access_error
+from ansible_collections.holdfast.raft.plugins.module_utils._host.changes import Changes, Owner, amend, keep, restore_backup
 from ansible_collections.holdfast.raft.plugins.module_utils._host.install_binary import Program
 from ansible_collections.holdfast.raft.plugins.module_utils._host.install_holdfast import Holdfast
 from ansible_collections.holdfast.raft.plugins.module_utils._host.installer import Server
-from ansible_collections.holdfast.raft.plugins.module_utils._host.ownership import CLUSTER, LEFT, check_kind, kind_here, why_it_stays
-from ansible_collections.holdfast.raft.plugins.module_utils._host.removal import drop, left_over, removable, remove
+from ansible_collections.holdfast.raft.plugins.module_utils._host.ownership import CLUSTER, LEFT, check_kind, kind_here, reason_to_keep
+from ansible_collections.holdfast.raft.plugins.module_utils._host.removal import drop, is_orphaned, removable, remove
 from ansible_collections.holdfast.raft.plugins.module_utils._host.service import Process, Service, Start, Systemd
 from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST, KINDS
 from ansible_collections.holdfast.raft.plugins.module_utils._seal import blocks
 
 Result = t.Dict[str, t.Any]
 COMMANDS = "/usr/local/bin"  # also on sudo's PATH
-LISTED = 5
+MAX_LISTED_PATHS = 5
 NOT_SWITCHED = "it could not be switched to its new configuration or version"
 
 
@@ -101,7 +101,7 @@ class Node:
             raise Refused(f"{fault}. Nothing was changed")
         owed = found["running"] and os.path.exists(self.places.owed)  # an earlier run was interrupted before the reload
         if owed and not self.changes.dry:
-            bring_back(self.places.kept)
+            restore_backup(self.places.kept)
             os.unlink(self.places.owed)
         self._install(start)
         self._surround()
@@ -142,7 +142,7 @@ class Node:
         return self.look()
 
     def _back(self) -> None:
-        if bring_back(self.places.kept):
+        if restore_backup(self.places.kept):
             self._service.again()
 
     def absent(self) -> Result:
@@ -155,7 +155,7 @@ class Node:
         only = self.options["remove_only"]
         if self.changes.dry and only == LEFT:  # in a dry run, the server has not left its cluster yet
             only = CLUSTER
-        kept = conflicts.others(self.places, self._service.unit) or why_it_stays(
+        kept = conflicts.others(self.places, self._service.unit) or reason_to_keep(
             facts.text_of(self.places.configuration), only, self.options["cluster_name"], found["running"]
         )
         if kept:
@@ -175,7 +175,7 @@ class Node:
         for directories in ((places.data, places.run, places.log), (places.config,)):
             for directory in filter(removable, directories):
                 self.changes.do(f"no {directory}", lambda directory=directory: faults.extend(remove(directory)))  # type: ignore[misc]
-            _complain(faults)
+            _raise_if_not_removed(faults)
         if os.path.isdir(self.prefix) and not self.changes.dry:
             with open(os.path.join(self.prefix, ".lock"), "w", encoding="utf-8") as lock:
                 fcntl.flock(lock, fcntl.LOCK_EX)  # instances on one host may be removed at the same time
@@ -194,7 +194,7 @@ class Node:
                 "does not move from one storage to another: build a new cluster for that, under another name. Nothing was changed"
             )
         looks = options["_given"].get("looks")
-        other = "" if looks else conflicts.in_the_way(options, self.places, self._service.pid, self._service.unit)
+        other = "" if looks else conflicts.find_conflict(options, self.places, self._service.pid, self._service.unit)
         if other:
             raise Refused(f"{other}. Nothing was changed")
 
@@ -205,7 +205,7 @@ class Node:
         """
         if self.options["_given"].get("looks") or self._service.altered:
             return ""
-        return out_of_reach(self.options, self.places, home, interpreter, self._systemd)
+        return access_error(self.options, self.places, home, interpreter, self._systemd)
 
     def _wanted(self) -> tuple[Start, dict[str, str]]:
         """Return the desired start parameters, and the content of each file by path."""
@@ -215,7 +215,7 @@ class Node:
         home = f"{self.prefix}/{self._server.name}"
         given = config.variables(options)
         stanzas = config.joins(options, places)
-        bare = config.configuration(config.lasting(options, self.kind), places, [])
+        bare = config.configuration(config.without_reloadable(options, self.kind), places, [])
 
         def unit(digest: str) -> str:
             if not self._systemd:
@@ -293,7 +293,7 @@ class Node:
             # Leave existing directories alone, because they may be shared, like /var/log. An exception is a supervisor directory that an
             # earlier version gave to the server's account.
             supervised = not self._systemd and directory in (options["run_dir"], options["log_dir"])
-            if not os.path.isdir(directory) or (supervised and self._has_account(directory)) or left_over(directory, owner.mode):
+            if not os.path.isdir(directory) or (supervised and self._has_account(directory)) or is_orphaned(directory, owner.mode):
                 changes.directory(directory, owner)
         for directory, owner in instance.items():
             changes.directory(directory, owner)
@@ -306,7 +306,9 @@ class Node:
             for directory in config.NEEDRESTART:
                 if not os.path.isdir(directory):
                     changes.directory(directory, Owner("root", "root", 0o755))
-            changes.file(self._left_alone, config.LEFT_ALONE.replace("WORD", self.kind.word), Owner("root", "root", 0o644), shown=str)
+            changes.file(
+                self._left_alone, config.NEEDRESTART_CONFIG.replace("WORD", self.kind.word), Owner("root", "root", 0o644), shown=str
+            )
             there = any(os.path.lexists(f"{place}/{self.kind.program}") for place in (COMMANDS, "/usr/bin"))
             if not there and os.path.isdir(COMMANDS):
                 changes.do(self._command, lambda: os.symlink(self._program, self._command))
@@ -346,7 +348,7 @@ class Node:
             self._write(texts)
             self._process.check(start)
         except (RaftError, OSError) as exc:
-            bring_back(places.kept)
+            restore_backup(places.kept)
             os.unlink(places.owed)
             raise RaftError(f"{NOT_SWITCHED}, and runs with the old ones. The reason: {exc}") from exc
         self._service.reload()
@@ -387,7 +389,7 @@ class Node:
                     "roll back is to restore a snapshot from before the upgrade into a new cluster"
                 ) from exc
             now = "runs with the old ones"
-            if bring_back(places.kept) and stopped:
+            if restore_backup(places.kept) and stopped:
                 try:
                     self._service.again()
                 except RaftError as again:
@@ -409,7 +411,7 @@ class Node:
             return
         for path in glob.glob(os.path.join(glob.escape(self.prefix), "*", ".complete")):
             if not os.path.islink(os.path.dirname(path)):
-                _complain(remove(os.path.dirname(path)))
+                _raise_if_not_removed(remove(os.path.dirname(path)))
         for name in ("current", ".lock"):
             if os.path.lexists(os.path.join(self.prefix, name)):
                 os.unlink(os.path.join(self.prefix, name))
@@ -420,12 +422,12 @@ class Node:
             self.changes.no_account(options["user"], options["data_dir"])
 
 
-def _complain(faults: list[str]) -> None:
+def _raise_if_not_removed(faults: list[str]) -> None:
     """Raise RaftError if any paths could not be removed."""
     if faults:
-        more = f" and {len(faults) - LISTED} more" if len(faults) > LISTED else ""
+        more = f" and {len(faults) - MAX_LISTED_PATHS} more" if len(faults) > MAX_LISTED_PATHS else ""
         raise RaftError(
-            f"the node was stopped, but this could not be removed: {', '.join(faults[:LISTED])}{more}. Make it removable, and run again"
+            f"the node was stopped, but this could not be removed: {', '.join(faults[:MAX_LISTED_PATHS])}{more}. Make it removable, and run again"
         )
 
 

@@ -20,7 +20,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import t
 from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST, KINDS, Product
 
 ANY, CLUSTER, LEFT = "any", "cluster", "left"
-PATIENCE = 20.0  # seconds for a server to learn that it was removed from its cluster
+REMOVAL_TIMEOUT_S = 20.0  # seconds for a server to learn that it was removed from its cluster
 HERE = {"0.0.0.0": "127.0.0.1", "::": "::1", "": "127.0.0.1"}
 
 
@@ -50,7 +50,7 @@ def _ours(options: Options) -> t.Iterator[tuple[Product, str, InstancePaths]]:
             yield kind, setting(text, "cluster_name"), places
 
 
-def why_it_stays(configuration: str, only: str, cluster: str, running: bool) -> str:
+def reason_to_keep(configuration: str, only: str, cluster: str, running: bool) -> str:
     """Return the reason why this host's server must not be removed, or "" if it may be.
 
     - `configuration`: the text of the server's configuration.
@@ -62,7 +62,7 @@ def why_it_stays(configuration: str, only: str, cluster: str, running: bool) -> 
     found = setting(configuration, "cluster_name")
     if found != cluster:
         return f"the server on this host belongs to the cluster {found}, not to {cluster}: it and its data stay"
-    ends = time.monotonic() + PATIENCE
+    ends = time.monotonic() + REMOVAL_TIMEOUT_S
     while only == LEFT and running and is_member(configuration):
         if time.monotonic() >= ends:
             return "the server on this host says that it is a member of its cluster: it and its data stay"

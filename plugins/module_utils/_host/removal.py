@@ -16,14 +16,14 @@ import pwd
 import re
 import stat
 
-from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import LOST, text_of
+from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import LOST_AND_FOUND, text_of
 
 
 def removable(directory: str) -> bool:
     """Return whether `remove` would delete anything in `directory`."""
     if os.path.islink(directory):
-        return os.path.isdir(directory) and any(_goes(f"{directory}/{name}") for name in os.listdir(directory))
-    return os.path.isdir(directory) and _goes(directory)
+        return os.path.isdir(directory) and any(_is_removable(f"{directory}/{name}") for name in os.listdir(directory))
+    return os.path.isdir(directory) and _is_removable(directory)
 
 
 def remove(directory: str) -> list[str]:
@@ -50,7 +50,7 @@ def drop(directory: str) -> bool:
     return True
 
 
-def left_over(directory: str, mode: int) -> bool:
+def is_orphaned(directory: str, mode: int) -> bool:
     """Return whether a directory with this `mode` belongs to a deleted user or group.
 
     A recreated account may get a different ID, and could then not enter the directory.
@@ -70,7 +70,7 @@ def _empty(place: int, path: str, faults: list[str]) -> None:
     It uses file descriptors, so that the node's account, which other instances share, cannot redirect it with a symbolic link.
     """
     for name in os.listdir(place):
-        if name == LOST:
+        if name == LOST_AND_FOUND:
             continue
         inner = False
         try:
@@ -97,13 +97,13 @@ def _trusted(directory: str) -> bool:
     return link.st_uid in administrators or (parent.st_uid in administrators and not anybody_writes)
 
 
-def _goes(path: str) -> bool:
-    if os.path.basename(path) == LOST:
+def _is_removable(path: str) -> bool:
+    if os.path.basename(path) == LOST_AND_FOUND:
         return False
     entries = os.listdir(path) if os.path.isdir(path) and not os.path.islink(path) else None
     if entries is None:
         return True
-    return any(_goes(f"{path}/{name}") for name in entries) or not (entries or os.path.realpath(path) in _mounts())
+    return any(_is_removable(f"{path}/{name}") for name in entries) or not (entries or os.path.realpath(path) in _mounts())
 
 
 def _mounts() -> set[str]:

@@ -24,7 +24,7 @@ LINES = 5
 QUIET = tuple(f'{{"@level":"{level}"' for level in ("trace", "debug", "info"))  # log lines that cannot explain a failure
 
 
-def telling(log: str) -> str:
+def failure_lines(log: str) -> str:
     """Return the last log lines that may explain why a server exited, joined into one line."""
     lines = log.strip().splitlines()
     return " | ".join(([line for line in lines if not line.startswith(QUIET)] or lines)[-LINES:])
@@ -180,7 +180,7 @@ class Systemd:
         _status, output, _error = self._module.run_command(
             ["journalctl", "-u", self._places.unit, "-n", str(10 * LINES), "-o", "cat", "--no-pager"]
         )
-        return telling(str(output))
+        return failure_lines(str(output))
 
 
 class Process:
@@ -252,4 +252,4 @@ class Process:
             self._call(self._current, "stop", "--run", self._places.run)
 
     def last_lines(self) -> str:
-        return telling(text_of(self._places.log_file))
+        return failure_lines(text_of(self._places.log_file))

@@ -31,10 +31,10 @@ try:
 except ImportError:
     pass  # reported by x509.require_library
 
-PATIENCE = 5.0
+CONNECT_TIMEOUT_S = 5.0
 NONE, OWN, FOREIGN = "none", "own", "foreign"
 # OpenSSL's verification codes that concern the issuer. With other errors, such as expiry, the certificate may be from this CA.
-OF_THE_ISSUER = (2, 7, 18, 19, 20, 21)
+ISSUER_ERROR_CODES = (2, 7, 18, 19, 20, 21)
 ADVICE = (
     "nothing was changed. Ask the administrator who built the cluster for its PKI directory, and copy it to this controller (or set its "
     "location with holdfast_pki_dir, holdfast_ca_cert). Only if the CA is lost, build with holdfast_pki_new_ca=true: all clients then "
@@ -78,7 +78,7 @@ def check(own: ControllerCa, hosts: t.Sequence[HostCertificates]) -> None:
     asked = [evidence.url for evidence in hosts if not evidence.ca and not evidence.certificate]
     with ThreadPoolExecutor(max_workers=16) as pool:
         trusted = _read(own.cert)
-        shown = dict(zip(asked, pool.map(lambda url: _shown(url, trusted), asked)))
+        shown = dict(zip(asked, pool.map(lambda url: _classify_served_certificate(url, trusted), asked)))
     having = [
         evidence for evidence in hosts if evidence.ca or evidence.certificate or evidence.state or shown.get(evidence.url, NONE) != NONE
     ]
@@ -146,7 +146,7 @@ def check_switched(ca_cert: str, servers: t.Sequence[t.Mapping[str, t.Any]]) -> 
     pem = pki_certificate.pem_of(trusted[:1]).decode()
     asked = [(str(server["host"]), str(server["url"])) for server in servers if str(server.get("url") or "").startswith("https://")]
     with ThreadPoolExecutor(max_workers=16) as pool:
-        shown = list(zip(asked, pool.map(lambda server: _shown(server[1], pem), asked)))
+        shown = list(zip(asked, pool.map(lambda server: _classify_served_certificate(server[1], pem), asked)))
     old = [host for (host, _url), found in shown if found == FOREIGN]
     silent = [f"{host} ({url})" for (host, url), found in shown if found == NONE]
     if old:
@@ -192,7 +192,7 @@ def _difference(own: ControllerCa, evidence: HostCertificates) -> str:
     return ""
 
 
-def _shown(url: str, trusted: str) -> str:
+def _classify_served_certificate(url: str, trusted: str) -> str:
     """Classify the certificate at `url`: NONE without a TLS listener, FOREIGN if no CA in `trusted` (PEM) issued it, or else OWN."""
     parts = urlsplit(url)
     if parts.scheme != "https" or not parts.hostname:
@@ -205,10 +205,10 @@ def _shown(url: str, trusted: str) -> str:
     except (ValueError, ssl.SSLError):  # `trusted` has no certificates
         context.verify_mode = ssl.CERT_NONE
     try:
-        with socket.create_connection((parts.hostname, parts.port or 443), timeout=PATIENCE) as plain, context.wrap_socket(plain):
+        with socket.create_connection((parts.hostname, parts.port or 443), timeout=CONNECT_TIMEOUT_S) as plain, context.wrap_socket(plain):
             return OWN
     except ssl.SSLCertVerificationError as exc:
-        return FOREIGN if exc.verify_code in OF_THE_ISSUER else OWN
+        return FOREIGN if exc.verify_code in ISSUER_ERROR_CODES else OWN
     except (OSError, ValueError):
         return NONE
 

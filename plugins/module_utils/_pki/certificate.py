@@ -32,8 +32,8 @@ try:
 except ImportError:
     pass  # reported by x509.require_library
 
-LONGEST_NAME = 64  # characters (RFC 5280, ub-common-name)
-MOST_DAYS = 36500
+MAX_COMMON_NAME_LENGTH = 64  # characters (RFC 5280, ub-common-name)
+MAX_VALID_DAYS = 36500
 CLOCK_SKEW = datetime.timedelta(minutes=5)
 EXPOSED = 0o026  # mode bits that make a key unsafe; group read access is allowed for services
 KEY_MODE = "mode of the key"
@@ -56,9 +56,9 @@ class CertificateSpec:
     def __post_init__(self) -> None:
         if not self.common_name:
             raise RaftError("a certificate needs a common name")
-        if not 0 < self.valid_days <= MOST_DAYS:
-            raise RaftError(f"a certificate can be valid for 1 to {MOST_DAYS} days, not {self.valid_days}")
-        object.__setattr__(self, "common_name", self.common_name[:LONGEST_NAME])
+        if not 0 < self.valid_days <= MAX_VALID_DAYS:
+            raise RaftError(f"a certificate can be valid for 1 to {MAX_VALID_DAYS} days, not {self.valid_days}")
+        object.__setattr__(self, "common_name", self.common_name[:MAX_COMMON_NAME_LENGTH])
 
 
 @dataclasses.dataclass(frozen=True)

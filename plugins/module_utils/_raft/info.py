@@ -21,7 +21,7 @@ UNKNOWN = (
     "; this cluster does not know that token: it was revoked, has expired, or is another cluster's. Give another one (token_file; for "
     "playbooks holdfast_token_file or BAO_TOKEN)"
 )
-PATIENCE = 3.0  # seconds to wait for autopilot, which restarts with each leader; wasted if autopilot is off
+AUTOPILOT_TIMEOUT_S = 3.0  # seconds to wait for autopilot, which restarts with each leader; wasted if autopilot is off
 
 
 def member_rows(view: ClusterView, nodes: list[Node]) -> list[dict[str, object]]:
@@ -116,7 +116,7 @@ def read(cluster: Cluster, nodes: list[Node], hint: str = "") -> dict[str, t.Any
     try:
         client, leader, unled = serving(cluster, nodes)
         api_token.renew(client)
-        view = patient_view(lambda: cluster.view_at(client), PATIENCE)
+        view = patient_view(lambda: cluster.view_at(client), AUTOPILOT_TIMEOUT_S)
         rows = member_rows(view, nodes)
         result.update(members=rows, table=lines(rows), failure_tolerance=tolerance_of(view, nodes))
         with contextlib.suppress(RaftError):

@@ -17,7 +17,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._api.waiter import W
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import ApiError, RaftError, Refused, Sealed, TimedOut, Unreachable
 from ansible_collections.holdfast.raft.plugins.module_utils._raft.auto_join import settings_of
 from ansible_collections.holdfast.raft.plugins.module_utils._raft.join_status import JoinStatus, read_join_status
-from ansible_collections.holdfast.raft.plugins.module_utils._raft.membership import HEALTH_PATIENCE, informed_view, reconcile
+from ansible_collections.holdfast.raft.plugins.module_utils._raft.membership import HEALTH_TIMEOUT_S, informed_view, reconcile
 from ansible_collections.holdfast.raft.plugins.module_utils._raft.planner import ABSENT
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import from_file
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.unseal import needed, unseal
@@ -191,7 +191,7 @@ class Join:
         Such a member reports no cluster until the leader has contacted it.
         """
         if self.node.initialized and self.node.outside and self._member():
-            patience = Waiter(min(HEALTH_PATIENCE, self.waiter.left()))
+            patience = Waiter(min(HEALTH_TIMEOUT_S, self.waiter.left()))
             with contextlib.suppress(TimedOut):
                 self.node = patience.until(lambda: read_node(self.joiner), lambda node: not node.outside, "word from the leader")
         self._refuse()
@@ -254,7 +254,7 @@ class Join:
             if view and view.get(self.node_id):
                 return view
             if view and not patience:
-                patience.append(Waiter(HEALTH_PATIENCE))
+                patience.append(Waiter(HEALTH_TIMEOUT_S))
             if patience and not patience[0].left():
                 self.view = view
                 self.node = read_node(self.joiner)

@@ -12,7 +12,7 @@ import typing as t
 
 from ansible_collections.holdfast.raft.plugins.module_utils._api import capabilities
 from ansible_collections.holdfast.raft.plugins.module_utils._api.models import ClusterView
-from ansible_collections.holdfast.raft.plugins.module_utils._api.session import AGAIN, RAFT, Cluster, read_nodes
+from ansible_collections.holdfast.raft.plugins.module_utils._api.session import POLL_INTERVAL_S, RAFT, Cluster, read_nodes
 from ansible_collections.holdfast.raft.plugins.module_utils._api.waiter import Waiter
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import (
     ApiError,
@@ -39,8 +39,8 @@ from ansible_collections.holdfast.raft.plugins.module_utils._raft.replication im
 ALREADY = {"demote": "already a non-voter", "promote": "is not a non-voter"}
 CALLS = {"transfer": "sys/step-down", "remove": f"{RAFT}/remove-peer", "promote": f"{RAFT}/promote", "demote": f"{RAFT}/demote"}
 NOT_YET = (Unreachable, Sealed)
-HEALTH_PATIENCE = 15.0
-LATE = 10.0  # seconds after an election in which OpenBao's and Vault's autopilot may still call healthy voters unhealthy
+HEALTH_TIMEOUT_S = 15.0
+AUTOPILOT_LAG_S = 10.0  # seconds after an election in which OpenBao's and Vault's autopilot may still call healthy voters unhealthy
 
 
 @dataclasses.dataclass(frozen=True)
@@ -75,7 +75,7 @@ def reconcile(
     try:
         steps = plan(view, wanted, force)
     except Refused:
-        before = view = _heard(cluster, view, waiter)
+        before = view = _wait_for_autopilot(cluster, view, waiter)
         steps = plan(view, wanted, force)
     if check_mode:
         capabilities.check(cluster.leader(confirm=False), needs(steps))
@@ -131,7 +131,7 @@ def hand_over(cluster: Cluster, node_ids: t.Collection[str], waiter: Waiter, che
             try:
                 check_transfer(view, leader, others)
             except Refused:
-                view = _heard(cluster, view, waiter)
+                view = _wait_for_autopilot(cluster, view, waiter)
             check_transfer(view if check_mode else _proven(cluster, view), leader, others)
             if first != leader and not waiter.left():
                 raise TimedOut(f"leadership keeps moving between {', '.join(sorted(node_ids))}; run again")
@@ -150,7 +150,7 @@ def hand_over(cluster: Cluster, node_ids: t.Collection[str], waiter: Waiter, che
     return first, leader
 
 
-def _heard(cluster: Cluster, view: ClusterView, waiter: Waiter) -> ClusterView:
+def _wait_for_autopilot(cluster: Cluster, view: ClusterView, waiter: Waiter) -> ClusterView:
     """Return `view`, or wait for a newer one in which as many members are healthy as there are reachable, unsealed servers.
 
     Just after an election, autopilot knows only the leader.
@@ -160,9 +160,9 @@ def _heard(cluster: Cluster, view: ClusterView, waiter: Waiter) -> ClusterView:
         answering = [node for node in read_nodes(cluster.urls, cluster.settings) if node.reachable and not node.sealed]
         return len(answering) > sum(bool(server.healthy) for server in view.servers)
 
-    patience = Waiter(min(LATE, waiter.left()))
+    patience = Waiter(min(AUTOPILOT_LAG_S, waiter.left()))
     while late(view) and patience.left():
-        time.sleep(AGAIN)
+        time.sleep(POLL_INTERVAL_S)
         view = cluster.view()
     return view
 
@@ -192,7 +192,7 @@ def patient_view(read: t.Callable[[], ClusterView], seconds: float) -> ClusterVi
         return bool(view.unread) or all(server.healthy is not None for server in view.voters)
 
     try:
-        return Waiter(min(HEALTH_PATIENCE, seconds)).until(look, told, "autopilot's state")
+        return Waiter(min(HEALTH_TIMEOUT_S, seconds)).until(look, told, "autopilot's state")
     except TimedOut:
         return seen[-1]
 

@@ -86,8 +86,8 @@ def after(view: ClusterView, step: Step, wanted: Wanted) -> ClusterView:
 def check_transfer(view: ClusterView, leader: str, wanted: Wanted | None = None) -> None:
     """Raise Refused if no other healthy voter could take over from `leader`."""
     if not _successors(view, wanted or {}, leader):
-        if _successors(_hopeful(view), wanted or {}, leader):
-            raise _unseen(view)
+        if _successors(_assume_healthy(view), wanted or {}, leader):
+            raise _unknown_health_error(view)
         raise Refused(f"{leader} leads, and no other healthy voter remains to take over; start or add a voter first")
 
 
@@ -195,8 +195,8 @@ def _check(view: ClusterView, step: Step, wanted: Wanted, force: bool) -> None:
         raise Refused(f"{step.node_id} is the last voter; a cluster without voters is lost, so it is never {step.action}d")
     if force:
         return
-    if not (view.has_quorum and rest.has_quorum) and _hopeful(view).has_quorum and _hopeful(rest).has_quorum:
-        raise _unseen(view)
+    if not (view.has_quorum and rest.has_quorum) and _assume_healthy(view).has_quorum and _assume_healthy(rest).has_quorum:
+        raise _unknown_health_error(view)
     if not view.has_quorum:
         raise Refused(
             f"only {_healthy(view)} of {len(view.voters)} voters are known to be healthy{reason}, which is not a majority: no change of "
@@ -209,12 +209,12 @@ def _check(view: ClusterView, step: Step, wanted: Wanted, force: bool) -> None:
         )
 
 
-def _hopeful(view: ClusterView) -> ClusterView:
+def _assume_healthy(view: ClusterView) -> ClusterView:
     """Return the view with every server of unknown health assumed to be healthy."""
     return dataclasses.replace(view, servers=tuple(dataclasses.replace(s, healthy=s.healthy is not False) for s in view.servers))
 
 
-def _unseen(view: ClusterView) -> Refused:
+def _unknown_health_error(view: ClusterView) -> Refused:
     """Return the error for a step that is only blocked by unknown health. Advising a quorum recovery would be wrong here."""
     unknown = ", ".join(view.unknown)
     return Refused(

@@ -25,7 +25,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._api.workers import 
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import ApiError, Forbidden, TimedOut, Unreachable
 
 ENTRY = "cubbyhole/holdfast-check"  # private to the token, and allowed by the default policy
-ARRIVAL = 5.0  # seconds for the entry to reach every voter
+REPLICATION_TIMEOUT_S = 5.0  # seconds for the entry to reach every voter
 
 
 def proven(cluster: Cluster, view: ClusterView, urls: t.Mapping[str, str] | None = None, write: bool = True) -> ClusterView:
@@ -52,7 +52,7 @@ def proven(cluster: Cluster, view: ClusterView, urls: t.Mapping[str, str] | None
         return not clients
 
     with contextlib.suppress(TimedOut):
-        Waiter(ARRIVAL).until(arrived, bool, "the entry")
+        Waiter(REPLICATION_TIMEOUT_S).until(arrived, bool, "the entry")
     marked = (dataclasses.replace(s, behind=True, healthy=False) if s.node_id in clients else s for s in view.servers)
     return dataclasses.replace(view, servers=tuple(marked))
 

@@ -25,7 +25,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._errors import (
     Unreachable,
 )
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import shares_in, token_in
-from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_store import Custody
+from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_store import KeyStore
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.unseal import unseal
 
 SHAMIR = ("secret_shares", "secret_threshold", "pgp_keys")
@@ -79,7 +79,7 @@ class Bootstrap:
 
     client: Client
     peers: t.Sequence[str]
-    custody: Custody
+    custody: KeyStore
     request: t.Mapping[str, t.Any]
     waiter: Waiter
     patient: bool = True  # whether to wait for unreachable peers

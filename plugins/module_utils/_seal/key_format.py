@@ -14,7 +14,13 @@ import re
 import typing as t
 
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import KeyStoreError
-from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import ESCAPES, OF_RECOVERY, OF_UNSEAL, share_bytes, shares_in
+from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import (
+    ESCAPES,
+    RECOVERY_KEY_FIELDS,
+    UNSEAL_KEY_FIELDS,
+    share_bytes,
+    shares_in,
+)
 
 BYTE_ORDER_MARKS = ((codecs.BOM_UTF16_LE, "utf-16-le"), (codecs.BOM_UTF16_BE, "utf-16-be"))
 # The names of the number of shares and of the threshold, in JSON and YAML.
@@ -70,8 +76,8 @@ def _in_json(document: t.Any, shares: t.Sequence[bytes], threshold: int) -> t.An
     if isinstance(document, list):
         return [_encoded(share, document[0]) for share in shares]
     # After a seal migration, the file still uses its original field names.
-    unseal = any(document.get(name) for name in OF_UNSEAL)
-    names, counts = (OF_UNSEAL, UNSEAL_COUNTS) if unseal else (OF_RECOVERY, RECOVERY_COUNTS)
+    unseal = any(document.get(name) for name in UNSEAL_KEY_FIELDS)
+    names, counts = (UNSEAL_KEY_FIELDS, UNSEAL_COUNTS) if unseal else (RECOVERY_KEY_FIELDS, RECOVERY_COUNTS)
     new: dict[str, t.Any] = {name: [_encoded(share, str(document[name][0])) for share in shares] for name in names if document.get(name)}
     for aliases, number in zip(counts, (len(shares), threshold)):
         new.update({name: number for name in aliases if name in document})

@@ -26,8 +26,8 @@ ESCAPES = re.compile(r"\x1b\[[0-9;?]*[ -/]*[@-~]")  # terminal colour codes, whi
 PRINTED = re.compile(r"^\s*(?:(Unseal|Recovery) Key \d+|Initial Root (Token)):\s*(\S+)\s*$", re.MULTILINE)
 
 # The field names of the keys in the response of `sys/init` and in the output of `operator init`.
-OF_UNSEAL = ("keys_base64", "keys", "unseal_keys_b64", "unseal_keys_hex")
-OF_RECOVERY = ("recovery_keys_base64", "recovery_keys", "recovery_keys_b64", "recovery_keys_hex")
+UNSEAL_KEY_FIELDS = ("keys_base64", "keys", "unseal_keys_b64", "unseal_keys_hex")
+RECOVERY_KEY_FIELDS = ("recovery_keys_base64", "recovery_keys", "recovery_keys_b64", "recovery_keys_hex")
 
 VAULT_HEADER = b"$ANSIBLE_VAULT;"
 # The decrypted content of Ansible Vault files, by path. Only the controller has the password, so it passes the content in.
@@ -60,7 +60,7 @@ def shares_in(content: bytes | None) -> list[str]:
         words = _words(_text_of(content))
         shares = [word for word in words if share_bytes(word)]
         return shares if shares and not any(LIKE_SHARE.fullmatch(word) for word in words if word not in shares) else words
-    for name in (*OF_UNSEAL, *OF_RECOVERY):
+    for name in (*UNSEAL_KEY_FIELDS, *RECOVERY_KEY_FIELDS):
         if values.get(name):
             return [str(share).strip() for share in values[name]]
     return []
@@ -97,7 +97,7 @@ def fault_of(content: bytes | None, wanted: str) -> str:
 def has_recovery_keys(content: bytes | None) -> bool:
     """Return whether `content` has recovery keys, as the `sys/init` response of an auto-unseal cluster does."""
     values = parsed(content) or {}
-    return any(values.get(name) for name in OF_RECOVERY)
+    return any(values.get(name) for name in RECOVERY_KEY_FIELDS)
 
 
 def token_in(content: bytes | None) -> str | None:

@@ -33,9 +33,9 @@ from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources im
     shares_in,
 )
 
-ROOM = 1 << 16  # bytes to reserve, far more than any response needs; padding with spaces keeps the JSON valid
+RESERVED_BYTES = 1 << 16  # bytes to reserve, far more than any response needs; padding with spaces keeps the JSON valid
 STORE_PAUSES = (1, 2, 4, 8)  # seconds between attempts to store a response that has no other copy yet
-COMMAND_LOCK_PATIENCE = 60.0
+COMMAND_LOCK_TIMEOUT_S = 60.0
 BUSY = "another run is initialising this cluster"
 
 
@@ -143,7 +143,7 @@ class FileKeyStore:
                 os.unlink(self.pending)
             self._fd = os.open(self.pending, os.O_RDWR | os.O_CREAT | os.O_EXCL | os.O_NOFOLLOW | os.O_CLOEXEC, 0o600)
             os.fchmod(self._fd, 0o600)
-            blank = b" " * ROOM
+            blank = b" " * RESERVED_BYTES
             os.pwrite(self._fd, blank, 0)
             os.fsync(self._fd)
             _sync_directory(self.pending)
@@ -221,7 +221,7 @@ class FileKeyStore:
         return _ephemeral.fault(self.path, "use shares_command (in the playbooks: holdfast_shares_command)")
 
     def _is_ephemeral(self) -> bool:
-        return not self._allow_ephemeral and in_execution_environment() and _ephemeral.is_fleeting(self.path)
+        return not self._allow_ephemeral and in_execution_environment() and _ephemeral.is_ephemeral(self.path)
 
     def _holds_pending(self) -> bool:
         """Return whether the pending path still refers to the file that `prepare` created."""
@@ -291,7 +291,7 @@ class CommandKeyStore:
 
     def _lock_program(self) -> None:
         """Lock the command's executable, to allow one initialisation at a time on this machine. An unreadable one is not locked."""
-        deadline = time.monotonic() + COMMAND_LOCK_PATIENCE
+        deadline = time.monotonic() + COMMAND_LOCK_TIMEOUT_S
         try:
             self._lock = os.open(shutil.which(self._argv[0]) or self._argv[0], os.O_RDONLY | os.O_CLOEXEC)
         except OSError:
@@ -333,7 +333,7 @@ class NoKeyStore:
         """Do nothing, because nothing was prepared."""
 
 
-Custody = t.Union[FileKeyStore, CommandKeyStore, NoKeyStore]
+KeyStore = t.Union[FileKeyStore, CommandKeyStore, NoKeyStore]
 
 
 def _rescued(answer: bytes, directory: str, reason: str, place: str) -> KeyStoreError:

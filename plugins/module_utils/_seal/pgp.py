@@ -20,7 +20,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils import _ephemeral
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import KeyStoreError
 
 KEY, MESSAGE = "PUBLIC KEY BLOCK", "MESSAGE"
-PATIENCE = 300  # seconds to allow for typing a passphrase
+PASSPHRASE_TIMEOUT_S = 300  # seconds to allow for typing a passphrase
 
 
 def public_key(path: str) -> str:
@@ -66,11 +66,11 @@ def decrypted(content: bytes, source: str) -> bytes:
     """Decrypt a message with GnuPG, which may prompt for a passphrase. Raises KeyStoreError."""
     command = ("gpg", "--quiet", "--decrypt")
     try:
-        done = subprocess.run(command, input=content, capture_output=True, timeout=PATIENCE, check=False)
+        done = subprocess.run(command, input=content, capture_output=True, timeout=PASSPHRASE_TIMEOUT_S, check=False)
     except FileNotFoundError:
         raise KeyStoreError(f"{source} is encrypted with PGP, and there is no gpg here to decrypt it: install GnuPG") from None
     except subprocess.TimeoutExpired:
-        raise KeyStoreError(f"{source} was not decrypted in {PATIENCE} s: gpg waited for a passphrase") from None
+        raise KeyStoreError(f"{source} was not decrypted in {PASSPHRASE_TIMEOUT_S} s: gpg waited for a passphrase") from None
     if done.returncode != 0:
         reason = "".join(done.stderr.decode("utf-8", "replace").strip().splitlines()[-1:]).replace("gpg: ", "", 1)
         raise KeyStoreError(f"gpg cannot decrypt {source}: {reason}")

@@ -10,7 +10,7 @@ import typing as t
 
 from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client
 from ansible_collections.holdfast.raft.plugins.module_utils._api.models import Node
-from ansible_collections.holdfast.raft.plugins.module_utils._api.session import CHANGING, read_node
+from ansible_collections.holdfast.raft.plugins.module_utils._api.session import SEAL_MIGRATION_ERROR, read_node
 from ansible_collections.holdfast.raft.plugins.module_utils._api.waiter import Waiter
 from ansible_collections.holdfast.raft.plugins.module_utils._api.workers import within
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import (
@@ -86,7 +86,7 @@ def add(client: Client, node: Node, shares: t.Sequence[str], afresh: bool = Fals
         try:
             answer = client.put("sys/unseal", {"key": share, **({"migrate": True} if node.migrates else {})})
         except ApiError as exc:
-            if exc.says(CHANGING):
+            if exc.says(SEAL_MIGRATION_ERROR):
                 return
             if exc.status not in (400, 500):
                 raise

@@ -28,8 +28,8 @@ MEMBERS = ("meta.json", "state.bin", "SHA256SUMS", "SHA256SUMS.sealed")
 SMALL = 8192
 CHUNK = 1 << 18
 GZIP = b"\x1f\x8b"
-MOST_GROWTH = 64  # maximum expansion from removing extra gzip layers; a snapshot is already compressed
-MOST_LAYERS = 4  # limit on nested gzip layers, because some files decompress to themselves
+MAX_EXPANSION = 64  # maximum expansion from removing extra gzip layers; a snapshot is already compressed
+MAX_GZIP_LAYERS = 4  # limit on nested gzip layers, because some files decompress to themselves
 # The magic bytes of other formats, and the command that unpacks each.
 UNPACK = {
     b"BZh": "bzip2 -dc",
@@ -69,7 +69,9 @@ def check(path: str, on_state: t.Callable[[bytes], None] | None = None) -> Archi
             with tarfile.open(fileobj=stream, mode="r|") as tar:
                 for member in tar:
                     if member.name not in MEMBERS or member.name in hashes or not member.isfile():
-                        raise ArchiveError(f"{path} is not a snapshot: unexpected member {member.name!r}. {_way_out(path, member.name)}")
+                        raise ArchiveError(
+                            f"{path} is not a snapshot: unexpected member {member.name!r}. {_unpack_advice(path, member.name)}"
+                        )
                     if member.name == "state.bin":
                         size, made = member.size, int(member.mtime)
                     hashes[member.name], small[member.name] = _digest(tar, member, on_state)
@@ -84,14 +86,14 @@ def check(path: str, on_state: t.Callable[[bytes], None] | None = None) -> Archi
     return dataclasses.replace(_describe(path, small["meta.json"], size, hashes["state.bin"]), made=made)
 
 
-def _way_out(path: str, member: str) -> str:
+def _unpack_advice(path: str, member: str) -> str:
     """Return advice for an archive with the unexpected member `member`."""
     if member == "." or os.path.basename(member) in MEMBERS:
         return f"If you packed it yourself, run this in the directory with its four files: tar -czf NEW {' '.join(MEMBERS)}"
     return f"If that member is the snapshot, unpack it: tar -xf {quote(path)}"
 
 
-def _below(layer: t.BinaryIO, stack: contextlib.ExitStack, most: int = MOST_LAYERS) -> tuple[t.BinaryIO, int, bytes]:
+def _unwrap_gzip(layer: t.BinaryIO, stack: contextlib.ExitStack, most: int = MAX_GZIP_LAYERS) -> tuple[t.BinaryIO, int, bytes]:
     """Open up to `most` nested gzip layers. Return the rewound inner stream, the number of layers and the first block."""
     layers = 0
     head = layer.read(tarfile.BLOCKSIZE)
@@ -114,14 +116,14 @@ def _copied(path: str, stack: contextlib.ExitStack) -> str:
     """Make the copy for `as_saved`, which is deleted when `stack` closes. Return its path, or "" if none is needed or possible."""
     try:
         with open(path, "rb") as packed, contextlib.ExitStack() as reading:
-            _layer, layers, head = _below(packed, reading)
+            _layer, layers, head = _unwrap_gzip(packed, reading)
             if layers == 1 or head[257:262] != b"ustar":
                 return ""
             packed.seek(0)
-            source = _below(packed, reading, max(0, layers - 1))[0]
+            source = _unwrap_gzip(packed, reading, max(0, layers - 1))[0]
             place = os.path.dirname(os.path.abspath(path))
             copy = stack.enter_context(tempfile.NamedTemporaryFile(prefix=".snapshot-", dir=place if os.access(place, os.W_OK) else None))
-            left = MOST_GROWTH * (os.path.getsize(path) + CHUNK)
+            left = MAX_EXPANSION * (os.path.getsize(path) + CHUNK)
             with contextlib.nullcontext(copy) if layers else gzip.GzipFile(fileobj=copy, mode="wb", compresslevel=1) as target:
                 while (block := source.read(CHUNK)) and left > 0:
                     target.write(block)
@@ -136,7 +138,7 @@ def _repacked(path: str) -> str:
     """Return advice for a snapshot that was compressed again or unpacked after it was saved, or "" for any other file."""
     try:
         with open(path, "rb") as packed, contextlib.ExitStack() as stack:
-            _layer, layers, head = _below(packed, stack)
+            _layer, layers, head = _unwrap_gzip(packed, stack)
     except (EOFError, OSError, zlib.error):
         return ""
     source, wanted = quote(path), quote(f"{path}.snap")

@@ -124,13 +124,13 @@ class SnapshotContents:
         parts = list(dict.fromkeys(self._decoded(number, share) for number, share in enumerate(shares, 1)))
         if len(parts) < self.threshold:
             raise Refused(
-                f"{self.path} needs {self.threshold} different unseal keys and {len(parts)} were given; nothing was sent. {WAY_OUT}"
+                f"{self.path} needs {self.threshold} different unseal keys and {len(parts)} were given; nothing was sent. {KEYS_ADVICE}"
             )
         parts = parts[: self.threshold]
         if _decrypted(parts[0] if self.threshold == 1 else combine(parts), self._values[ROOT_KEY]) is None:
             raise Refused(
                 f"the unseal keys given do not open {self.path}: it was saved from another cluster, or before a rekey; "
-                f"nothing was sent. {WAY_OUT}"
+                f"nothing was sent. {KEYS_ADVICE}"
             )
         return [base64.b64encode(part).decode() for part in parts]
 
@@ -174,7 +174,7 @@ class SnapshotContents:
             return part
         raise Refused(
             f"number {number} of the unseal keys given is not a share for {self.path}: {size} bytes in hexadecimal or base64 are "
-            f"expected (decrypt PGP-encrypted shares first); nothing was sent. {WAY_OUT}"
+            f"expected (decrypt PGP-encrypted shares first); nothing was sent. {KEYS_ADVICE}"
         )
 
     def _record(self, data: bytes, start: int, stop: int) -> None:
@@ -232,7 +232,7 @@ class SnapshotContents:
         return threshold, shares
 
 
-WAY_OUT = (
+KEYS_ADVICE = (
     "Give the unseal keys of the cluster that the snapshot came from, with shares_file (in the playbook restore: "
     "holdfast_restore_shares_file). Use the file that the build of that cluster wrote, or the one that a later rekey saved."
 )

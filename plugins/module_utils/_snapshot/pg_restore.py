@@ -19,10 +19,10 @@ from ansible_collections.holdfast.raft.plugins.module_utils._errors import ApiEr
 from ansible_collections.holdfast.raft.plugins.module_utils._products import OPENBAO, VAULT
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.unseal import unseal
 from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.metadata import SnapshotContents
-from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.postgres import Database, Dump, beside, publish
+from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.postgres import Database, Dump, publish, temporary_file_for
 from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.transfer import routes, unused
 
-PATIENCE = 5.0  # seconds
+DATA_VISIBLE_TIMEOUT_S = 5.0  # seconds
 
 
 @dataclasses.dataclass
@@ -88,7 +88,7 @@ class Restore:
         if self.database.tables() is None:
             return
         path, contents = unused(directory, "dump"), SnapshotContents("the database")
-        with beside(path) as partial:
+        with temporary_file_for(path) as partial:
             dump = self.database.save(partial, contents)
             self.claimed = contents.provable
             if self.claimed:
@@ -131,7 +131,7 @@ class Restore:
         """Unseal the reachable servers that belong to a cluster, and wait until a leader serves requests."""
         urls = [node.url for node in self.nodes if node.reachable]
         with contextlib.suppress(TimedOut):  # a server that started on an empty database keeps polling for data
-            Waiter(min(PATIENCE, self.waiter.left())).until(
+            Waiter(min(DATA_VISIBLE_TIMEOUT_S, self.waiter.left())).until(
                 lambda: read_nodes(urls, within(self.settings, self.waiter)),
                 lambda nodes: all(node.threshold for node in nodes),
                 "the data to be seen",

@@ -131,7 +131,7 @@ class Database:
             failure = program.failure()
         if failure:
             raise ArchiveError(f"{path} is not a complete dump: {failure}")
-        if not table or sorted(found) != sorted([table, _beside(table)]):
+        if not table or sorted(found) != sorted([table, _fence_name(table)]):
             raise ArchiveError(
                 f"{path} holds {', '.join(found) or 'no table'}, and a dump must hold the two tables of a cluster and no other: the "
                 "playbook snapshot makes one, or pg_dump --format=custom with --table for each"
@@ -147,7 +147,7 @@ class Database:
         """
         failure = ""
         there = self.tables()
-        table, fence = there or (dump.table, _beside(dump.table))
+        table, fence = there or (dump.table, _fence_name(dump.table))
         if table != dump.table:
             raise Refused(f"{path} holds the table {dump.table}, and the data of this cluster is in {table}; nothing was changed")
         begin = ["BEGIN", "SET LOCAL lock_timeout = '30s'"]
@@ -241,7 +241,7 @@ class Program:
 
 
 @contextlib.contextmanager
-def beside(path: str) -> t.Iterator[str]:
+def temporary_file_for(path: str) -> t.Iterator[str]:
     """Yield a new, empty file (mode 0600) in the directory of `path`. It is deleted afterwards unless `publish` has renamed it."""
     directory = os.path.dirname(os.path.abspath(path))
     try:
@@ -283,6 +283,6 @@ def _plain(full: str) -> str:
     return text[1:-1].replace('""', '"') if text[:1] == '"' else text
 
 
-def _beside(full: str) -> str:
+def _fence_name(full: str) -> str:
     """Return the qualified name of the fence table for a data table."""
     return f'{full[:-1]}_fence"' if full.endswith('"') else f"{full}_fence"

@@ -42,11 +42,11 @@ from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources im
 )
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.unseal import unseal
 from ansible_collections.holdfast.raft.plugins.module_utils._snapshot import archive, compatibility
-from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.metadata import WAY_OUT, SnapshotContents
+from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.metadata import KEYS_ADVICE, SnapshotContents
 
 # Vault's and OpenBao's error for a snapshot whose sealed checksums this cluster cannot decrypt.
 OTHER_CLUSTER = "could not verify hash file"
-REFUSAL_PATIENCE = 5.0  # seconds for a leader to load the keys of the state that it has just restored
+KEY_RELOAD_TIMEOUT_S = 5.0  # seconds for a leader to load the keys of the state that it has just restored
 
 
 # Advice for each storage type that has no snapshot API.
@@ -306,7 +306,7 @@ class Restore:
         if not self.leave_sealed:
             raise Refused(
                 f"{self.path} was saved from a cluster with other unseal keys than that of {url}: every server would be sealed by it; "
-                f"nothing was changed. {WAY_OUT} To unseal the servers by hand afterwards, set leave_sealed (in the playbook restore: "
+                f"nothing was changed. {KEYS_ADVICE} To unseal the servers by hand afterwards, set leave_sealed (in the playbook restore: "
                 "holdfast_leave_sealed)",
                 **details,
             ) from cause
@@ -387,7 +387,7 @@ class Restore:
         Rejected keys are submitted again, because the server may still be loading the restored state. Without `patient`, that is
         tolerated only briefly.
         """
-        refusals = Waiter(self.waiter.left() if patient else min(REFUSAL_PATIENCE, self.waiter.left()))
+        refusals = Waiter(self.waiter.left() if patient else min(KEY_RELOAD_TIMEOUT_S, self.waiter.left()))
         was = next((node.cluster_id for node in self.before if node.url == url), "")
 
         def attempt() -> bool:

@@ -17,9 +17,9 @@ from jinja2 import Undefined
 
 from ansible_collections.holdfast.raft.plugins.module_utils._address import Endpoint, endpoint, listener, overlap, url
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.values import Variables, absolute, flag, names
-from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.variables import TAKEN, faults, taken
+from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.variables import ROLE_ONLY, role_only_errors, variable_errors
 
-_NO_TEXT = re.compile("[\x00-\x1f\x7f-\x9f\u2028\u2029\ud800-\udfff]")  # Characters that the server refuses in a node ID.
+_CONTROL_CHARACTERS = re.compile("[\x00-\x1f\x7f-\x9f\u2028\u2029\ud800-\udfff]")  # Characters that the server refuses in a node ID.
 
 
 @dataclasses.dataclass(frozen=True)
@@ -38,7 +38,7 @@ class Member:
         """Build the server of `host` from its variables. Raise AnsibleFilterError if they are invalid."""
         _check(host, values)
         node_id = _plain(host, values, "holdfast_node_id") or host
-        if not node_id.strip() or _NO_TEXT.search(node_id) or len(node_id.encode()) > 255:
+        if not node_id.strip() or _CONTROL_CHARACTERS.search(node_id) or len(node_id.encode()) > 255:
             raise AnsibleFilterError(
                 f"the host {host} cannot have the node_id {node_id!r}: give it a holdfast_node_id of 1 to 255 bytes without control "
                 "characters"
@@ -51,17 +51,17 @@ class Member:
             url=address,
             cluster_addr=url(cluster or address, endpoint(address)[1] + 1, keep=bool(cluster)),
             non_voter=flag(values.get("holdfast_node_non_voter"), False),
-            names=_certified(values, address),
+            names=_certificate_names(values, address),
         )
 
 
-def refuse_taken(host: str, values: Variables) -> None:
+def check_role_only_variables(host: str, values: Variables) -> None:
     """Raise AnsibleFilterError for role variables that the playbooks would ignore or only partly apply."""
-    if found := taken(name for name in TAKEN if values.get(name) not in ("", None)):
+    if found := role_only_errors(name for name in ROLE_ONLY if values.get(name) not in ("", None)):
         raise AnsibleFilterError(f"the variables of the host {host}: {'; '.join(found)}. Nothing was changed")
 
 
-def surveyed(member: Member, values: Variables, present: bool) -> dict[str, t.Any]:
+def preflight_host(member: Member, values: Variables, present: bool) -> dict[str, t.Any]:
     """Return a server and the facts gathered from its host, as input for raft_preflight. `present` is true if the host is in the play."""
     seen = (values.get("_holdfast_node_seen") or {}) if present else {}
     if unit := (values.get("_hf_unit") or {}).get("status"):
@@ -81,7 +81,7 @@ def conflicts(servers: t.Sequence[tuple[Member, Variables]]) -> list[str]:
     """Return a message for each pair of servers that share a setting that must be unique. Each message names both hosts."""
     claims: dict[tuple[str, str], list[tuple[str, Endpoint, str]]] = {}
     for member, values in servers:
-        for kind, place, value, label in _claims(member, values):
+        for kind, place, value, label in _unique_settings(member, values):
             claims.setdefault((kind, place), []).append((member.host, value, label))
     found = []
     for (kind, _place), given in claims.items():
@@ -104,7 +104,7 @@ def _check(host: str, values: Variables) -> None:
             with contextlib.suppress(AnsibleError):  # The template cannot be evaluated yet.
                 if not isinstance(value := values.get(name), Undefined):
                     ours[name] = value
-    if found := faults(ours):
+    if found := variable_errors(ours):
         raise AnsibleFilterError(f"the variables of the host {host}: {'; '.join(found)}")
 
 
@@ -119,7 +119,7 @@ def _shared(servers: t.Sequence[tuple[Member, Variables]]) -> t.Iterator[str]:
             yield f"{other} and {member.host} (holdfast_node_prefix {prefix}, with different holdfast_extras)"
 
 
-def _claims(member: Member, values: Variables) -> t.Iterator[tuple[str, str, Endpoint, str]]:
+def _unique_settings(member: Member, values: Variables) -> t.Iterator[tuple[str, str, Endpoint, str]]:
     """Yield the type, machine, value and label of each setting that must be unique. The machine is empty for cluster-wide settings."""
     machine = _machine(member.host, values)
     api = endpoint(member.url)
@@ -149,7 +149,7 @@ def _plain(host: str, values: Variables, name: str) -> str:
     return "" if value is None else str(value)
 
 
-def _certified(values: Variables, address: str) -> list[str]:
+def _certificate_names(values: Variables, address: str) -> list[str]:
     """Return the subject alternative names for a server's certificate."""
     host = urlsplit(url(values.get("holdfast_pki_api_addr") or address)).hostname or ""
     is_address = ":" in host or host.replace(".", "").isdecimal()

@@ -39,7 +39,7 @@ class Keys:
         command = given.argv("holdfast_shares_command")
         file = "" if command else given.path("holdfast_shares_file", f"{directory}/init.json")
         token_file, token_command = given.path("holdfast_token_file"), given.argv("holdfast_token_command")
-        if token_file or token_command or given.text("holdfast_token") or _of(environment, "TOKEN"):
+        if token_file or token_command or given.text("holdfast_token") or _client_variable(environment, "TOKEN"):
             return cls(file, command, token_file, token_command, apart=True)
         return cls(file, command, file, command, apart=False)
 
@@ -75,7 +75,7 @@ class Certificates:
         the controller lacks the cluster's CA file, BAO_CACERT or VAULT_CACERT is used.
         """
         directory = given.path("holdfast_pki_dir", f"{home}/pki")
-        kept, injected, own = given.flag("holdfast_pki", ours), _of(environment, "CACERT"), f"{directory}/ca.pem"
+        kept, injected, own = given.flag("holdfast_pki", ours), _client_variable(environment, "CACERT"), f"{directory}/ca.pem"
         default = own if kept or injected or os.path.isfile(own) else ""
         ca = given.path("holdfast_ca_cert", default) if kept or not given.has("holdfast_ca_cert") else given.path("holdfast_ca_cert")
         trusted = injected if injected and ca and not os.path.isfile(ca) else ca
@@ -154,7 +154,7 @@ def _old_keys(parents: t.Sequence[str], state: str) -> str:
     return f"{state}-old-keys" if state and f"{parent}/".startswith(f"{state}/") else f"{parent}/old-keys"
 
 
-def _of(environment: Environment, name: str) -> str:
+def _client_variable(environment: Environment, name: str) -> str:
     """Return the value of the environment variable BAO_<name> or VAULT_<name>."""
     return environment.get(f"BAO_{name}") or environment.get(f"VAULT_{name}") or ""
 

@@ -8,10 +8,10 @@ from __future__ import annotations
 
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._products import FOR_OTHERS
+from ansible_collections.holdfast.raft.plugins.module_utils._products import UNMANAGED_PLAYBOOKS
 
-OURS = "holdfast"
-OTHERS = ("openbao", "vault")
+DEFAULT_GROUP = "holdfast"
+PRODUCT_GROUPS = ("openbao", "vault")
 
 
 def group_of(groups: t.Mapping[str, t.Sequence[str]], given: str = "") -> str:
@@ -20,11 +20,11 @@ def group_of(groups: t.Mapping[str, t.Sequence[str]], given: str = "") -> str:
     That is `given` (holdfast_group) if it is set, and otherwise holdfast. If holdfast has no hosts and exactly one of the groups openbao
     and vault has, that group is used.
     """
-    others = [name for name in OTHERS if groups.get(name)]
-    return given or (others[0] if len(others) == 1 and not groups.get(OURS) else OURS)
+    others = [name for name in PRODUCT_GROUPS if groups.get(name)]
+    return given or (others[0] if len(others) == 1 and not groups.get(DEFAULT_GROUP) else DEFAULT_GROUP)
 
 
-def refusal(group: str, given: str, service: str, installs: bool) -> str:
+def unmanaged_error(group: str, given: str, service: str, installs: bool) -> str:
     """Return the reason why a playbook must not restart, install or remove the servers of `group`, or an empty string.
 
     `installs` is true for playbooks that work only on servers that this collection manages.
@@ -32,9 +32,9 @@ def refusal(group: str, given: str, service: str, installs: bool) -> str:
     if service and installs:
         return (
             f"somebody else has installed the servers of the group {group} (holdfast_service={service}), and this playbook installs and "
-            f"removes servers of holdfast; nothing was changed. With servers of others these work: {FOR_OTHERS}"
+            f"removes servers of holdfast; nothing was changed. With servers of others these work: {UNMANAGED_PLAYBOOKS}"
         )
-    if not service and not given and group in OTHERS:
+    if not service and not given and group in PRODUCT_GROUPS:
         return (
             f"the playbook has to know who has installed the servers of the group {group}; nothing was changed. If they are there already, "
             f"set holdfast_service to their systemd unit, such as {group}. For new ones set holdfast_release to their release file. For "
@@ -43,7 +43,7 @@ def refusal(group: str, given: str, service: str, installs: bool) -> str:
     return ""
 
 
-def unit_fault(seen: t.Mapping[str, t.Any], unit: str, reboot: bool) -> str:
+def unit_error(seen: t.Mapping[str, t.Any], unit: str, reboot: bool) -> str:
     """Return the reason why a systemd unit cannot be restarted, or an empty string. `seen` is the result of systemd_service."""
     status = seen.get("status") or {}
     if not status:

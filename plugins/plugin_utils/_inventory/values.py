@@ -13,7 +13,7 @@ import typing as t
 from ansible.errors import AnsibleFilterError
 from ansible.module_utils.parsing.convert_bool import boolean
 
-from ansible_collections.holdfast.raft.plugins.module_utils._lists import HOMELESS
+from ansible_collections.holdfast.raft.plugins.module_utils._lists import UNKNOWN_HOME
 
 Variables = t.Mapping[str, t.Any]
 
@@ -43,7 +43,7 @@ def absolute(path: str | None) -> str:
     found = os.path.expanduser(path) if path else ""
     if found.startswith("~"):
         raise AnsibleFilterError(
-            f"{HOMELESS.format(path)}: set holdfast_home to the directory for the cluster's keys and certificates on the controller"
+            f"{UNKNOWN_HOME.format(path)}: set holdfast_home to the directory for the cluster's keys and certificates on the controller"
         )
     return os.path.abspath(found) if found else ""
 

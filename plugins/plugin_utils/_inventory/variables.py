@@ -207,7 +207,7 @@ ROLES = {"holdfast_node": holdfast_node.SPEC, "holdfast_pki": {**store.SPEC, "di
 for name in ("state", "older_than"):  # Only the playbooks set these.
     del ROLES["holdfast_pki"][name]
 # Role variables that the playbooks set themselves, each with the variable or playbook to use instead.
-TAKEN = {
+ROLE_ONLY = {
     "holdfast_node_cluster_name": "holdfast_cluster_name",
     "holdfast_node_tls_ca_src": "holdfast_ca_cert",
     "holdfast_node_tls_cert_src": "holdfast_tls_cert",
@@ -229,7 +229,7 @@ TAKEN = {
     "holdfast_pki_ca_rotation": "holdfast_rotate with the playbook rotate_certificates",
 }
 # The variables that locate the cluster and its files, except those that may hold a password.
-PLACES = tuple(
+LOCATION_VARIABLES = tuple(
     name
     for name, setting in SETTINGS.items()
     if setting.playbooks == "all" and name not in ("holdfast_token", "holdfast_wait_timeout") and not name.endswith("_url")
@@ -238,7 +238,7 @@ PLACES = tuple(
 INCLUDED = {"grow": ("build",), "rotate_certificates": ("build",), "upgrade": ("build", "snapshot"), "decommission": ("snapshot", "clean")}
 ROLE_FLAGS = ("holdfast_node_become", "holdfast_node_create_user", "holdfast_node_non_voter")
 PLAIN = (str, int, float, list, dict)
-CLOSE = 0.88  # The similarity to a known name above which an unknown name counts as a typo.
+TYPO_SIMILARITY = 0.88  # The similarity to a known name above which an unknown name counts as a typo.
 
 
 def known() -> set[str]:
@@ -268,7 +268,7 @@ def used_by(playbook: str) -> set[str]:
     return names
 
 
-def faults(given: t.Mapping[str, t.Any]) -> list[str]:
+def variable_errors(given: t.Mapping[str, t.Any]) -> list[str]:
     """Return an error message for each invalid variable in `given`.
 
     Templates and empty values are skipped. An unknown name may be the user's own variable, so it is reported only if it resembles a known
@@ -277,7 +277,7 @@ def faults(given: t.Mapping[str, t.Any]) -> list[str]:
     ours, found = known(), []
     values = {name: value for name, value in given.items() if str(name).startswith("holdfast_") and value not in ("", None)}
     for name in sorted(set(values) - ours):
-        like = difflib.get_close_matches(name, ours, n=1, cutoff=CLOSE)
+        like = difflib.get_close_matches(name, ours, n=1, cutoff=TYPO_SIMILARITY)
         if like:
             found.append(f"there is no variable {name}; is {like[0]} meant?")
     settings = {**SETTINGS, **dict.fromkeys(ROLE_FLAGS, Setting("bool", ""))}
@@ -292,9 +292,9 @@ def faults(given: t.Mapping[str, t.Any]) -> list[str]:
     return found
 
 
-def taken(given: t.Iterable[str]) -> list[str]:
+def role_only_errors(given: t.Iterable[str]) -> list[str]:
     """Return an error message for each name in `given` that works only with the roles, and not with the playbooks."""
-    return [f"{name} is for the role alone, use {TAKEN[name]}" for name in sorted(given) if name in TAKEN]
+    return [f"{name} is for the role alone, use {ROLE_ONLY[name]}" for name in sorted(given) if name in ROLE_ONLY]
 
 
 def _is_plain(value: t.Any) -> bool:

@@ -21,7 +21,7 @@ from ansible.errors import AnsibleError
 from ansible.parsing.splitter import parse_kv
 
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.values import absolute
-from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.variables import PLACES
+from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.variables import LOCATION_VARIABLES
 
 BY_MAKE = {**dict.fromkeys(("status", "grow", "snapshot"), ""), "build": "cluster", "unseal": "cluster"}
 
@@ -61,7 +61,7 @@ def options(sources: t.Sequence[str] | None) -> str:
         values: t.Any = None
         with contextlib.suppress(yaml.YAMLError, AnsibleError):  # A value that cannot be parsed, such as a vaulted one, is left out.
             values = yaml.safe_load(given) if given.startswith(("{", "[")) else parse_kv(given)
-        places = {name: value for name, value in values.items() if name in PLACES and value not in ("", None)} if values else {}
+        places = {name: value for name, value in values.items() if name in LOCATION_VARIABLES and value not in ("", None)} if values else {}
         found += [
             ("-e", f"{name}={value}" if isinstance(value, str) and shlex.quote(value) == value else json.dumps({name: value}))
             for name, value in places.items()

@@ -13,16 +13,16 @@ import time
 import typing as t
 
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.blocks import is_disabled
-from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.hosts import Member, refuse_taken
+from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.hosts import Member, check_role_only_variables
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.paths import ControllerPaths
-from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.unmanaged import group_of, refusal
+from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.unmanaged import group_of, unmanaged_error
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.values import RunVariables, Variables, absolute, flag
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import MemberEntry, Options, PlanResult
 
 RETIRED = "holdfast_retired"
-TURN = 30  # A restart begins a few seconds after the restart check.
-TURN_OF_A_REBOOT = 60
-Ask = t.Callable[..., t.Dict[str, t.Any]]  # Runs a module on the controller with the given options, and returns its result.
+RESTART_LOCK_S = 30  # A restart begins a few seconds after the restart check.
+REBOOT_LOCK_S = 60
+RunModule = t.Callable[..., t.Dict[str, t.Any]]  # Runs a module on the controller with the given options, and returns its result.
 
 
 @dataclasses.dataclass(frozen=True)
@@ -69,7 +69,7 @@ class Plan:
 
         A group named openbao or vault counts as managed if holdfast_release is set.
         """
-        return refusal(self.group, self.given.text("holdfast_group") or self.release, self.service, installs)
+        return unmanaged_error(self.group, self.given.text("holdfast_group") or self.release, self.service, installs)
 
     @functools.cached_property
     def places(self) -> ControllerPaths:
@@ -89,7 +89,7 @@ class Plan:
     def members(self) -> dict[str, Member]:
         """Return the server of each wanted host. Raise AnsibleFilterError if a host has invalid variables."""
         for host in self.wanted:
-            refuse_taken(host, self.hostvars[host])
+            check_role_only_variables(host, self.hostvars[host])
         return self.servers(self.wanted)
 
     def servers(self, hosts: t.Iterable[str]) -> dict[str, Member]:

@@ -20,15 +20,15 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.values im
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
 
 Rule = t.Callable[[Plan], str]
-FOR_OTHERS = ("rolling_restart", "shrink")  # The playbooks among those checked that also work on unmanaged servers.
+SUPPORT_UNMANAGED = ("rolling_restart", "shrink")  # The playbooks among those checked that also work on unmanaged servers.
 
 
-def foreign_servers(plan: Plan) -> str:
+def check_managed_servers(plan: Plan) -> str:
     """Refuse to install or remove servers that this collection does not manage."""
-    return plan.foreign(installs=plan.playbook not in FOR_OTHERS)
+    return plan.foreign(installs=plan.playbook not in SUPPORT_UNMANAGED)
 
 
-def shared_settings(plan: Plan) -> str:
+def check_unique_settings(plan: Plan) -> str:
     """Refuse an inventory in which two servers share a node ID, address, port or directory."""
     found = conflicts([(member, plan.hostvars[host]) for host, member in plan.members.items()])
     if not found:
@@ -36,7 +36,7 @@ def shared_settings(plan: Plan) -> str:
     return f"Two servers of the inventory share the same setting: {'; '.join(found)}. Nothing was changed; give each its own."
 
 
-def ca_of_a_part(plan: Plan) -> str:
+def check_ca_change_covers_all(plan: Plan) -> str:
     """Refuse to change the CA with --limit. The skipped hosts would keep certificates of the old CA."""
     rotated = plan.playbook == "rotate_certificates" and plan.given.text("holdfast_rotate").startswith("ca_")
     left_out = sorted(set(plan.wanted) - set(plan.called))
@@ -48,7 +48,7 @@ def ca_of_a_part(plan: Plan) -> str:
     )
 
 
-def nothing_to_grow(plan: Plan) -> str:
+def check_ca_is_present(plan: Plan) -> str:
     """Refuse to grow a cluster whose CA certificate is not on this controller."""
     certificates = plan.places.certificates
     if certificates.known:
@@ -60,7 +60,7 @@ def nothing_to_grow(plan: Plan) -> str:
     )
 
 
-def certificates_of_others(plan: Plan) -> str:
+def check_own_certificates(plan: Plan) -> str:
     """Refuse to rotate certificates that this collection did not issue."""
     if plan.places.certificates.own_ca:
         return ""
@@ -70,7 +70,7 @@ def certificates_of_others(plan: Plan) -> str:
     )
 
 
-def nothing_to_rotate(plan: Plan) -> str:
+def check_ca_to_rotate(plan: Plan) -> str:
     """Refuse a rotation without the CA on this controller. The servers are not contacted, as their certificates may have expired."""
     if os.path.isfile(plan.places.certificates.ca):
         return ""
@@ -80,14 +80,14 @@ def nothing_to_rotate(plan: Plan) -> str:
     )
 
 
-def lacking_tasks(plan: Plan) -> str:
+def check_hook_files(plan: Plan) -> str:
     """Refuse a holdfast_before_host or holdfast_after_host file that does not exist."""
     given = [plan.given.path(f"holdfast_{name}_host") for name in ("before", "after")]
     lacking = [path for path in given if path and not os.path.isfile(path)]
     return f"There is no file {' and no file '.join(lacking)} on this controller. Nothing was restarted." if lacking else ""
 
 
-def unknown_leavers(plan: Plan) -> str:
+def check_removed_hosts(plan: Plan) -> str:
     """Refuse to remove hosts that are not in the inventory, or to remove every host."""
     unknown = [host for host in plan.removed if host not in plan.groups["all"]]
     if not unknown and plan.wanted:
@@ -95,7 +95,7 @@ def unknown_leavers(plan: Plan) -> str:
     return f"holdfast_remove must name hosts of the inventory (not: {', '.join(unknown)}) and leave at least one of the group {plan.group}."
 
 
-def leavers_of_others(plan: Plan) -> str:
+def check_removed_hosts_cluster(plan: Plan) -> str:
     """Refuse to remove hosts that belong to another cluster of the same inventory."""
     foreign = [host for host in plan.removed if host not in plan.leavers]
     if not foreign:
@@ -106,7 +106,7 @@ def leavers_of_others(plan: Plan) -> str:
     )
 
 
-def keepers_of_recovery_shares(plan: Plan) -> str:
+def check_pgp_keys_with_seal(plan: Plan) -> str:
     """Refuse PGP keys together with auto-unseal. Key holders get their recovery keys from the rekey playbook instead."""
     if not (plan.pgp_keys and plan.given.value("holdfast_seal")):
         return ""
@@ -116,7 +116,7 @@ def keepers_of_recovery_shares(plan: Plan) -> str:
     )
 
 
-def seal_key_that_would_be_lost(plan: Plan) -> str:
+def check_seal_key_storage(plan: Plan) -> str:
     """Refuse to create the static seal key on storage that ends with the job's container. No server unseals without it."""
     if not plan.seal_key or os.path.isfile(plan.seal_key) or plan.given.flag("holdfast_allow_ephemeral"):
         return ""
@@ -124,7 +124,7 @@ def seal_key_that_would_be_lost(plan: Plan) -> str:
     return f"{fault}. Nothing was changed" if fault else ""
 
 
-def seal_key_that_cannot_be_rotated(plan: Plan) -> str:
+def check_seal_key_rotation(plan: Plan) -> str:
     """Refuse holdfast_rotate_seal_key unless build made the key, and every server can get the new one."""
     if not plan.rotates_seal_key:
         return ""
@@ -143,11 +143,11 @@ def seal_key_that_cannot_be_rotated(plan: Plan) -> str:
     elif not plan.given.flag("holdfast_allow_ephemeral") and (fault := _ephemeral.fault(plan.seal_key)):
         reason = f"would lose the new key: {fault}"
     else:
-        return foreign_servers(plan) or shared_settings(plan)
+        return check_managed_servers(plan) or check_unique_settings(plan)
     return f"holdfast_rotate_seal_key {reason}. Nothing was changed"
 
 
-def nothing_to_restore(plan: Plan) -> str:
+def check_snapshot_file(plan: Plan) -> str:
     """Refuse a restore without a snapshot file. In an AWX workflow, the file that an earlier job saved is the default."""
     path = snapshot_given(plan) or absolute(plan.given.text("holdfast_result_snapshot"))
     if path and os.path.isfile(path):
@@ -158,13 +158,13 @@ def nothing_to_restore(plan: Plan) -> str:
     return f"{cause}Name the file of a snapshot: -e holdfast_snapshot_file=FILE{newest}"
 
 
-def another_one_confirmed(plan: Plan) -> str:
+def check_restore_confirmation(plan: Plan) -> str:
     """Refuse a restore if holdfast_confirm names another cluster. The confirmation itself is optional."""
     confirmed = plan.given.text("holdfast_confirm")
     return f"This is the cluster {plan.name}, not {confirmed}; nothing was restored." if confirmed not in ("", plan.name) else ""
 
 
-def keys_that_would_be_lost(plan: Plan) -> str:
+def check_key_storage(plan: Plan) -> str:
     """Refuse to store the snapshot's keys on ephemeral storage. After the restore they are the only valid keys."""
     path = plan.places.keys.shares_file
     if not path or not plan.given.text("holdfast_restore_shares_file") or plan.given.flag("holdfast_allow_ephemeral"):
@@ -173,7 +173,7 @@ def keys_that_would_be_lost(plan: Plan) -> str:
     return f"{fault}. Nothing was restored" if fault else ""
 
 
-def encrypted_keys_replaced(plan: Plan) -> str:
+def check_key_encryption(plan: Plan) -> str:
     """Refuse to replace a key file that is encrypted with Ansible Vault by a plain one."""
     present, other = plan.places.keys.shares_file, plan.given.path("holdfast_restore_shares_file")
     if not other or not is_vault_encrypted(present) or is_vault_encrypted(other):
@@ -184,7 +184,7 @@ def encrypted_keys_replaced(plan: Plan) -> str:
     )
 
 
-def old_keys_that_would_be_lost(plan: Plan) -> str:
+def check_old_keys_directory(plan: Plan) -> str:
     """Refuse a directory for old keys that the removal of the cluster would delete."""
     places = plan.places
     if not places.state or not f"{places.old_keys}/".startswith(f"{places.state}/"):
@@ -192,14 +192,14 @@ def old_keys_that_would_be_lost(plan: Plan) -> str:
     return f"{places.old_keys} would go with holdfast_state_dir; nothing was changed. Move it, and name it in holdfast_old_keys_dir"
 
 
-def unconfirmed_removal(plan: Plan) -> str:
+def check_clean_confirmation(plan: Plan) -> str:
     """Refuse to delete a cluster's data unless holdfast_clean is its name. An inventory of test clusters may set it."""
     if plan.given.text("holdfast_clean") == plan.name:
         return ""
     return f"All data of the cluster {plan.name} would be lost; to confirm, set holdfast_clean={plan.name}"
 
 
-def removal_of_a_part(plan: Plan) -> str:
+def check_clean_covers_all(plan: Plan) -> str:
     """Refuse to clean with --limit. The skipped servers would lose their keys and database tables while they still run."""
     left_out = sorted(set(plan.groups[plan.group]) - set(plan.called))
     if not left_out:
@@ -211,14 +211,14 @@ def removal_of_a_part(plan: Plan) -> str:
     )
 
 
-def unconfirmed_end(plan: Plan) -> str:
+def check_decommission_confirmation(plan: Plan) -> str:
     """Refuse to decommission a cluster unless holdfast_confirm is its name."""
     if plan.given.text("holdfast_confirm") == plan.name:
         return ""
     return f"The cluster {plan.name} would be gone for good; nothing was changed. To confirm, set holdfast_confirm={plan.name}"
 
 
-def snapshots_that_would_be_lost(plan: Plan) -> str:
+def check_snapshot_directory(plan: Plan) -> str:
     """Refuse to leave snapshots in holdfast_state_dir, which is deleted as a whole."""
     places, given = plan.places, snapshot_given(plan)
     found = {places.snapshots} if os.path.exists(places.snapshots) else set()
@@ -238,22 +238,28 @@ def snapshot_given(plan: Plan) -> str:
     return plan.given.path("holdfast_snapshot_file")
 
 
-BUILD = (foreign_servers, shared_settings, ca_of_a_part, keepers_of_recovery_shares, seal_key_that_would_be_lost)
+BUILD = (check_managed_servers, check_unique_settings, check_ca_change_covers_all, check_pgp_keys_with_seal, check_seal_key_storage)
 RULES: dict[str, tuple[Rule, ...]] = {
     "build": BUILD,
-    "grow": (*BUILD, nothing_to_grow),
+    "grow": (*BUILD, check_ca_is_present),
     "upgrade": BUILD,
-    "rotate_certificates": (foreign_servers, certificates_of_others, nothing_to_rotate, shared_settings, ca_of_a_part),
-    "rolling_restart": (*BUILD, lacking_tasks),
-    "rekey": (seal_key_that_cannot_be_rotated,),
-    "shrink": (foreign_servers, unknown_leavers, leavers_of_others),
-    "restore": (nothing_to_restore, another_one_confirmed, keys_that_would_be_lost, encrypted_keys_replaced),
-    "clean": (foreign_servers, unconfirmed_removal, removal_of_a_part, old_keys_that_would_be_lost),
-    "decommission": (foreign_servers, unconfirmed_end, snapshots_that_would_be_lost, old_keys_that_would_be_lost),
+    "rotate_certificates": (
+        check_managed_servers,
+        check_own_certificates,
+        check_ca_to_rotate,
+        check_unique_settings,
+        check_ca_change_covers_all,
+    ),
+    "rolling_restart": (*BUILD, check_hook_files),
+    "rekey": (check_seal_key_rotation,),
+    "shrink": (check_managed_servers, check_removed_hosts, check_removed_hosts_cluster),
+    "restore": (check_snapshot_file, check_restore_confirmation, check_key_storage, check_key_encryption),
+    "clean": (check_managed_servers, check_clean_confirmation, check_clean_covers_all, check_old_keys_directory),
+    "decommission": (check_managed_servers, check_decommission_confirmation, check_snapshot_directory, check_old_keys_directory),
     **dict.fromkeys(("status", "snapshot", "policies", "unseal", "seal"), ()),
 }
 
 
-def refused(plan: Plan) -> str:
+def first_error(plan: Plan) -> str:
     """Return the first error that stops the playbook, or an empty string if it may run."""
     return next(filter(None, (rule(plan) for rule in RULES[plan.playbook])), "")

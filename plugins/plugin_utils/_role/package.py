@@ -19,7 +19,7 @@ import typing as t
 
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._host.release import Release, is_release, read
-from ansible_collections.holdfast.raft.plugins.module_utils._lists import HOMELESS
+from ansible_collections.holdfast.raft.plugins.module_utils._lists import UNKNOWN_HOME
 
 COLLECTION = pathlib.Path(__file__).resolve().parents[3]
 # Needed for release files. The holdfast archive includes it.
@@ -80,7 +80,7 @@ class Packages:
 
     def _check_cache(self) -> None:
         if str(self._cache).startswith("~"):
-            raise RaftError(f"archive_cache: {HOMELESS.format(self._cache)}; set holdfast_node_archive_cache to an absolute path")
+            raise RaftError(f"archive_cache: {UNKNOWN_HOME.format(self._cache)}; set holdfast_node_archive_cache to an absolute path")
 
     def _build(self, targets: list[str], check: bool) -> Package:
         self._check_cache()

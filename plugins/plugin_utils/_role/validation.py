@@ -25,19 +25,19 @@ WITHOUT_AUDIT = ("0.0.", "0.1.")  # Prefixes of the holdfast versions that have 
 PLUGIN_SEALS = ("alicloudkms", "awskms", "azurekeyvault", "gcpckms", "ocikms", "pkcs11")  # OpenBao has them built in until 2.6.
 
 PEM = ("leader_ca_cert", "leader_client_cert", "leader_client_key")
-TEXTS = ("leader_api_addr", "auto_join", "auto_join_scheme", "leader_tls_servername", *PEM, *(f"{name}_file" for name in PEM))
-WHERE = "put it into holdfast_environment, which is kept in a file that only the node's account may read"
+STRING_KEYS = ("leader_api_addr", "auto_join", "auto_join_scheme", "leader_tls_servername", *PEM, *(f"{name}_file" for name in PEM))
+SECRET_HINT = "put it into holdfast_environment, which is kept in a file that only the node's account may read"
 VARIABLES = {
     "access_key_id": "AWS_ACCESS_KEY_ID",
     "secret_access_key": "AWS_SECRET_ACCESS_KEY",
     "session_token": "AWS_SESSION_TOKEN",
 }
-OWN = ("HOLDFAST_CONFIG_HASH", "NOTIFY_SOCKET")
+RESERVED_VARIABLES = ("HOLDFAST_CONFIG_HASH", "NOTIFY_SOCKET")
 # Any of these environment variables tells the server where its database is.
-PLACES = ("BAO_PG_CONNECTION_URL", "VAULT_PG_CONNECTION_URL", "PGHOST", "PGHOSTADDR", "PGSERVICE")
+DATABASE_VARIABLES = ("BAO_PG_CONNECTION_URL", "VAULT_PG_CONNECTION_URL", "PGHOST", "PGHOSTADDR", "PGSERVICE")
 
 
-def release_fault(release: Release, storage: str, non_voter: bool) -> str:
+def release_error(release: Release, storage: str, non_voter: bool) -> str:
     """Return an error if this OpenBao or Vault release does not support the options, or an empty string."""
     if storage != "raft":
         return f"holdfast_storage: {release.server} keeps its data in raft here; leave it out"
@@ -46,7 +46,7 @@ def release_fault(release: Release, storage: str, non_voter: bool) -> str:
     return ""
 
 
-def seal_plugin_fault(release: Release, seal: t.Iterable[str], settings: t.Iterable[str]) -> str:
+def seal_plugin_error(release: Release, seal: t.Iterable[str], settings: t.Iterable[str]) -> str:
     """Return an error if this OpenBao release would not start with the seal, or an empty string."""
     lacking = [seal_type for seal_type in seal if seal_type in PLUGIN_SEALS]
     if not lacking or "plugin" in settings or release.server != OPENBAO.name or version_numbers(release.version) < (2, 7):
@@ -57,7 +57,7 @@ def seal_plugin_fault(release: Release, seal: t.Iterable[str], settings: t.Itera
     )
 
 
-def protection_fault(seal: t.Any, audit: t.Any, server: str, version: str = "") -> str:
+def seal_or_audit_error(seal: t.Any, audit: t.Any, server: str, version: str = "") -> str:
     """Return an error if the seal or the audit devices are invalid for this product and version. The error quotes no secret."""
     if not isinstance(seal, dict) or not all(isinstance(block, (dict, type(None))) for block in seal.values()):
         return "holdfast_seal must be a dictionary of the kind of seal and its settings, such as {static: {}}"
@@ -67,10 +67,10 @@ def protection_fault(seal: t.Any, audit: t.Any, server: str, version: str = "") 
         devices = devices_in(audit)
     except RaftError as exc:
         return f"holdfast_audit: {exc}"
-    return _audit_fault(devices, version) if devices and server == HOLDFAST.name else ""
+    return _audit_error(devices, version) if devices and server == HOLDFAST.name else ""
 
 
-def _audit_fault(devices: t.Sequence[Device], version: str) -> str:
+def _audit_error(devices: t.Sequence[Device], version: str) -> str:
     """Check holdfast's audit devices without contacting a host. The server validates the remaining options before it restarts."""
     if version.startswith(WITHOUT_AUDIT):
         return f"holdfast_audit: holdfast {version} has no audit devices; leave it out, or install a later version"
@@ -96,22 +96,25 @@ def needed_extras(
     return [f"{user} needs the extra {extra}" for user, extra in needed.items() if extra not in packed]
 
 
-def retry_join_faults(stanzas: t.Any) -> list[str]:
+def retry_join_errors(stanzas: t.Any) -> list[str]:
     """Return an error for each invalid retry_join setting, and for each secret in one. No error quotes a secret."""
     if not isinstance(stanzas, list) or not all(isinstance(stanza, dict) for stanza in stanzas):
         return ["it must be a list of dictionaries"]
-    return [f"stanza {number}: {fault}" for number, stanza in enumerate(stanzas, 1) for fault in _stanza_faults(stanza)]
+    return [f"stanza {number}: {fault}" for number, stanza in enumerate(stanzas, 1) for fault in _stanza_errors(stanza)]
 
 
-def _stanza_faults(stanza: dict[str, t.Any]) -> t.Iterator[str]:
-    unknown = sorted(str(key) for key in stanza if key not in (*TEXTS, "auto_join_port"))
+def _stanza_errors(stanza: dict[str, t.Any]) -> t.Iterator[str]:
+    unknown = sorted(str(key) for key in stanza if key not in (*STRING_KEYS, "auto_join_port"))
     if unknown:
         yield f"there is no key {', '.join(unknown)}"
-    wrong = [key for key in TEXTS if isinstance(stanza.get(key), (dict, list, bool, int, float))]
+    wrong = [key for key in STRING_KEYS if isinstance(stanza.get(key), (dict, list, bool, int, float))]
     if wrong:
         yield f"{', '.join(wrong)} must be text"
         return
-    stanza = {**stanza, **{key: str(stanza[key]) for key in TEXTS if stanza.get(key)}}  # A value from Ansible Vault is not a string yet.
+    stanza = {
+        **stanza,
+        **{key: str(stanza[key]) for key in STRING_KEYS if stanza.get(key)},
+    }  # A value from Ansible Vault is not a string yet.
     if not stanza.get("leader_api_addr") and not stanza.get("auto_join"):
         yield "leader_api_addr or auto_join is missing"
     try:
@@ -124,7 +127,7 @@ def _stanza_faults(stanza: dict[str, t.Any]) -> t.Iterator[str]:
     for key in settings:
         if is_secret(key):
             name = f", as {VARIABLES[key]}" if key in VARIABLES else ""
-            yield f"the value of {key} in auto_join is a secret and would stand in the configuration: {WHERE}{name}"
+            yield f"the value of {key} in auto_join is a secret and would stand in the configuration: {SECRET_HINT}{name}"
     if stanza.get("auto_join_scheme") not in (None, "", "http", "https"):
         yield "auto_join_scheme must be http or https"
     port = stanza.get("auto_join_port")
@@ -140,7 +143,7 @@ def _stanza_faults(stanza: dict[str, t.Any]) -> t.Iterator[str]:
         yield "leader_client_cert and leader_client_key must be given together"
 
 
-def environment_faults(variables: t.Any) -> list[str]:
+def environment_errors(variables: t.Any) -> list[str]:
     """Return an error for each environment variable that cannot be passed to the server. No error quotes a value."""
     if not isinstance(variables, dict):
         return ["it must be a dictionary of names and values"]
@@ -148,14 +151,14 @@ def environment_faults(variables: t.Any) -> list[str]:
     for name, value in variables.items():
         if not re.fullmatch(r"[A-Za-z_][A-Za-z0-9_]*", str(name)):
             found.append(f"{name} is no name of a variable")
-        elif name in OWN:
+        elif name in RESERVED_VARIABLES:
             found.append(f"{name} is set by the role itself")
         elif isinstance(value, (dict, list)) or value is None or re.search(r"[\n\r\0]", str(value)):
             found.append(f"the value of {name} must be one line of text")
     return found
 
 
-def storage_faults(storage: str, url: t.Any, variables: t.Mapping[str, t.Any], searches: t.Sequence[t.Any] = ()) -> list[str]:
+def storage_errors(storage: str, url: t.Any, variables: t.Mapping[str, t.Any], searches: t.Sequence[t.Any] = ()) -> list[str]:
     """Return the errors in the storage settings, without quoting `url`.
 
     `searches` are the retry_join and auto_join settings, which cannot be combined with a database.
@@ -168,7 +171,7 @@ def storage_faults(storage: str, url: t.Any, variables: t.Mapping[str, t.Any], s
             environment_of(str(url))
         except RaftError as exc:
             found.append(f"holdfast_postgresql_url: {exc}")
-    elif not any(variables.get(name) for name in PLACES):
+    elif not any(variables.get(name) for name in DATABASE_VARIABLES):
         found.append("holdfast_postgresql_url is missing: it says where the database is, such as postgres://user:password@host:5432/name")
     if any(searches):
         found.append(

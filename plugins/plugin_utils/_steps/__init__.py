@@ -8,22 +8,22 @@ from __future__ import annotations
 
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Ask, Plan
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan, RunModule
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import PlanResult
 from ansible_collections.holdfast.raft.plugins.plugin_utils._steps import build, clean, rekey, restore, show, shrink, snapshot
 
-Step = t.Callable[[Plan, Ask, PlanResult], t.Mapping[str, t.Any]]
+Step = t.Callable[[Plan, RunModule, PlanResult], t.Mapping[str, t.Any]]
 STEPS: dict[tuple[str, str], Step] = {
     **{(playbook, "plan"): build.build for playbook in ("build", "grow", "rotate_certificates")},
     ("rolling_restart", "plan"): build.rolling_restart,
     ("upgrade", "plan"): build.upgrade,
-    ("shrink", "read"): shrink.everybody,
+    ("shrink", "read"): shrink.all_hosts,
     ("shrink", "plan"): shrink.shrink,
-    ("clean", "read"): clean.everybody,
+    ("clean", "read"): clean.all_hosts,
     ("clean", "plan"): clean.clean,
-    ("clean", "end"): clean.forget,
+    ("clean", "end"): clean.controller_files,
     ("snapshot", "plan"): snapshot.snapshot,
-    ("snapshot", "end"): snapshot.older,
+    ("snapshot", "end"): snapshot.surplus_snapshots,
     ("restore", "plan"): restore.restore,
     ("restore", "end"): restore.outcome,
     ("decommission", "end"): clean.last_snapshot_keys,

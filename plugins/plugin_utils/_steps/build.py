@@ -12,10 +12,10 @@ import typing as t
 
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._products import KINDS
-from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.hosts import surveyed
-from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.unmanaged import unit_fault
+from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.hosts import preflight_host
+from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.unmanaged import unit_error
 from ansible_collections.holdfast.raft.plugins.plugin_utils._lock import holder
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import TURN, TURN_OF_A_REBOOT, Ask, Plan
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import REBOOT_LOCK_S, RESTART_LOCK_S, Plan, RunModule
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import ModuleResult, Options, PlanResult
 
 # Variables of the holdfast_pki role that the playbooks also read.
@@ -24,7 +24,7 @@ PKI = ("ca_common_name", "ca_valid_days", "valid_days", "renew_before_days")
 PREFLIGHT_RESULTS = ("initialized", "settled", "info", "restarting", "waiting", "fresh")  # copied into the plan
 
 
-def build(plan: Plan, ask: Ask, _earlier: PlanResult) -> PlanResult:
+def build(plan: Plan, ask: RunModule, _earlier: PlanResult) -> PlanResult:
     """Plan build, grow, upgrade or rotate_certificates. Raise RaftError if the run could not be finished."""
     pki = _pki(plan) if plan.places.certificates.kept else {}
     restart = plan.given.flag("holdfast_restart", True)
@@ -36,18 +36,18 @@ def build(plan: Plan, ask: Ask, _earlier: PlanResult) -> PlanResult:
     # These restart immediately, because the new configuration may have the seal key that they lack.
     stuck = [] if plan.leave_sealed else found["stuck"]
     return {
-        **_judged(plan, found),
+        **_restart_entries(plan, found),
         "fresh": [*found["fresh"], *stuck],
         "restarting": [host for host in found["restarting"] if host not in stuck],
         **_membership(plan, found),
         "pki": pki,
         "certificates_due": found["certificates_due"],
         "seal_key_due": seal_key_due,
-        "audited": _audited(plan, found["initialized"]),
+        "audited": _needs_audit_api(plan, found["initialized"]),
     }
 
 
-def _audited(plan: Plan, initialized: bool) -> bool:
+def _needs_audit_api(plan: Plan, initialized: bool) -> bool:
     """Return whether audit devices must be enabled through the API, because some servers cannot declare them in their configuration."""
     kinds = {server.partition(" ")[0] for server in _servers(plan)}
     asked = bool(plan.given.value("holdfast_audit")) and not all(KINDS[kind].declares_audit for kind in kinds)
@@ -67,11 +67,11 @@ def _seal_key_due(plan: Plan, found: ModuleResult) -> bool:
     return True
 
 
-def rolling_restart(plan: Plan, ask: Ask, _earlier: PlanResult) -> PlanResult:
+def rolling_restart(plan: Plan, ask: RunModule, _earlier: PlanResult) -> PlanResult:
     """Plan a restart of every server. Raise RaftError if the cluster is not ready for it."""
     service, reboots = plan.service, plan.reboots
     for host in plan.here if service else ():
-        if fault := unit_fault(plan.hostvars[host].get("_hf_unit") or {}, plan.service_of(host), reboots):
+        if fault := unit_error(plan.hostvars[host].get("_hf_unit") or {}, plan.service_of(host), reboots):
             raise RaftError(f"{host}: {fault}. Nothing was changed")
     hosts = [{**host, "restart": True} for host in _survey(plan)]
     installs = not (service or reboots)
@@ -91,19 +91,19 @@ def rolling_restart(plan: Plan, ask: Ask, _earlier: PlanResult) -> PlanResult:
     if found["joining"]:
         way = "let them join" if service else "use the playbook build"
         raise RaftError(f"{', '.join(found['joining'])}: not members yet. Nothing was restarted; {way} first.")
-    return {**_judged(plan, found), "restart_tasks": "restart_service" if service else "restart"}
+    return {**_restart_entries(plan, found), "restart_tasks": "restart_service" if service else "restart"}
 
 
-def upgrade(plan: Plan, ask: Ask, _earlier: PlanResult) -> PlanResult:
+def upgrade(plan: Plan, ask: RunModule, _earlier: PlanResult) -> PlanResult:
     """Record the versions before an upgrade saves its snapshot. Raise RaftError if unmanaged servers answer."""
     if not plan.release:  # With a release file, the build inspects the hosts first.
-        hosts = [surveyed(member, plan.hostvars[host], present=False) for host, member in plan.members.items()]
+        hosts = [preflight_host(member, plan.hostvars[host], present=False) for host, member in plan.members.items()]
         ask("raft_preflight", hosts=hosts, shares_file="", shares_command=[])  # No unseal keys are needed yet.
     return {"versions": ask("raft_info", token="", token_file="", token_command=[])["nodes"]}
 
 
 def _survey(plan: Plan) -> list[Options]:
-    return [surveyed(member, plan.hostvars[host], host in plan.here) for host, member in plan.members.items()]
+    return [preflight_host(member, plan.hostvars[host], host in plan.here) for host, member in plan.members.items()]
 
 
 def _options(plan: Plan) -> Options:
@@ -171,12 +171,12 @@ def rotated_after(plan: Plan) -> int:
     return 0 if plan.given.flag("holdfast_force") else 1
 
 
-def _judged(plan: Plan, found: ModuleResult) -> PlanResult:
+def _restart_entries(plan: Plan, found: ModuleResult) -> PlanResult:
     """Return the plan entries that are needed to restart servers and to show the summary.
 
     For unmanaged servers, the address identifies a server, whatever its node ID is.
     """
-    seconds = TURN_OF_A_REBOOT if plan.reboots else TURN
+    seconds = REBOOT_LOCK_S if plan.reboots else RESTART_LOCK_S
     return {
         **t.cast(PlanResult, {name: found[name] for name in PREFLIGHT_RESULTS if name in found}),
         **plan.named(found["called"]),

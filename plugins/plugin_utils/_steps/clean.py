@@ -14,17 +14,17 @@ import glob
 import os
 
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import RETIRED, Ask, Plan
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import RETIRED, Plan, RunModule
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import ModuleResult, Options, PlanResult
 
 
-def everybody(plan: Plan, _ask: Ask, _earlier: PlanResult) -> PlanResult:
+def all_hosts(plan: Plan, _ask: RunModule, _earlier: PlanResult) -> PlanResult:
     """List the cluster's hosts, including retired ones."""
     retired = [host for host in plan.leavers if host in plan.groups.get(RETIRED, ())]
     return {"everybody": list(dict.fromkeys([*plan.groups[plan.group], *retired]))}
 
 
-def clean(plan: Plan, ask: Ask, earlier: PlanResult) -> PlanResult:
+def clean(plan: Plan, ask: RunModule, earlier: PlanResult) -> PlanResult:
     """Find out which cluster the stored keys belong to, while the servers can still answer."""
     path = plan.places.keys.shares_file
     addresses = [member.url.rstrip("/") for member in plan.servers(plan.groups[plan.group]).values()]
@@ -43,7 +43,7 @@ def clean(plan: Plan, ask: Ask, earlier: PlanResult) -> PlanResult:
     }
 
 
-def forget(plan: Plan, ask: Ask, earlier: PlanResult) -> ModuleResult:
+def controller_files(plan: Plan, ask: RunModule, earlier: PlanResult) -> ModuleResult:
     """List the files to delete from the controller after the servers are removed.
 
     Raise RaftError if a server that needs the keys is still running, for example one from another group or directory.
@@ -66,7 +66,7 @@ def forget(plan: Plan, ask: Ask, earlier: PlanResult) -> ModuleResult:
     shares = places.keys.shares_file
     files = [shares, f"{shares}.pending", f"{shares}.lock"] if shares else []
     files += [places.shares, places.seal_key, places.previous_seal_key, places.environment]
-    if places.state and not _others(places.state):
+    if places.state and not _has_other_servers(places.state):
         files.append(places.state)
     gone = [host for host in plan.here if (plan.hostvars[host].get("_holdfast_node_seen") or {"kept": "never seen"}).get("kept") == ""]
     return {
@@ -77,7 +77,7 @@ def forget(plan: Plan, ask: Ask, earlier: PlanResult) -> ModuleResult:
     }
 
 
-def last_snapshot_keys(plan: Plan, _ask: Ask, earlier: PlanResult) -> ModuleResult:
+def last_snapshot_keys(plan: Plan, _ask: RunModule, earlier: PlanResult) -> ModuleResult:
     """List the key files to save for the last snapshot of a decommissioned cluster. Raise RaftError if its seal key is missing."""
     if plan.seal_key and not os.path.isfile(plan.seal_key):
         raise RaftError(
@@ -117,6 +117,6 @@ def _owners(path: str) -> list[str]:
         return stream.read().split()
 
 
-def _others(state: str) -> bool:
+def _has_other_servers(state: str) -> bool:
     """Return whether another group's servers use holdfast_state_dir, which also holds the installed server."""
     return any(glob.glob(f"{glob.escape(state)}/{place}") for place in ("run/*/state.json", "lib/*/*"))

@@ -9,18 +9,18 @@ from __future__ import annotations
 import time
 
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Ask, Plan
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan, RunModule
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import PlanResult
 from ansible_collections.holdfast.raft.plugins.plugin_utils._steps.build import new_cluster, rolling_restart
 from ansible_collections.holdfast.raft.plugins.plugin_utils._steps.shrink import leaving
 
 
-def hosts(plan: Plan, _ask: Ask, _earlier: PlanResult) -> PlanResult:
+def hosts(plan: Plan, _ask: RunModule, _earlier: PlanResult) -> PlanResult:
     """Skip the hosts, unless their servers get a new seal key."""
     return {} if plan.rotates_seal_key else {"ours": [], "others": []}
 
 
-def rekey(plan: Plan, ask: Ask, earlier: PlanResult) -> PlanResult:
+def rekey(plan: Plan, ask: RunModule, earlier: PlanResult) -> PlanResult:
     """Plan the new shares like those of a new cluster. Each rekey has its own directory, so that no key holder's share is overwritten."""
     wanted = new_cluster(plan)
     for name in ("secret_shares", "secret_threshold"):
@@ -31,7 +31,7 @@ def rekey(plan: Plan, ask: Ask, earlier: PlanResult) -> PlanResult:
     return {"new_cluster": wanted, "shares_place": plan.places.keys.place, "snapshots": plan.places.snapshots, **rotation}
 
 
-def _rotation(plan: Plan, ask: Ask, earlier: PlanResult) -> PlanResult:
+def _rotation(plan: Plan, ask: RunModule, earlier: PlanResult) -> PlanResult:
     """Plan the rotation of the seal key, or the rest of one that was interrupted. Raise RaftError if it could not be finished."""
     restarts = rolling_restart(plan, ask, earlier)
     proofs = ask("raft_keys_info", seal_key_file=plan.seal_key, previous_seal_key_file=plan.previous_seal_key)

@@ -10,12 +10,12 @@ import os
 import time
 
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.paths import same_content
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Ask, Plan
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan, RunModule
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import ModuleResult, Options, PlanResult
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.validation import snapshot_given
 
 
-def restore(plan: Plan, ask: Ask, earlier: PlanResult) -> PlanResult:
+def restore(plan: Plan, ask: RunModule, earlier: PlanResult) -> PlanResult:
     """Plan a restore. This runs both before and after it; `earlier` is the previous result.
 
     The given token may belong to another cluster, or the restored data may not contain it. In that case the root token that is stored
@@ -56,7 +56,7 @@ def restore(plan: Plan, ask: Ask, earlier: PlanResult) -> PlanResult:
     }
 
 
-def outcome(plan: Plan, _ask: Ask, earlier: PlanResult) -> ModuleResult:
+def outcome(plan: Plan, _ask: RunModule, earlier: PlanResult) -> ModuleResult:
     """Interpret the result of the restore task, and name the file in which the replaced keys are saved.
 
     This contacts no server, because nothing may fail between the restore and the storing of the keys that are now valid.

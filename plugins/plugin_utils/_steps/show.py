@@ -17,7 +17,7 @@ from ansible import constants
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import is_vault_encrypted
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import command_line, key_summary, summary
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Ask, Plan
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan, RunModule
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import ModuleResult, PlanResult
 from ansible_collections.holdfast.raft.plugins.plugin_utils._steps.shrink import leaving
 
@@ -25,11 +25,11 @@ BUILDS = ("build", "grow", "rotate_certificates")
 PROVING = ("build", "grow", "rekey", "restore")  # The playbook upgrade runs build.
 
 
-def show(plan: Plan, ask: Ask, earlier: PlanResult) -> ModuleResult:
+def show(plan: Plan, ask: RunModule, earlier: PlanResult) -> ModuleResult:
     """Return the summary (`said`), any errors, and the new content of the shell file (`shell`) if it has to change."""
     info = earlier["info"] if earlier.get("settled") else _read(plan, ask)
     shell = _shell(plan, earlier) if plan.playbook in BUILDS and not plan.check_mode else ""
-    run = _known(plan, info, earlier, bool(shell) or os.path.isfile(plan.places.environment))
+    run = _run_facts(plan, info, earlier, bool(shell) or os.path.isfile(plan.places.environment))
     keys, key_fault = _keys(plan, ask, info)
     run = dataclasses.replace(run, keys=keys)
     command = functools.partial(
@@ -48,11 +48,11 @@ def show(plan: Plan, ask: Ask, earlier: PlanResult) -> ModuleResult:
         "key_fault": key_fault,
         "shell": shell,
         "shell_file": plan.places.environment,
-        **({"ansible_stats": _for_workflows(info)} if info["initialized"] else {}),
+        **({"ansible_stats": _workflow_stats(info)} if info["initialized"] else {}),
     }
 
 
-def rekeyed(plan: Plan, ask: Ask, _earlier: PlanResult) -> ModuleResult:
+def rekeyed(plan: Plan, ask: RunModule, _earlier: PlanResult) -> ModuleResult:
     """Prove the keys after a rekey, whose token may not be allowed to read the membership. Raise RaftError for wrong ones."""
     lines, fault = _keys(plan, ask, ask("raft_info", token="", token_file="", token_command=[]))
     if fault:
@@ -60,7 +60,7 @@ def rekeyed(plan: Plan, ask: Ask, _earlier: PlanResult) -> ModuleResult:
     return {"said": lines}
 
 
-def _keys(plan: Plan, ask: Ask, info: ModuleResult) -> tuple[list[str], str]:
+def _keys(plan: Plan, ask: RunModule, info: ModuleResult) -> tuple[list[str], str]:
     """Return the lines about keys, and the error for wrong ones. Playbooks that can change the keys prove them."""
     places = plan.places
     ca_key = f"{places.certificates.directory}/ca.key"
@@ -87,14 +87,14 @@ def _keys(plan: Plan, ask: Ask, info: ModuleResult) -> tuple[list[str], str]:
     return [*verdict, *lines], fault
 
 
-def _read(plan: Plan, ask: Ask) -> ModuleResult:
+def _read(plan: Plan, ask: RunModule) -> ModuleResult:
     """Read the cluster's state. Without the CA the servers cannot be verified, so no token is sent."""
     if plan.places.certificates.known:
         return ask("raft_info")
     return ask("raft_info", ca_cert="", validate_certs=False, token="", token_file="", token_command=[])
 
 
-def _known(plan: Plan, info: ModuleResult, earlier: PlanResult, has_shell: bool) -> summary.Run:
+def _run_facts(plan: Plan, info: ModuleResult, earlier: PlanResult, has_shell: bool) -> summary.Run:
     """Collect the facts about this run for its summary. `has_shell` is true if the shell file exists or will be written."""
     members, api = earlier["members"], earlier["api"]
     named = leaving(info, members.values(), ())
@@ -140,7 +140,7 @@ def _shell(plan: Plan, earlier: PlanResult) -> str:
         return text
 
 
-def _for_workflows(info: ModuleResult) -> ModuleResult:
+def _workflow_stats(info: ModuleResult) -> ModuleResult:
     """Return the statistics that AWX passes to the later jobs of a workflow."""
     data = {"holdfast_result_leader": info["leader"], "holdfast_result_members": [member["node_id"] for member in info["members"]]}
     return {"data": data, "per_host": False, "aggregate": True}

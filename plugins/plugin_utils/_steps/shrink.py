@@ -13,18 +13,18 @@ from ansible_collections.holdfast.raft.plugins.module_utils._api.models import C
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._raft import removal
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.values import Variables
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Ask, Plan
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan, RunModule
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import ModuleResult, PlanResult
 
 Members = t.Iterable[t.Mapping[str, t.Any]]
 
 
-def everybody(plan: Plan, _ask: Ask, _earlier: PlanResult) -> PlanResult:
+def all_hosts(plan: Plan, _ask: RunModule, _earlier: PlanResult) -> PlanResult:
     """List the hosts of the group, and the removed and retired hosts."""
     return {"everybody": list(dict.fromkeys([*plan.groups[plan.group], *plan.leavers]))}
 
 
-def shrink(plan: Plan, ask: Ask, _earlier: PlanResult) -> PlanResult:
+def shrink(plan: Plan, ask: RunModule, _earlier: PlanResult) -> PlanResult:
     """Plan the removal. Raise RaftError if it might remove a different member than intended."""
     everybody = [vars(member) for member in plan.servers(plan.groups[plan.group]).values()]
     going = plan.servers(host for host in plan.leavers if host not in plan.wanted)
@@ -83,8 +83,8 @@ def leaving(info: ModuleResult, wanted: Members, going: Members, only: bool = Fa
 
     `info` is the result of raft_info. If `only` is true, members that the inventory does not name stay.
     """
-    servers = [_made(Server, row) for row in info["members"]]
-    nodes = {node["url"]: _made(Node, node) for node in info["nodes"]}
+    servers = [_from_mapping(Server, row) for row in info["members"]]
+    nodes = {node["url"]: _from_mapping(Node, node) for node in info["nodes"]}
     named = [[removal.Host(*(member[name] for name in removal.Host._fields)) for member in members] for members in (wanted, going)]
     return removal.leaving(ClusterView(tuple(servers)), nodes, named[0], named[1], only)
 
@@ -112,7 +112,7 @@ def left_behind(host: str, plan: Plan) -> str:
     )
 
 
-def _made(kind: type[t.Any], row: t.Mapping[str, t.Any]) -> t.Any:
+def _from_mapping(kind: type[t.Any], row: t.Mapping[str, t.Any]) -> t.Any:
     """Build a dataclass from a mapping, ignoring unknown keys."""
     fields = {field.name for field in dataclasses.fields(kind)}
     return kind(**{name: value for name, value in row.items() if name in fields})

@@ -10,12 +10,12 @@ import os
 import re
 import time
 
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Ask, Plan
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan, RunModule
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import ModuleResult, PlanResult
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.validation import snapshot_given
 
 
-def snapshot(plan: Plan, ask: Ask, _earlier: PlanResult) -> PlanResult:
+def snapshot(plan: Plan, ask: RunModule, _earlier: PlanResult) -> PlanResult:
     """Choose the snapshot's file name. It includes the cluster ID, because a new cluster may reuse an old one's name and directory."""
     given, keep = snapshot_given(plan), plan.given.number("holdfast_snapshot_keep", 0)
     identity = ""
@@ -35,7 +35,7 @@ def snapshot(plan: Plan, ask: Ask, _earlier: PlanResult) -> PlanResult:
     }
 
 
-def older(_plan: Plan, _ask: Ask, earlier: PlanResult) -> ModuleResult:
+def surplus_snapshots(_plan: Plan, _ask: RunModule, earlier: PlanResult) -> ModuleResult:
     """List the snapshots beyond holdfast_snapshot_keep.
 
     Only names that this playbook generates for this cluster count, and these sort by time. All other files stay.

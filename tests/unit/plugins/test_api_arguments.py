@@ -12,7 +12,7 @@ import typing as t
 import pytest
 import yaml
 
-from ansible_collections.holdfast.raft.plugins.plugin_utils._controller import TAKES, completed
+from ansible_collections.holdfast.raft.plugins.plugin_utils._controller import API_OPTIONS, with_api_defaults
 from ansible_collections.holdfast.raft.tests.unit.conftest import ROOT
 
 API = {
@@ -42,14 +42,14 @@ SHARES = {"shares_file": "/init.json", "shares_command": []}
     ],
 )
 def test_omitted_options_come_from_holdfast_api(module: str, given: dict[str, t.Any], found: dict[str, t.Any]) -> None:
-    assert completed(module, given, API) == found
+    assert with_api_defaults(module, given, API) == found
 
 
 def test_every_module_in_the_group_uses_the_action_plugin() -> None:
     runtime = yaml.safe_load((ROOT / "meta" / "runtime.yml").read_text())
     bound = {name for name, about in runtime["plugin_routing"]["modules"].items() if about == {"action_plugin": "holdfast.raft.raft_info"}}
     assert {*bound, "raft_info"} == set(runtime["action_groups"]["raft"])
-    assert set(TAKES) <= bound
+    assert set(API_OPTIONS) <= bound
 
 
 @pytest.mark.parametrize(

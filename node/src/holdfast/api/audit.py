@@ -15,7 +15,7 @@ from holdfast.logical.response import ApiError, Operation, Response
 
 _READ, _UPDATE, _DELETE = Operation.READ, Operation.UPDATE, Operation.DELETE
 _HEADER = re.compile(r"[\w!#$%&'*+.^`|~-]{1,200}", re.ASCII)
-_LONGEST = 1_048_576  # Maximum characters of input to hash. Hashing it blocks the event loop.
+_MAX_INPUT_CHARS = 1_048_576  # Maximum characters of input to hash. Hashing it blocks the event loop.
 
 
 def _path(request: Request) -> str:
@@ -100,7 +100,7 @@ ROUTES = (
         {_UPDATE: _hash},
         "Hash a string the way an audit device does, so that you can search its log.",
         namespaces=Namespaces.ROOT_ONLY,
-        parameters=(Parameter("input", help="The string to hash.", longest=_LONGEST),),
+        parameters=(Parameter("input", help="The string to hash.", longest=_MAX_INPUT_CHARS),),
     ),
     Route(
         "sys/config/auditing/request-headers",

@@ -6,7 +6,7 @@ from __future__ import annotations
 from holdfast.cluster.challenger import Challenger
 from holdfast.core.core import HoldfastCore
 from holdfast.core.request import AuthRequirement, BodyFormat, Namespaces, Request, ServedBy
-from holdfast.core.router import SMALL, Route
+from holdfast.core.router import SMALL_BODY_BYTES, Route
 from holdfast.logical.path_spec import MAX_PEM_CHARS, Parameter
 from holdfast.logical.response import ApiError, Operation, Response, unsupported_path
 
@@ -98,7 +98,7 @@ ROUTES = (
         "Phase one of a join: get a challenge, bound to the joining server, that only the cluster's seal can decrypt.",
         token=AuthRequirement.NONE,
         namespaces=Namespaces.ROOT_ONLY,
-        limit=SMALL,
+        limit=SMALL_BODY_BYTES,
         parameters=(_SERVER_ID, _CLUSTER_ADDR, _CSR),
     ),
     Route(
@@ -107,7 +107,7 @@ ROUTES = (
         "Phase two of a join: answer the challenge to become a member and get a certificate.",
         token=AuthRequirement.NONE,
         namespaces=Namespaces.ROOT_ONLY,
-        limit=SMALL,
+        limit=SMALL_BODY_BYTES,
         parameters=(
             _SERVER_ID,
             _CLUSTER_ADDR,

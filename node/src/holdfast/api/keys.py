@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from holdfast.barrier.keyring import FEWEST_USES, MOST_USES, SHORTEST_INTERVAL, RotationConfig
+from holdfast.barrier.keyring import MAX_KEY_USES, MIN_KEY_USES, MIN_ROTATION_INTERVAL_S, RotationConfig
 from holdfast.core.core import HoldfastCore
 from holdfast.core.request import Request
 from holdfast.core.router import Route
@@ -44,10 +44,10 @@ async def _write_config(core: HoldfastCore, request: Request) -> None:
         fields.duration(request.data, "interval", now.interval),
         fields.boolean(request.data, "enabled", now.enabled),
     )
-    if 0 < rotation.interval < SHORTEST_INTERVAL:
-        raise ApiError(400, f"interval must be greater or equal to {fields.format_duration(SHORTEST_INTERVAL)}")
-    if not FEWEST_USES <= rotation.max_operations <= MOST_USES:
-        raise ApiError(400, f"max_operations must be in the range [{FEWEST_USES},{MOST_USES}]")
+    if 0 < rotation.interval < MIN_ROTATION_INTERVAL_S:
+        raise ApiError(400, f"interval must be greater or equal to {fields.format_duration(MIN_ROTATION_INTERVAL_S)}")
+    if not MIN_KEY_USES <= rotation.max_operations <= MAX_KEY_USES:
+        raise ApiError(400, f"max_operations must be in the range [{MIN_KEY_USES},{MAX_KEY_USES}]")
     await data_keys.configure(rotation)
 
 

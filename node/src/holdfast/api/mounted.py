@@ -10,15 +10,15 @@ from holdfast.core.core import HoldfastCore
 from holdfast.core.mounts.table import Mount
 from holdfast.core.pipeline.mount_request import to_mount_request
 from holdfast.core.request import Request
-from holdfast.core.router import SMALL, Handler, Route
+from holdfast.core.router import SMALL_BODY_BYTES, Handler, Route
 from holdfast.logical.response import ApiError, Operation, Response, unsupported_path
-from holdfast.storage.space_freeing import makes_room
+from holdfast.storage.space_freeing import frees_space
 
 
 async def _read(_: HoldfastCore, request: Request) -> Response | None:
     mount = request.mount
     if mount is None or mount.engine is None:
-        raise _nothing_there(request, mount)
+        raise _not_found(request, mount)
     return await mount.engine.handle(to_mount_request(request, mount, request.client))
 
 
@@ -29,7 +29,7 @@ async def _write(core: HoldfastCore, request: Request) -> Response | None:
     if mount is None or mount.engine is None:
         if mount is None and state.mounts.locate(request.path)[0] is not None:
             raise ApiError(409, "the mount of this path was changed by another request; try again")
-        raise _nothing_there(request, mount)
+        raise _not_found(request, mount)
     asked, own = to_mount_request(request, mount, client), mount.entry.type == "cubbyhole"
     writer = asked.owner if own else mount.entry.uuid
     state.mounts.running.begin(writer)
@@ -45,13 +45,13 @@ async def _write(core: HoldfastCore, request: Request) -> Response | None:
         state.mounts.running.end(writer)
 
 
-def _nothing_there(request: Request, mount: Mount | None) -> ApiError:
+def _not_found(request: Request, mount: Mount | None) -> ApiError:
     if mount is not None:
         return unsupported_path()
     return ApiError(404, f'no handler for route "{request.path}". route entry not found.')
 
 
-def _follows(core: HoldfastCore, request: Request) -> bool:
+def _standby_readable(core: HoldfastCore, request: Request) -> bool:
     """Return whether a standby may serve this read. Local mounts, such as the cubbyhole, are served only by the leader."""
     mount = core.unsealed().mounts.match(request.path)
     return mount is None or not mount.entry.local
@@ -66,19 +66,21 @@ _HANDLERS: dict[Operation, Handler] = {
     Operation.READ: _read,
     Operation.UPDATE: _write,
     Operation.PATCH: _write,
-    Operation.DELETE: makes_room(_write),
+    Operation.DELETE: frees_space(_write),
     Operation.LIST: _read,
     Operation.SCAN: _read,
 }
 
 
-def _row(path: str, summary: str) -> Route:
+def _route(path: str, summary: str) -> Route:
     return Route(path, _HANDLERS, summary, mounted=True, stores=True, any_fields=True)
 
 
 ROUTES = (
     # This mount always exists and has no login path, so a standby can check the token itself.
-    _row("auth/token/*path", "A path of the token auth method."),
-    replace(_row("auth/*path", "A path of a mounted auth method."), open=_is_login, open_limit=SMALL),
+    _route("auth/token/*path", "A path of the token auth method."),
+    replace(_route("auth/*path", "A path of a mounted auth method."), open=_is_login, open_limit=SMALL_BODY_BYTES),
 )
-MOUNTS = replace(_row("*path", "A path of a mounted secrets engine."), commits=True, standby_readable=_follows)
+MOUNTS = replace(
+    _route("*path", "A path of a mounted secrets engine."), commits=True, standby_readable=_standby_readable
+)

@@ -14,7 +14,7 @@ from holdfast.core.mounts.table import Mount
 from holdfast.core.policy.acl import Acl
 from holdfast.core.request import AuthRequirement, Request
 from holdfast.core.router import Route
-from holdfast.core.upgrade_guard import needs_format
+from holdfast.core.upgrade_guard import require_format
 from holdfast.engines.registry import ENGINES
 from holdfast.eventloop.time_slice import TimeSlicer
 from holdfast.logical import fields
@@ -22,17 +22,17 @@ from holdfast.logical.path_spec import Parameter
 from holdfast.logical.response import ApiError, Operation, Response
 
 _READ, _UPDATE, _DELETE = Operation.READ, Operation.UPDATE, Operation.DELETE
-_TO_ANYBODY = ("type", "description", "options")  # The fields of a mount that are shown without a token.
+_PUBLIC_FIELDS = ("type", "description", "options")  # The fields of a mount that are shown without a token.
 _UNSUPPORTED = ("plugin_name", "plugin_version", "external_entropy_access")
 
 
-def _of_auth(request: Request) -> bool:
+def _is_auth_request(request: Request) -> bool:
     return request.path.startswith("sys/auth")
 
 
 def _table(core: HoldfastCore, request: Request) -> Mapping[str, Mount]:
     mounts = core.unsealed().mounts
-    return mounts.auth if _of_auth(request) else mounts.mounts
+    return mounts.auth if _is_auth_request(request) else mounts.mounts
 
 
 def _path(request: Request) -> str:
@@ -47,12 +47,14 @@ async def _list(core: HoldfastCore, request: Request) -> Response:
 async def _read(core: HoldfastCore, request: Request) -> Response:
     mount = _table(core, request).get(_path(request))
     if mount is None:
-        raise ApiError(400, f"No {'auth engine' if _of_auth(request) else 'secret engine mount'} at {_path(request)}")
+        raise ApiError(
+            400, f"No {'auth engine' if _is_auth_request(request) else 'secret engine mount'} at {_path(request)}"
+        )
     return Response(mount.entry.info(), top_level=True)
 
 
 async def _enable(core: HoldfastCore, request: Request) -> None:
-    data, auth, mounts = request.data, _of_auth(request), core.unsealed().mounts
+    data, auth, mounts = request.data, _is_auth_request(request), core.unsealed().mounts
     name = fields.string(data, "type")
     if not name:
         raise ApiError(400, "backend type must be specified as a string")
@@ -81,25 +83,25 @@ async def _enable(core: HoldfastCore, request: Request) -> None:
         table="auth" if auth else "mounts",
     )
     entry.config = config_of(entry, fields.mapping(data, "config") or {}, mounts.limits)
-    needs_format(core.cluster, kind.since, f"a mount of {kind.kind}")
+    require_format(core.cluster, kind.since, f"a mount of {kind.kind}")
     await mounts.enable(entry)
 
 
 async def _disable(core: HoldfastCore, request: Request) -> None:
-    await core.unsealed().mounts.disable(_path(request), auth=_of_auth(request))
+    await core.unsealed().mounts.disable(_path(request), auth=_is_auth_request(request))
 
 
 async def _ui_list(core: HoldfastCore, request: Request) -> Response:
     mounts = core.unsealed().mounts
     return Response(
         {
-            "auth": await _shown(mounts.auth, "auth/", request.acl),
-            "secret": await _shown(mounts.mounts, "", request.acl),
+            "auth": await _visible_mounts(mounts.auth, "auth/", request.acl),
+            "secret": await _visible_mounts(mounts.mounts, "", request.acl),
         }
     )
 
 
-async def _shown(table: Mapping[str, Mount], prefix: str, acl: Acl | None) -> dict[str, Any]:
+async def _visible_mounts(table: Mapping[str, Mount], prefix: str, acl: Acl | None) -> dict[str, Any]:
     found = {}
     with TimeSlicer() as rest:
         for path, mount in list(table.items()):
@@ -108,7 +110,7 @@ async def _shown(table: Mapping[str, Mount], prefix: str, acl: Acl | None) -> di
                 acl is not None and acl.touches(prefix + path)
             ):
                 info = mount.entry.info()
-                found[path] = {name: info[name] for name in (info if acl is not None else _TO_ANYBODY)}
+                found[path] = {name: info[name] for name in (info if acl is not None else _PUBLIC_FIELDS)}
     return found
 
 

@@ -84,24 +84,24 @@ async def _read_legacy(core: HoldfastCore, request: Request) -> Response | None:
 
 
 async def _capabilities_self(core: HoldfastCore, request: Request) -> Response:
-    return await _judged(core, request.permissions(), request.data)
+    return await _capabilities_response(core, request.permissions(), request.data)
 
 
 async def _capabilities(core: HoldfastCore, request: Request) -> Response:
     entry = await core.unsealed().tokens.find(core.unsealed().tokens.salted(fields.string(request.data, "token")))
     if entry is None:
         raise ApiError(400, wrapped("invalid token"))
-    return await _judged(core, await core.unsealed().policies.acl(entry.policies), request.data)
+    return await _capabilities_response(core, await core.unsealed().policies.acl(entry.policies), request.data)
 
 
 async def _capabilities_accessor(core: HoldfastCore, request: Request) -> Response:
     found = await core.unsealed().tokens.by_accessor(fields.string(request.data, "accessor"))
     if found is None:
         raise ApiError(400, wrapped("invalid accessor"))
-    return await _judged(core, await core.unsealed().policies.acl(found[1].policies), request.data)
+    return await _capabilities_response(core, await core.unsealed().policies.acl(found[1].policies), request.data)
 
 
-async def _judged(core: HoldfastCore, acl: Acl, data: dict[str, Any]) -> Response:
+async def _capabilities_response(core: HoldfastCore, acl: Acl, data: dict[str, Any]) -> Response:
     paths = fields.strings(data, "paths") or fields.strings(data, "path")
     if not paths:
         raise ApiError(400, "paths must be supplied")

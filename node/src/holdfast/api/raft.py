@@ -217,29 +217,29 @@ _AUTOPILOT = (
 )
 
 
-def _row(path: str, handlers: Mapping[Operation, Handler], summary: str, *parameters: Parameter) -> Route:
+def _route(path: str, handlers: Mapping[Operation, Handler], summary: str, *parameters: Parameter) -> Route:
     place = "sys/storage/raft/" + path
     return Route(place, handlers, summary, namespaces=Namespaces.ROOT_ONLY, parameters=parameters)
 
 
 ROUTES = (
-    _row("configuration", {_READ: _configuration}, "List the servers of the cluster."),
-    _row("remove-peer", {_UPDATE: _remove}, "Remove a server from the cluster.", *_REMOVE),
-    _row("promote", {_UPDATE: _promote}, "Make a permanent non-voter a voter.", *_SERVER),
-    _row("demote", {_UPDATE: _demote}, "Make a voter a permanent non-voter.", *_SERVER),
-    _row(
+    _route("configuration", {_READ: _configuration}, "List the servers of the cluster."),
+    _route("remove-peer", {_UPDATE: _remove}, "Remove a server from the cluster.", *_REMOVE),
+    _route("promote", {_UPDATE: _promote}, "Make a permanent non-voter a voter.", *_SERVER),
+    _route("demote", {_UPDATE: _demote}, "Make a voter a permanent non-voter.", *_SERVER),
+    _route(
         "upgrade",
         {_READ: _read_upgrade, _UPDATE: _finish_upgrade},
         "Read the data format and the highest format that each server supports. A write finishes an upgrade, after which "
         "rollback to versions without the new format is impossible.",
     ),
-    _row(
+    _route(
         "tls",
         {_READ: _read_tls, _UPDATE: _rotate_tls},
         "Read the cluster port's certificate authorities. A write rotates the CA and all server certificates.",
     ),
-    _row("autopilot/state", {_READ: _state}, "Read the health of the servers, as the leader sees it."),
-    _row(
+    _route("autopilot/state", {_READ: _state}, "Read the health of the servers, as the leader sees it."),
+    _route(
         "autopilot/configuration",
         {_READ: _read_autopilot, _UPDATE: _write_autopilot},
         "Read or change the settings of autopilot.",

@@ -12,20 +12,20 @@ from typing import Any
 
 from holdfast.core.core import HoldfastCore
 from holdfast.core.request import AuthRequirement, BodyFormat, Namespaces, Request, ServedBy
-from holdfast.core.router import SMALL, Handler, Route
-from holdfast.core.seal.rekey import Rekey, RekeyConfig, RekeyResult, made_before
+from holdfast.core.router import SMALL_BODY_BYTES, Handler, Route
+from holdfast.core.seal.rekey import Rekey, RekeyConfig, RekeyResult, previous_result
 from holdfast.core.seal.shares import check_length, parse_share
 from holdfast.logical import fields
 from holdfast.logical.path_spec import MAX_PEM_CHARS, Parameter
 from holdfast.logical.response import ApiError, Operation, Response
 
 _READ, _UPDATE, _DELETE = Operation.READ, Operation.UPDATE, Operation.DELETE
-_OPEN = "disable_unauthed_rekey_endpoints"
-_DOUBT = (
+_DISABLE_SETTING = "disable_unauthed_rekey_endpoints"
+_OUTCOME_UNKNOWN_WARNING = (
     "leadership moved while the new shares were stored, so it is not yet known whether they are valid: keep the old ones "
     "too until a server has been unsealed with the new ones"
 )
-_REPEAT = (
+_REPEAT_HINT = (
     "if this was the last share, the new shares may be valid: keep the old ones, and repeat this request within a day to get "
     "the new ones (at sys/rotate/last-response if every server is sealed)"
 )
@@ -95,9 +95,9 @@ class _RekeyHandlers:
                 "backup": made.backup,
                 "verification_required": bool(made.verification),
                 **({"verification_nonce": made.verification} if made.verification or not self._bare else {}),
-                **({"warnings": [_DOUBT]} if self._bare and not made.certain else {}),
+                **({"warnings": [_OUTCOME_UNKNOWN_WARNING]} if self._bare and not made.certain else {}),
             },
-            warnings=None if made.certain else [_DOUBT],
+            warnings=None if made.certain else [_OUTCOME_UNKNOWN_WARNING],
             irreplaceable=bool(made.shares) and not made.verification,
         )
 
@@ -130,7 +130,7 @@ class _RekeyHandlers:
             raise ApiError(400, "a server of this cluster is unsealed: repeat the request with the last share there")
         nonce, share = self._share(request), parse_share(request.data)
         check_length(share)
-        made = await made_before(core.storage, share, nonce)
+        made = await previous_result(core.storage, share, nonce)
         if made is None:
             raise ApiError(
                 400,
@@ -178,7 +178,7 @@ async def _new_root_key(core: HoldfastCore, _: Request) -> None:
     await core.unsealed().rekey.new_root_key()
 
 
-_WANTED = (
+_INIT_PARAMETERS = (
     Parameter("secret_shares", "int", "Number of key shares to generate."),
     Parameter("secret_threshold", "int", "Number of key shares required to reconstruct the key."),
     Parameter("pgp_keys", "[]string", "A public PGP key (base64) for each share.", MAX_PEM_CHARS),
@@ -198,7 +198,7 @@ def _routes(path: str, shares: str, *, recovery: bool, bare: bool) -> list[Route
             "init",
             f"Start a rekey of the {shares}, read its progress, or cancel it.",
             {_READ: of.read, _UPDATE: of.begin, _DELETE: of.cancel},
-            _WANTED,
+            _INIT_PARAMETERS,
         ),
         (
             "update",
@@ -216,7 +216,11 @@ def _routes(path: str, shares: str, *, recovery: bool, bare: bool) -> list[Route
     if not bare:
         return [
             Route(
-                f"{path}/{name}", handlers, summary, parameters=more, after_failure=_REPEAT if name == "update" else ""
+                f"{path}/{name}",
+                handlers,
+                summary,
+                parameters=more,
+                after_failure=_REPEAT_HINT if name == "update" else "",
             )
             for name, summary, handlers, more in rows
         ]
@@ -228,11 +232,11 @@ def _routes(path: str, shares: str, *, recovery: bool, bare: bool) -> list[Route
             token=AuthRequirement.NONE,
             namespaces=Namespaces.ROOT_ONLY,
             form=BodyFormat.BARE,
-            limit=SMALL if more is _SHARE else MAX_PEM_CHARS,
-            struct="RekeyRequest" if more is _WANTED else "RekeyUpdateRequest",
+            limit=SMALL_BODY_BYTES if more is _SHARE else MAX_PEM_CHARS,
+            struct="RekeyRequest" if more is _INIT_PARAMETERS else "RekeyUpdateRequest",
             parameters=more,
-            disabled_by=_OPEN,
-            after_failure=_REPEAT if name == "update" else "",
+            disabled_by=_DISABLE_SETTING,
+            after_failure=_REPEAT_HINT if name == "update" else "",
         )
         for name, summary, handlers, more in rows
     ]
@@ -266,7 +270,7 @@ ROUTES = (
         token=AuthRequirement.NONE,
         namespaces=Namespaces.ROOT_ONLY,
         form=BodyFormat.BARE,
-        limit=SMALL,
+        limit=SMALL_BODY_BYTES,
         struct="RekeyUpdateRequest",
         parameters=_SHARE,
     ),

@@ -12,7 +12,7 @@ from typing import Any
 from holdfast.auth.token.entry import random_text
 from holdfast.core.core import HoldfastCore
 from holdfast.core.request import AuthRequirement, BodyFormat, Namespaces, Request
-from holdfast.core.router import SMALL, Route
+from holdfast.core.router import SMALL_BODY_BYTES, Route
 from holdfast.core.seal.generate_root import OTP_LENGTH, Progress, decode
 from holdfast.core.seal.shares import parse_share
 from holdfast.logical import fields
@@ -20,7 +20,7 @@ from holdfast.logical.path_spec import MAX_PEM_CHARS, Parameter
 from holdfast.logical.response import ApiError, Operation, Response
 
 _READ, _UPDATE, _DELETE = Operation.READ, Operation.UPDATE, Operation.DELETE
-_OPEN = "disable_unauthed_generate_root_endpoints"
+_DISABLE_SETTING = "disable_unauthed_generate_root_endpoints"
 
 
 def _state(progress: Progress) -> dict[str, Any]:
@@ -62,7 +62,7 @@ async def _cancel(core: HoldfastCore, _: Request) -> None:
     await core.unsealed().root_generation.cancel()
 
 
-async def _give(core: HoldfastCore, request: Request) -> Response:
+async def _submit_share(core: HoldfastCore, request: Request) -> Response:
     for name in ("nonce", "key"):
         if not fields.string(request.data, name):
             raise ApiError(400, f"{name} is required")
@@ -75,7 +75,7 @@ async def _decode(_: HoldfastCore, request: Request) -> Response:
 
 
 # The legacy endpoints respond without an envelope and always include every field.
-_ALL: dict[str, Any] = {
+_LEGACY_DEFAULTS: dict[str, Any] = {
     "nonce": "",
     "started": False,
     "progress": 0,
@@ -90,18 +90,18 @@ _ALL: dict[str, Any] = {
 
 
 async def _read_bare(core: HoldfastCore, _: Request) -> Response:
-    return Response(_ALL | _status(await core.unsealed().root_generation.progress()))
+    return Response(_LEGACY_DEFAULTS | _status(await core.unsealed().root_generation.progress()))
 
 
 async def _start_bare(core: HoldfastCore, request: Request) -> Response:
-    return Response(_ALL | await _begin(core, request))
+    return Response(_LEGACY_DEFAULTS | await _begin(core, request))
 
 
-async def _give_bare(core: HoldfastCore, request: Request) -> Response:
+async def _submit_share_bare(core: HoldfastCore, request: Request) -> Response:
     if not fields.string(request.data, "key"):
         raise ApiError(400, "'key' must be specified in request body as JSON")
     given = await _add(core, request)
-    return Response(_ALL | given | {"encoded_root_token": given["encoded_token"]})
+    return Response(_LEGACY_DEFAULTS | given | {"encoded_root_token": given["encoded_token"]})
 
 
 _ATTEMPT = (
@@ -124,7 +124,7 @@ ROUTES = (
     ),
     Route(
         "sys/generate-root-token/update",
-        {_UPDATE: _give},
+        {_UPDATE: _submit_share},
         "Submit one unseal or recovery key. The last one returns the encoded or encrypted token.",
         parameters=_SHARE,
     ),
@@ -133,7 +133,7 @@ ROUTES = (
         {_UPDATE: _decode},
         "Decode a generated root token with its one-time password.",
         token=AuthRequirement.NONE,
-        limit=SMALL,
+        limit=SMALL_BODY_BYTES,
         parameters=(Parameter("encoded_token"), Parameter("otp")),
     ),
     Route(
@@ -143,21 +143,21 @@ ROUTES = (
         token=AuthRequirement.NONE,
         namespaces=Namespaces.ROOT_ONLY,
         form=BodyFormat.BARE,
-        limit=SMALL,
+        limit=SMALL_BODY_BYTES,
         struct="GenerateRootInitRequest",
         parameters=_ATTEMPT,
-        disabled_by=_OPEN,
+        disabled_by=_DISABLE_SETTING,
     ),
     Route(
         "sys/generate-root/update",
-        {_UPDATE: _give_bare},
+        {_UPDATE: _submit_share_bare},
         "Submit one key for a root token generation without a token, if the listener allows it.",
         token=AuthRequirement.NONE,
         namespaces=Namespaces.ROOT_ONLY,
         form=BodyFormat.BARE,
-        limit=SMALL,
+        limit=SMALL_BODY_BYTES,
         struct="GenerateRootUpdateRequest",
         parameters=_SHARE,
-        disabled_by=_OPEN,
+        disabled_by=_DISABLE_SETTING,
     ),
 )

@@ -7,7 +7,7 @@ They act on the server that receives the request, and respond with JSON that has
 from __future__ import annotations
 
 from holdfast.api.status import seal_status
-from holdfast.consensus.wal.resource_errors import lacks_room
+from holdfast.consensus.wal.resource_errors import is_disk_full
 from holdfast.core.core import HoldfastCore
 from holdfast.core.request import AuthRequirement, BodyFormat, Namespaces, Request, ServedBy
 from holdfast.core.router import Route
@@ -29,7 +29,7 @@ async def _init(core: HoldfastCore, request: Request) -> Response:
         cause = error.__context__
         if isinstance(cause, NoSpace):
             raise ApiError(507, *error.errors) from None
-        if cause is not None and isinstance(cause.__context__, OSError) and lacks_room(cause.__context__):
+        if cause is not None and isinstance(cause.__context__, OSError) and is_disk_full(cause.__context__):
             # Raft's first files did not fit and have been removed, so there is nothing to wipe.
             raise ApiError(507, "the disk is nearly full: writes are refused until there is room") from None
         raise

@@ -13,11 +13,11 @@ from collections.abc import AsyncGenerator, Awaitable, Callable, Iterator
 
 from holdfast.barrier.key_upgrades import UPGRADES
 from holdfast.core.core import HoldfastCore
-from holdfast.core.metrics import SAVED_KEY
+from holdfast.core.metrics import LAST_SNAPSHOT_KEY
 from holdfast.core.request import BodyFormat, Namespaces, Request
 from holdfast.core.router import Route
 from holdfast.core.seal.rekey_response import RESPONSE_KEY
-from holdfast.core.upgrade_guard import SAFEGUARDED, SAFEGUARDS
+from holdfast.core.upgrade_guard import SAFEGUARDED_PREFIXES, SAFEGUARDS_FORMAT
 from holdfast.logical.response import ApiError, Operation, Response, unsupported_path
 from holdfast.snapshot.archive import SnapshotError
 from holdfast.snapshot.restore import Restorer
@@ -28,7 +28,7 @@ _READ, _UPDATE = Operation.READ, Operation.UPDATE
 _HEADERS = ((b"content-type", b"application/gzip"), (b"content-disposition", b"attachment"))
 # Keys that are excluded from snapshots. Saving a snapshot must not change the contents of the next one, and a snapshot
 # must not let an old key reveal a newer one.
-_LEFT_OUT = (SAVED_KEY, UPGRADES, RESPONSE_KEY)
+_EXCLUDED_PREFIXES = (LAST_SNAPSHOT_KEY, UPGRADES, RESPONSE_KEY)
 _UNQUOTABLE = re.compile(rb'[^ -~]|["\\]')  # Bytes that a quoted string in an HTTP header cannot contain.
 
 
@@ -42,7 +42,7 @@ def _restorer(core: HoldfastCore) -> Restorer:
 
 async def _save(core: HoldfastCore, request: Request) -> Response:
     restorer = _restorer(core)
-    source = _Data(await restorer.snapshots.open())
+    source = _FilteredSource(await restorer.snapshots.open())
     # A Range header is ignored, but shows that the client does not want a full backup.
     taken, is_backup = time.time(), b"range" not in request.headers
 
@@ -60,8 +60,8 @@ async def _save(core: HoldfastCore, request: Request) -> Response:
     return Response(stream=_Download(first, stream, source, saved), headers=_HEADERS)
 
 
-class _Data:
-    """A snapshot source that omits the keys in `_LEFT_OUT`."""
+class _FilteredSource:
+    """A snapshot source that omits the keys in `_EXCLUDED_PREFIXES`."""
 
     def __init__(self, source: SnapshotSource) -> None:
         self._source = source
@@ -69,7 +69,7 @@ class _Data:
         self.servers, self.configuration_index = source.servers, source.configuration_index
 
     def entries(self) -> Iterator[tuple[str, bytes]]:
-        return (entry for entry in self._source.entries() if not entry[0].startswith(_LEFT_OUT))
+        return (entry for entry in self._source.entries() if not entry[0].startswith(_EXCLUDED_PREFIXES))
 
     def close(self) -> None:
         self._source.close()
@@ -122,9 +122,9 @@ async def _restore_force(core: HoldfastCore, request: Request) -> Response | Non
 async def _replace(core: HoldfastCore, request: Request, *, force: bool) -> Response | None:
     restorer, stream = _restorer(core), request.stream
     assert stream is not None
-    unfinished = core.cluster is not None and core.cluster.format < SAFEGUARDS
+    unfinished = core.cluster is not None and core.cluster.format < SAFEGUARDS_FORMAT
     try:
-        await restorer.restore(stream, force, SAFEGUARDED if unfinished else ())
+        await restorer.restore(stream, force, SAFEGUARDED_PREFIXES if unfinished else ())
     except SnapshotError as error:
         raise ApiError(400, str(error)) from None
     warnings = [*restorer.status.warnings, *await core.state_warnings()]

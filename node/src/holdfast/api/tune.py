@@ -14,7 +14,7 @@ from holdfast.core.mounts.entry import AUTH_PATH, PROTECTED, MountEntry
 from holdfast.core.mounts.table import Mount
 from holdfast.core.request import Request
 from holdfast.core.router import Route
-from holdfast.core.upgrade_guard import SAFEGUARDS, needs_format
+from holdfast.core.upgrade_guard import SAFEGUARDS_FORMAT, require_format
 from holdfast.logical import fields
 from holdfast.logical.path_spec import Parameter
 from holdfast.logical.response import ApiError, Operation, Response
@@ -45,7 +45,7 @@ async def _read(core: HoldfastCore, request: Request) -> Response:
     entry, config = mount.entry, mount.entry.info()["config"]
     return Response(
         {
-            **config.pop(lockout.TUNED, {}),
+            **config.pop(lockout.LOCKOUT_CONFIG_FIELD, {}),
             **config,
             "default_lease_ttl": int(mount.limits.default),
             "description": entry.description,
@@ -63,7 +63,7 @@ async def _tune(core: HoldfastCore, request: Request) -> None:
             if item.name in data and not item.name.startswith("audit_non_hmac_"):
                 raise ApiError(400, f"cannot tune parameter {item.name} of {entry.path}")
     if entry.table == "auth":
-        needs_format(core.cluster, SAFEGUARDS, "tuning an auth method")
+        require_format(core.cluster, SAFEGUARDS_FORMAT, "tuning an auth method")
     options = fields.pairs(data, "options")
     version = (entry.options or {}).get("version", "1")
     if options is not None and options.get("version", version) != version:
@@ -122,10 +122,10 @@ def config_of(entry: MountEntry, data: dict[str, Any], limits: TtlLimits | None 
         config["force_no_cache"] = fields.boolean(data, "force_no_cache")
     if "token_type" in data and entry.table == "auth":
         config["token_type"] = _token_type(entry, fields.string(data, "token_type"))
-    if own := fields.mapping(data, lockout.TUNED):
+    if own := fields.mapping(data, lockout.LOCKOUT_CONFIG_FIELD):
         if entry.table != "auth" or entry.type == "token":
             raise ApiError(400, f'tuning of user lockout configuration for auth type "{entry.type}" not allowed')
-        config[lockout.TUNED] = lockout.tuned(config.get(lockout.TUNED) or {}, own)
+        config[lockout.LOCKOUT_CONFIG_FIELD] = lockout.tuned(config.get(lockout.LOCKOUT_CONFIG_FIELD) or {}, own)
     for name in ("listing_visibility", *_LISTS):
         if not config.get(name):
             config.pop(name, None)
@@ -151,16 +151,16 @@ _TUNE = (
     Parameter("options", "map", "Options of the engine; the version of kv cannot be changed."),
     Parameter("token_type", help="For auth methods: service or default-service."),
     Parameter(
-        lockout.TUNED,
+        lockout.LOCKOUT_CONFIG_FIELD,
         "map",
         "For auth methods: lockout_threshold, lockout_duration, lockout_counter_reset_duration, lockout_disable.",
     ),
 )
-_ROW = Route(
+_TUNE_ROUTE = Route(
     "sys/mounts/*path/tune",
     {Operation.READ: _read, Operation.UPDATE: _tune},
     "Read or change the settings of a mount.",
     parameters=_TUNE,
 )
 
-ROUTES = (_ROW, replace(_ROW, path="sys/auth/*path/tune", sudo=frozenset(Operation)))
+ROUTES = (_TUNE_ROUTE, replace(_TUNE_ROUTE, path="sys/auth/*path/tune", sudo=frozenset(Operation)))

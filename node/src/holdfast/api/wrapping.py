@@ -7,7 +7,7 @@ from collections.abc import Awaitable, Callable
 
 from holdfast.core.core import HoldfastCore
 from holdfast.core.request import AuthRequirement, Request
-from holdfast.core.router import SMALL, Handler, Route
+from holdfast.core.router import SMALL_BODY_BYTES, Handler, Route
 from holdfast.logical.path_spec import Parameter
 from holdfast.logical.response import ApiError, Operation, Response
 
@@ -34,7 +34,7 @@ def _token(request: Request) -> str:
     raise ApiError(403, f"error validating wrapping token: {why}")
 
 
-async def _its_own_right(core: HoldfastCore, request: Request) -> AuthRequirement:
+async def _unwrap_auth(core: HoldfastCore, request: Request) -> AuthRequirement:
     """Choose the authentication for an unwrap.
 
     A wrapping token may unwrap itself. If the request uses a different token, that token's policies must allow the
@@ -47,7 +47,7 @@ async def _its_own_right(core: HoldfastCore, request: Request) -> AuthRequiremen
     return AuthRequirement.NONE
 
 
-async def _a_right(core: HoldfastCore, request: Request) -> AuthRequirement:
+async def _rewrap_auth(core: HoldfastCore, request: Request) -> AuthRequirement:
     await core.unsealed().wrapping.holder(_token(request))
     return AuthRequirement.REQUIRED
 
@@ -70,7 +70,7 @@ async def _rewrap(core: HoldfastCore, request: Request) -> Response:
     return await core.unsealed().wrapping.rewrap(_token(request))
 
 
-def _row(
+def _route(
     name: str,
     handlers: dict[Operation, Handler],
     summary: str,
@@ -82,7 +82,7 @@ def _row(
         handlers,
         summary,
         token=AuthRequirement.NONE,
-        limit=SMALL,
+        limit=SMALL_BODY_BYTES,
         parameters=(token,),
         resolve_auth=decides,
     )
@@ -96,16 +96,16 @@ ROUTES = (
         stores=True,
         any_fields=True,
     ),
-    _row("unwrap", {_UPDATE: _unwrap}, "Return the wrapped response and revoke the wrapping token.", _its_own_right),
-    _row(
+    _route("unwrap", {_UPDATE: _unwrap}, "Return the wrapped response and revoke the wrapping token.", _unwrap_auth),
+    _route(
         "lookup",
         {Operation.READ: _lookup, _UPDATE: _lookup},
         "Read the creation time, creation path and TTL of a wrapping token.",
     ),
-    _row(
+    _route(
         "rewrap",
         {_UPDATE: _rewrap},
         "Replace a wrapping token with a new one that has the full original TTL.",
-        _a_right,
+        _rewrap_auth,
     ),
 )

@@ -14,10 +14,10 @@ from typing import Protocol
 
 from holdfast.audit.types import PendingWrite
 
-PATIENCE = 5.0  # Seconds that one write may take.
-BACKLOG = 67_108_864  # Maximum bytes queued behind the current write.
+WRITE_TIMEOUT_S = 5.0  # Seconds that one write may take.
+MAX_BACKLOG_BYTES = 67_108_864  # Maximum bytes queued behind the current write.
 # Cap on what one line adds to the backlog, so that one huge line does not make all others fail.
-_ONE_LINE = BACKLOG // 8
+_MAX_LINE_WEIGHT = MAX_BACKLOG_BYTES // 8
 
 
 class Target(Protocol):
@@ -74,11 +74,11 @@ class Writer:
     def _ask(self, step: _Step, line: Sequence[bytes]) -> PendingWrite:
         loop = asyncio.get_running_loop()
         written: PendingWrite = loop.create_future()
-        if step is not _Step.CLOSE and (self._stuck or self._bytes > BACKLOG):
+        if step is not _Step.CLOSE and (self._stuck or self._bytes > MAX_BACKLOG_BYTES):
             written.set_result(self._stuck or "the device cannot keep up with the requests")
             return written
         self._waiting.append((step, line, written))
-        self._bytes += min(sum(map(len, line)), _ONE_LINE)
+        self._bytes += min(sum(map(len, line)), _MAX_LINE_WEIGHT)
         if not self._busy:
             self._busy = True
             loop.call_soon(self._send, loop)
@@ -95,12 +95,12 @@ class Writer:
                 self._done(loop, batch, ["the writer thread could not be started"] * len(batch))
                 return
         self._batches = None if batch[-1][0] is _Step.CLOSE else batches
-        self._timer = loop.call_later(PATIENCE, self._overdue, batch)
+        self._timer = loop.call_later(WRITE_TIMEOUT_S, self._overdue, batch)
         batches.put(batch)
 
     def _overdue(self, batch: list[_Job]) -> None:
         """Fail all pending writes after a timeout, and reject new ones until the thread finishes its batch."""
-        self._stuck = f"a write has not finished within {PATIENCE:g} s"
+        self._stuck = f"a write has not finished within {WRITE_TIMEOUT_S:g} s"
         for _, _, written in (*batch, *self._waiting):
             if not written.done():
                 written.set_result(self._stuck)

@@ -11,7 +11,7 @@ from holdfast.auth.records import SECOND, Record, nanoseconds, seconds
 from holdfast.logical import fields
 from holdfast.logical.response import ApiError
 
-TUNED = "user_lockout_config"  # The key in a mount's settings.
+LOCKOUT_CONFIG_FIELD = "user_lockout_config"  # The key in a mount's settings.
 # Maps the name of each duration in a request to its stored name.
 _DURATIONS = {"lockout_duration": "lockout_duration", "lockout_counter_reset_duration": "lockout_counter_reset"}
 _FIELDS = ("lockout_threshold", *_DURATIONS, "lockout_disable")
@@ -66,7 +66,10 @@ class LockoutConfig:
 
         The mount's own settings in `config` override the server's.
         """
-        rule, own = self.rules.get(kind) or self.rules.get("all") or LockoutRule(), config.get(TUNED) or {}
+        rule, own = (
+            self.rules.get(kind) or self.rules.get("all") or LockoutRule(),
+            config.get(LOCKOUT_CONFIG_FIELD) or {},
+        )
         rule = LockoutRule(
             own.get("lockout_threshold") or rule.lockout_threshold,
             seconds(own, "lockout_duration") or rule.lockout_duration,
@@ -82,7 +85,7 @@ def tuned(before: Record, data: Mapping[str, Any]) -> Record:
     Raises ApiError 400 if it is invalid.
     """
     if unknown := sorted(set(data) - set(_FIELDS)):
-        raise ApiError(400, f"{TUNED} has no key {unknown[0][:100]}; it has {', '.join(_FIELDS)}")
+        raise ApiError(400, f"{LOCKOUT_CONFIG_FIELD} has no key {unknown[0][:100]}; it has {', '.join(_FIELDS)}")
     given = {name: 0 if value == "system" else value for name, value in data.items() if value not in (None, "")}
     found = before | {stored: nanoseconds(given, name) for name, stored in _DURATIONS.items() if name in given}
     if "lockout_threshold" in given:

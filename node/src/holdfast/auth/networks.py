@@ -11,7 +11,7 @@ from typing import Any
 from holdfast.logical import fields
 from holdfast.logical.response import ApiError
 
-MOST = 256  # Maximum networks in one list. Every request with a bound token is checked against all of them.
+MAX_NETWORKS = 256  # Maximum networks in one list. Every request with a bound token is checked against all of them.
 
 
 def _unmapped(text: str) -> str:
@@ -53,8 +53,8 @@ def checked(texts: list[str], name: str, *, masked: bool) -> list[str]:
     With `masked`, each must have a prefix length and is kept as written. Otherwise a single address is stored without
     one.
     """
-    if len(texts) > MOST:
-        raise ApiError(400, f"{name} has more than {MOST} networks; use fewer, larger CIDR blocks")
+    if len(texts) > MAX_NETWORKS:
+        raise ApiError(400, f"{name} has more than {MAX_NETWORKS} networks; use fewer, larger CIDR blocks")
     found = []
     for text in texts:
         network = _network(text) if len(text) <= 100 else None
@@ -92,15 +92,15 @@ def within(inner: Iterable[str], outer: Sequence[str]) -> bool:
 
     An empty `outer` contains everything.
     """
-    wide = [_ends(network) for network in map(_network, outer) if network is not None]
+    wide = [_address_range(network) for network in map(_network, outer) if network is not None]
     for network in map(_network, inner if outer else ()):
         if network is None:
             return False
-        version, first, last = _ends(network)
+        version, first, last = _address_range(network)
         if not any(version == other and low <= first and last <= high for other, low, high in wide):
             return False
     return True
 
 
-def _ends(network: IPv4Network | IPv6Network) -> tuple[int, int, int]:
+def _address_range(network: IPv4Network | IPv6Network) -> tuple[int, int, int]:
     return network.version, int(network.network_address), int(network.broadcast_address)

@@ -17,16 +17,16 @@ import bcrypt
 from holdfast.logical.response import ApiError, client_gone
 
 _COST = 10  # The same bcrypt cost as OpenBao uses.
-_LEAST, _MOST = 5, 12  # The range of costs accepted for imported hashes.
-_LONGEST = 72  # bcrypt ignores the bytes beyond this length.
+_MIN_COST, _MAX_COST = 5, 12  # The range of costs accepted for imported hashes.
+_MAX_PASSWORD_BYTES = 72  # bcrypt ignores the bytes beyond this length.
 _HASH = re.compile(r"\$2[aby]\$(\d\d)\$[./A-Za-z0-9]{21}[.Oeu][./A-Za-z0-9]{31}", re.ASCII)
 _THREADS = ThreadPoolExecutor(max(1, (os.cpu_count() or 1) // 2), "passwords")  # Leave half of the cores free.
 
 
 async def hashed(password: str) -> bytes:
     """Return the bcrypt hash of a password. Raises ApiError 400 if the password is too long."""
-    if len(password.encode()) > _LONGEST:
-        raise ApiError(400, f"bcrypt: password length exceeds {_LONGEST} bytes")
+    if len(password.encode()) > _MAX_PASSWORD_BYTES:
+        raise ApiError(400, f"bcrypt: password length exceeds {_MAX_PASSWORD_BYTES} bytes")
     return await asyncio.wrap_future(_THREADS.submit(_hash, password.encode()))
 
 
@@ -39,10 +39,10 @@ def imported(text: str) -> bytes:
     if found is None:
         raise ApiError(400, "password_hash is not a valid bcrypt hash")
     cost = int(found[1])
-    if cost < _LEAST:
-        raise ApiError(400, f"bcrypt cost of {cost} is too low, want {_LEAST} at minimum")
-    if cost > _MOST:
-        raise ApiError(400, f"bcrypt cost of {cost} exceeds maximum cost of {_MOST}")
+    if cost < _MIN_COST:
+        raise ApiError(400, f"bcrypt cost of {cost} is too low, want {_MIN_COST} at minimum")
+    if cost > _MAX_COST:
+        raise ApiError(400, f"bcrypt cost of {cost} exceeds maximum cost of {_MAX_COST}")
     return found[0].encode()
 
 
@@ -56,7 +56,7 @@ async def matches(password: str, stored: bytes, gone: Callable[[], bool]) -> boo
     def check() -> bool:
         if gone():
             raise client_gone()
-        return _check(password.encode()[:_LONGEST], stored)
+        return _check(password.encode()[:_MAX_PASSWORD_BYTES], stored)
 
     return await asyncio.wrap_future(_THREADS.submit(check))
 

@@ -34,7 +34,7 @@ class KeysReplaced(BarrierError):
     """A stored keyring that the keys in memory cannot decrypt. Only the seal can open it."""
 
 
-def traces(before: Keyring, after: Keyring) -> dict[str, bytes]:
+def upgrade_entries(before: Keyring, after: Keyring) -> dict[str, bytes]:
     """Return the entries to store with keyring `after`, so that servers with `before` or older can open it."""
     root = DataKey(1, after.root_key, _NEVER)
     found = {ROOT_KEY_KEY: _seal(after, after.active_term, ROOT_KEY_KEY, root)}

@@ -27,13 +27,13 @@ VERSION = 2  # the key path is additional data; version 1 had none
 _HEADER = struct.Struct(">IB")
 HEADER_SIZE = _HEADER.size
 _BODY = HEADER_SIZE + NONCE_SIZE
-_SMALLEST = _BODY + TAG_SIZE
+_MIN_VALUE_BYTES = _BODY + TAG_SIZE
 _ROOT_TERM = 1  # the encrypted keyring itself is always marked as term 1
 # Secrets are cut out before JSON is parsed and inserted after it is written, so that they never become strings.
 _SECRET = re.compile(rb'"(?:MasterKey|Value)"\s*:\s*"([A-Za-z0-9+/]+=*)"')
 # AES-GCM with random nonces is safe for 2^32 values per key. A tenth is kept as a margin for uncounted uses.
-MOST_USES, FEWEST_USES = 3_865_470_566, 1_000_000
-SHORTEST_INTERVAL = 86_400.0  # seconds
+MAX_KEY_USES, MIN_KEY_USES = 3_865_470_566, 1_000_000
+MIN_ROTATION_INTERVAL_S = 86_400.0  # seconds
 
 
 class BarrierError(Exception):
@@ -61,7 +61,7 @@ def decrypt_value(ciphers: Mapping[int, AESGCM], key: str, value: bytes) -> byte
 
     It calls no helper functions, because every read of a secret passes through it.
     """
-    if len(value) < _SMALLEST:
+    if len(value) < _MIN_VALUE_BYTES:
         raise BarrierError("the stored value is too short")
     term, version = _HEADER.unpack_from(value)
     if version == VERSION:
@@ -81,13 +81,13 @@ def decrypt_value(ciphers: Mapping[int, AESGCM], key: str, value: bytes) -> byte
 
 def decrypt_secret(ciphers: Mapping[int, AESGCM], key: str, value: bytes) -> Key:
     """Decrypt like `decrypt_value`, but into a wipeable `Key` so that no copy stays on the heap."""
-    plaintext = Key(max(0, len(value) - _SMALLEST))
-    into = {term: _Into(cipher, plaintext) for term, cipher in ciphers.items()}
+    plaintext = Key(max(0, len(value) - _MIN_VALUE_BYTES))
+    into = {term: _BufferCipher(cipher, plaintext) for term, cipher in ciphers.items()}
     decrypt_value(cast("Mapping[int, AESGCM]", into), key, value)
     return plaintext
 
 
-class _Into:
+class _BufferCipher:
     """A cipher wrapper that decrypts into an existing buffer."""
 
     def __init__(self, cipher: AESGCM, buffer: bytearray) -> None:
@@ -178,7 +178,7 @@ class RotationConfig:
     The active key is rotated before `max_operations` uses, and after `interval` seconds unless that is 0.
     """
 
-    max_operations: int = MOST_USES
+    max_operations: int = MAX_KEY_USES
     interval: float = 0.0
     enabled: bool = True
 
@@ -195,10 +195,10 @@ class RotationConfig:
         """Build the settings from their stored form, defaulting missing values and clamping those out of range."""
         if not isinstance(fields, dict):
             return cls()
-        uses, interval = int(fields.get("MaxOperations") or MOST_USES), int(fields.get("Interval") or 0) / 10**9
+        uses, interval = int(fields.get("MaxOperations") or MAX_KEY_USES), int(fields.get("Interval") or 0) / 10**9
         return cls(
-            min(max(uses, FEWEST_USES), MOST_USES),
-            max(interval, SHORTEST_INTERVAL) if interval > 0 else 0.0,
+            min(max(uses, MIN_KEY_USES), MAX_KEY_USES),
+            max(interval, MIN_ROTATION_INTERVAL_S) if interval > 0 else 0.0,
             not fields.get("Disabled"),
         )
 

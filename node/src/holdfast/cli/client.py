@@ -22,7 +22,7 @@ from holdfast.logical import numbers
 
 _DEFAULT_ADDRESS = "https://127.0.0.1:8200"
 _REDIRECTS = (301, 302, 307, 308)
-_PIECE = 256 * 1024
+_CHUNK_BYTES = 256 * 1024
 _ENVELOPE = {"request_id", "lease_id", "lease_duration", "renewable", "data", "warnings", "auth", "wrap_info"}
 _CERTIFICATE = re.compile(rb"-----BEGIN CERTIFICATE-----[A-Za-z0-9+/=\s]+-----END CERTIFICATE-----")
 _UNKNOWN_ISSUER = (18, 19, 20, 21)  # OpenSSL's X509_V_ERR_… codes
@@ -292,7 +292,7 @@ class Client:
     def _pool(self, proxy: str) -> urllib3.PoolManager:
         """Return the connection pool for a proxy, or the direct one for "". Raise ClientError if the proxy is invalid."""
         if proxy not in self._pools:
-            self._pools[proxy] = _through(proxy, self._options) if proxy else urllib3.PoolManager(**self._options)
+            self._pools[proxy] = _proxy_manager(proxy, self._options) if proxy else urllib3.PoolManager(**self._options)
         return self._pools[proxy]
 
     def _failure(self, method: str, path: str, status: int, data: bytes) -> ClientError:
@@ -335,7 +335,7 @@ class Client:
 
     def _pieces(self, response: urllib3.BaseHTTPResponse) -> Iterator[bytes]:
         try:
-            yield from response.stream(_PIECE)
+            yield from response.stream(_CHUNK_BYTES)
         except (urllib3.exceptions.HTTPError, OSError):
             where = _origin(self.settings.address)
             raise ClientError(f"the connection to {where} broke in the middle of the snapshot") from None
@@ -352,7 +352,7 @@ def _with_data(answer: Any) -> Any:
     return {"data": answer} if isinstance(answer, dict) and answer and not answer.keys() & _ENVELOPE else answer
 
 
-def _trusting(settings: Settings) -> ssl.SSLContext:
+def _tls_context(settings: Settings) -> ssl.SSLContext:
     """Return a TLS context that trusts the first configured source of CA certificates, or else the system's.
 
     Raise OSError or ValueError if they cannot be read.
@@ -369,7 +369,7 @@ def _trusting(settings: Settings) -> ssl.SSLContext:
 
 def _tls(settings: Settings) -> dict[str, Any]:
     try:
-        context = _trusting(settings)
+        context = _tls_context(settings)
     except (OSError, ValueError):  # This includes ssl.SSLError.
         where = settings.ca_cert or ("in BAO_CACERT_BYTES" if settings.ca_bytes else settings.ca_path)
         raise ClientError(f"cannot read the CA certificates {where}") from None
@@ -394,7 +394,7 @@ def _tls(settings: Settings) -> dict[str, Any]:
     return options
 
 
-def _through(proxy: str, options: Mapping[str, Any]) -> urllib3.PoolManager:
+def _proxy_manager(proxy: str, options: Mapping[str, Any]) -> urllib3.PoolManager:
     try:
         parts = urllib3.util.parse_url(proxy)
         headers = urllib3.make_headers(proxy_basic_auth=unquote(parts.auth)) if parts.auth else None

@@ -11,7 +11,7 @@ from holdfast.cli import pairs, stdio
 from holdfast.cli.client import Client, ClientError
 from holdfast.cli.flags import Command, any_format
 from holdfast.cli.options import client_command, format_option
-from holdfast.cli.responses import NotFound, Printer, answer_options
+from holdfast.cli.responses import NotFound, Printer, response_options
 
 _PAIRS = click.argument("data", nargs=-1, metavar="[KEY=VALUE]...")
 _WRAP, _WRAP_TTL = "sys/wrapping/wrap", "5m"  # This path needs a wrap TTL.
@@ -28,7 +28,7 @@ def _at(client: Client, path: str) -> Client:
 @click.argument("path")
 @_PAIRS
 @client_command
-@answer_options
+@response_options
 def read(client: Client, printer: Printer, path: str, data: tuple[str, ...]) -> None:
     """Read the data at PATH. KEY=VALUE pairs are sent as request parameters."""
     answer = _at(client, path).read(path, pairs.parse(data))
@@ -48,7 +48,7 @@ def _update(method: str) -> Any:
 
 
 def _update_command(name: str, method: str, help_text: str) -> click.Command:
-    run = answer_options(client_command(_update(method)))
+    run = response_options(client_command(_update(method)))
     run = click.option("--force", "-f", is_flag=True, help="Write without data.")(run)
     run = click.argument("path")(_PAIRS(run))
     return click.command(name, cls=Command, short_help=help_text.partition(".")[0] + ".", help=help_text)(run)
@@ -67,7 +67,7 @@ patch = _update_command("patch", "PATCH", "Change some fields of data. PATH is a
 @click.argument("path")
 @_PAIRS
 @client_command
-@answer_options
+@response_options
 def delete(client: Client, printer: Printer, path: str, data: tuple[str, ...]) -> None:
     """Delete the data at PATH. KEY=VALUE pairs are sent as request parameters."""
     answer = _at(client, path).send("DELETE", path, parameters=pairs.parse(data))
@@ -99,7 +99,7 @@ def list_keys(client: Client, path: str, after: str, limit: int | None, form: st
 @click.command(cls=Command, short_help="Unwrap a wrapped response.")
 @click.argument("token", required=False)
 @client_command
-@answer_options
+@response_options
 def unwrap(client: Client, printer: Printer, token: str | None) -> None:
     """Print the response that a wrapping TOKEN holds. This works only once.
 

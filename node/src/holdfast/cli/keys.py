@@ -19,7 +19,7 @@ from holdfast.cli.shares import public_key, show_keys
 
 _TARGETS = {"barrier": "sys/rotate/root", "recovery": "sys/rotate/recovery", "hsm": "sys/rotate/recovery"}
 _NOT_STARTED = "no rotation is in progress: begin with -init"
-_OLDER = {"barrier": "sys/rekey", "recovery": "sys/rekey-recovery-key", "hsm": "sys/rekey-recovery-key"}
+_LEGACY_PATHS = {"barrier": "sys/rekey", "recovery": "sys/rekey-recovery-key", "hsm": "sys/rekey-recovery-key"}
 
 
 @click.command("key-status", cls=Command, short_help="Print the age of the encryption key.")
@@ -57,7 +57,7 @@ class _KeyType:
 
     def __init__(self, client: Client, target: str, form: str, *, older: bool) -> None:
         self._client, self._form = client, form
-        self._path = (_OLDER if older else _TARGETS)[target]
+        self._path = (_LEGACY_PATHS if older else _TARGETS)[target]
         self._kept = "sys/rekey/recovery-key-backup" if self._path.endswith("-key") else f"{self._path}/backup"
         self.holders = "Unseal" if target == "barrier" else "Recovery"
 
@@ -241,10 +241,10 @@ def _run(
     elif only_status:
         shares.show(shares.ask("GET", part))
     else:
-        _give(shares, key, nonce, form, verify=verify)
+        _submit_key(shares, key, nonce, form, verify=verify)
 
 
-def _give(shares: _KeyType, key: str, nonce: str, form: str, *, verify: bool) -> None:
+def _submit_key(shares: _KeyType, key: str, nonce: str, form: str, *, verify: bool) -> None:
     if sys.stdout is None:
         raise click.ClickException("standard output is closed, so nobody would get the new keys; nothing was changed")
     # With its nonce, the last key of a finished rotation can be given again, to get a response that was lost.

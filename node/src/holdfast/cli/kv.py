@@ -13,7 +13,7 @@ from holdfast.cli import pairs
 from holdfast.cli.client import Client, ClientError
 from holdfast.cli.flags import Group, any_format
 from holdfast.cli.options import client_command
-from holdfast.cli.responses import NotFound, Printer, answer_options, warn, wrapped
+from holdfast.cli.responses import NotFound, Printer, response_options, warn, wrapped
 
 
 @dataclass(frozen=True, slots=True)
@@ -70,7 +70,7 @@ def _command(name: str, help_text: str, *parameters: Callable[..., Any]) -> Call
         def run(client: Client, path: str | None, mount: str, **given: Any) -> None:
             function(client=client, place=find(client, path or "", mount), **given)
 
-        command = answer_options(client_command(run))
+        command = response_options(client_command(run))
         mount = click.option(
             "--mount", default="", metavar="PATH", help="The mount path. PATH is then a key in that mount."
         )

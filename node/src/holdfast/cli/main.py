@@ -101,7 +101,7 @@ def run(arguments: Sequence[str]) -> int:
         return 1
     except OSError as error:
         if error.filename is None:
-            stdio.give_up()
+            stdio.discard_output()
             where = "cannot write to standard output"
         else:
             where = f"cannot use {os.fsdecode(error.filename)}"

@@ -89,7 +89,7 @@ class NotFound(click.ClickException):
     exit_code = 2
 
 
-def answer_options(command: Callable[..., Any]) -> Callable[..., Any]:
+def response_options(command: Callable[..., Any]) -> Callable[..., Any]:
     """Add `-format` and `-field` to a command, and pass it a `printer`."""
 
     @functools.wraps(command)

@@ -19,7 +19,7 @@ import click
 
 from holdfast import __version__
 from holdfast.cli.flags import Command
-from holdfast.cli.stdio import give_up
+from holdfast.cli.stdio import discard_output
 from holdfast.config import Config, ConfigError, Listener, load_config
 from holdfast.config.certificates import with_certificates
 from holdfast.hcl.values import host_port, join_host_port
@@ -174,7 +174,7 @@ async def _serve(
             try:
                 click.echo(banner(config, [server.port for server in node.servers]))
             except OSError:  # Standard output may be on a full disk, which is no reason to exit.
-                give_up()
+                discard_output()
             if dev is not None:
                 from holdfast.cli.dev import open_dev_server
 

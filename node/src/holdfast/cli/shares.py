@@ -36,7 +36,7 @@ def show_keys(text: str) -> None:
     try:
         click.echo(text)
     except OSError as error:
-        stdio.give_up()
+        stdio.discard_output()
         click.echo(text, err=True)
         raise click.ClickException(
             f"cannot write the keys to standard output ({error.strerror}): save them from above, as there is no other copy"

@@ -38,14 +38,14 @@ def _text(line: bool) -> str:
         raise click.ClickException("standard input is not text: encode it first, with base64 for instance") from None
 
 
-def as_bao() -> None:
+def use_utf8() -> None:
     """Write output as UTF-8 regardless of the locale. Undecodable bytes in file names are passed through."""
     for stream in (sys.stdout, sys.stderr):
         if stream is not None:
             stream.reconfigure(encoding="utf-8", errors="surrogateescape")  # type: ignore[union-attr]
 
 
-def give_up() -> None:
+def discard_output() -> None:
     """Discard pending standard output, so that writing it is not tried again at exit."""
     if sys.stdout is not None:
         _discard(sys.stdout)

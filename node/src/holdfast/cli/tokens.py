@@ -13,7 +13,7 @@ from holdfast.cli.client import Client, ClientError, token_file, variable
 from holdfast.cli.flags import Command, Group, any_format
 from holdfast.cli.options import client_command, format_option
 from holdfast.cli.output import show
-from holdfast.cli.responses import Printer, answer_options, wrapped
+from holdfast.cli.responses import Printer, response_options, wrapped
 
 _ACCESSOR = click.option("--accessor", is_flag=True, help="TOKEN is an accessor.")
 _TOKEN = click.argument("token", required=False, default="")
@@ -50,7 +50,7 @@ def _given(text: str) -> str:
 @click.option("--metadata", "meta", multiple=True, metavar="KEY=VALUE", help="A metadata entry; repeatable.")
 @click.option("--policy", "policies", multiple=True, metavar="NAME", help="A policy for the token; repeatable.")
 @client_command
-@answer_options
+@response_options
 def create(client: Client, printer: Printer, role: str, meta: tuple[str, ...], **given: Any) -> None:
     """Create a token. Without -policy, it gets the policies of the current token."""
     body = {name: value for name, value in given.items() if value not in (None, False, ())}
@@ -64,7 +64,7 @@ def create(client: Client, printer: Printer, role: str, meta: tuple[str, ...], *
 @_TOKEN
 @_ACCESSOR
 @client_command
-@answer_options
+@response_options
 def lookup(client: Client, printer: Printer, token: str, accessor: bool) -> None:
     """Print the properties of a token."""
     if accessor:
@@ -81,7 +81,7 @@ def lookup(client: Client, printer: Printer, token: str, accessor: bool) -> None
 @_ACCESSOR
 @click.option("--increment", "-i", metavar="TIME", help="The duration.")
 @client_command
-@answer_options
+@response_options
 def renew(client: Client, printer: Printer, token: str, accessor: bool, increment: str | None) -> None:
     """Extend the lifetime of a token."""
     body = {"increment": increment} if increment else {}
@@ -149,7 +149,7 @@ def _needed(text: str) -> str:
 @click.option("--no-print", is_flag=True, help="Do not print the token.")
 @click.option("--token-only", is_flag=True, help="Print only the token, and do not store it.")
 @client_command
-@answer_options
+@response_options
 def login(
     client: Client,
     printer: Printer,
@@ -174,7 +174,7 @@ def login(
             client.but(token="", wrap_ttl="" if keep else client.settings.wrap_ttl), path or method, words
         )
     if keep:
-        _keep(answer["auth"]["client_token"])
+        _store_token(answer["auth"]["client_token"])
         if variable("TOKEN"):
             click.echo("WARNING! BAO_TOKEN is set and wins over the token that was kept: unset it.", err=True)
     if no_print:
@@ -232,7 +232,7 @@ def _by_password(client: Client, path: str, words: tuple[str, ...]) -> dict[str,
     return answer
 
 
-def _keep(text: str) -> None:
+def _store_token(text: str) -> None:
     try:
         path = token_file()
         fresh = path.with_name(f"{path.name}.tmp")

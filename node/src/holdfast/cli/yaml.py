@@ -13,7 +13,7 @@ _WORD = r"[A-Za-z/_][\w./+=@,-]*(?:[: ][\w./+=@,-]+)*"
 _TIME, _VERSION = r"(?:\d+(?:h|m|s|ms))+", r"\d+(?:\.\d+){2,}(?::\d+)?"  # An IPv4 address looks like a version.
 _UUID = r"[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}"
 _PLAIN = re.compile("|".join((_WORD, _TIME, _VERSION, _UUID)), re.ASCII)
-_MEANS_MORE = re.compile(r"y|n|yes|no|on|off|true|false|null", re.IGNORECASE)
+_KEYWORD = re.compile(r"y|n|yes|no|on|off|true|false|null", re.IGNORECASE)
 _HIDDEN = re.compile("[\x7f-\x9f\u2028\u2029\ufeff\ufffe\uffff]")
 
 
@@ -45,6 +45,6 @@ def _below(key: str, value: Any, indent: str) -> Iterator[str]:
 
 def _scalar(value: Any) -> str:
     """Format a scalar. A JSON string is valid YAML, except for a few characters that YAML requires to be escaped."""
-    if isinstance(value, str) and _PLAIN.fullmatch(value) and not _MEANS_MORE.fullmatch(value):
+    if isinstance(value, str) and _PLAIN.fullmatch(value) and not _KEYWORD.fullmatch(value):
         return value
     return _HIDDEN.sub(lambda sign: f"\\u{ord(sign[0]):04x}", numbers.encode(value).decode())

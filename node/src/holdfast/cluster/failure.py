@@ -88,7 +88,7 @@ def _sentence(where: str, reason: str) -> str:
     return f"{where}: {reason}" if where else reason
 
 
-def shown(address: str) -> str:
+def redact_address(address: str) -> str:
     """Return an address without its user name, password, query and fragment, which may hold secrets."""
     scheme, separator, rest = address.partition("://")
     if not scheme.isalnum() or not separator:

@@ -31,9 +31,9 @@ _NOT_ANSWERED = "failed to join raft cluster: failed to send answer to raft lead
 _NOT_COMPLETED = "failed to join raft cluster"
 _FORGED = "its answer was changed on the way, so this server did not join: check for a proxy between the two servers"
 _PLAIN = "the join uses plain http: secrets stay protected and tampering is detected, but https would also hide the addresses"
-_RETRY_PAUSE = 2.0  # seconds between two rounds
+_RETRY_DELAY_S = 2.0  # seconds between two rounds
 _MAX_TEXT = 8_000  # maximum length of the reasons in one log line, since remote servers supply them
-_SETTLE = 2.0  # how long the caller waits for the cluster's data after the challenge is answered
+_ARRIVAL_WAIT_S = 2.0  # how long the caller waits for the cluster's data after the challenge is answered
 
 
 class AnswerRejected(JoinError):
@@ -243,7 +243,7 @@ class Joiner:
                     await self._try_all()
                 except Exception as error:  # for example, a thread could not start; the next round may succeed
                     self._record_failure(JoinError(JoinFailure("", f"the attempt broke off: {error}", passing=True)))
-            await asyncio.sleep(_RETRY_PAUSE)
+            await asyncio.sleep(_RETRY_DELAY_S)
 
     def _needs_challenge(self) -> bool:
         """Return whether the loop should fetch a challenge.
@@ -292,7 +292,7 @@ class Joiner:
         secret = await self._open(challenge, used)
         self._arrival = arrival = asyncio.get_running_loop().create_task(self._arrive(used, secret))
         arrival.add_done_callback(functools.partial(self._ended, kept))
-        done, _ = await asyncio.wait({arrival}, timeout=_SETTLE)
+        done, _ = await asyncio.wait({arrival}, timeout=_ARRIVAL_WAIT_S)
         for task in done:
             failure = None if task.cancelled() else task.exception()
             if isinstance(failure, JoinError):
@@ -344,7 +344,7 @@ class Joiner:
     async def _complete_later(self, used: Seal) -> None:
         """Restart a retrying join whose leader was lost between the phases, without needing the unseal keys again."""
         while True:
-            await asyncio.sleep(_RETRY_PAUSE)
+            await asyncio.sleep(_RETRY_DELAY_S)
             try:
                 challenge = await self._asker.first(self._again, self._closed)
                 secret = await self._open_later(challenge, used)

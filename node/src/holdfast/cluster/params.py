@@ -7,7 +7,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
-from holdfast.cluster.failure import SEARCH, JoinError, JoinFailure, shown
+from holdfast.cluster.failure import SEARCH, JoinError, JoinFailure, redact_address
 from holdfast.discovery.registry import Search, search
 from holdfast.discovery.types import DiscoveryError, configured
 from holdfast.logical.response import ApiError
@@ -33,7 +33,7 @@ class JoinParams:
     @property
     def name(self) -> str:
         """Return the name of this join in messages: its address without secrets, or "auto_join"."""
-        return shown(self.address) or SEARCH
+        return redact_address(self.address) or SEARCH
 
     async def check(self) -> None:
         """Validate the parameters without contacting any server.
@@ -85,7 +85,7 @@ class JoinParams:
                 raise ApiError(400, str(error)) from None
             raise JoinError.plain(str(error), self.name) from None
         except RemoteError as error:
-            raise JoinError.plain(str(error), shown(address)) from None
+            raise JoinError.plain(str(error), redact_address(address)) from None
 
 
 def _with_port(host: str, port: int) -> str:

@@ -17,12 +17,12 @@ from holdfast.cluster.failure import MISMATCH, NO_ANSWER, REFUSED, SEARCH, JoinE
 from holdfast.cluster.params import JoinParams
 from holdfast.eventloop import clock
 from holdfast.logical.response import ApiError
-from holdfast.remote.client import MOST, RemoteClient, RemoteError, Target
+from holdfast.remote.client import MAX_PARALLEL_SERVERS, RemoteClient, RemoteError, Target
 from holdfast.seals.types import Seal, SealConfig, SealError
 from holdfast.storage.types import RaftMembership
 
-_GRACE = 1.0  # seconds
-_FRESH = 540.0  # age at which a challenge is replaced, because it is about to expire on the leader
+_SEARCH_GRACE_S = 1.0  # seconds
+_MAX_CHALLENGE_AGE_S = 540.0  # age at which a challenge is replaced, because it is about to expire on the leader
 _CHANGED = "its response does not match the request: something on the way changes messages, or it runs another version"
 
 
@@ -45,7 +45,7 @@ class Challenge:
     @property
     def usable(self) -> bool:
         """Return whether the challenge is unanswered and not about to expire."""
-        return not self.answered and clock.now() - self.asked < _FRESH
+        return not self.answered and clock.now() - self.asked < _MAX_CHALLENGE_AGE_S
 
     async def open(self, seal: Seal) -> bytes:
         """Decrypt and return the secret.
@@ -148,7 +148,7 @@ class _Round:
         running = [task for task in self._searches if task in self._tasks]
         if not running:
             return
-        done, _ = await asyncio.wait(running, timeout=_GRACE)
+        done, _ = await asyncio.wait(running, timeout=_SEARCH_GRACE_S)
         self._tasks -= done
         for task in done:
             self._result(task)
@@ -177,10 +177,10 @@ class _Round:
     async def _found(self, params: JoinParams) -> None:
         """Run the search and ask the servers that it finds. An explicit address is asked without waiting for this."""
         clients = await params.found()
-        for client in clients[:MOST]:
+        for client in clients[:MAX_PARALLEL_SERVERS]:
             self._ask(client, params)
-        if left_out := len(clients[MOST:]):
-            reason = f"{left_out} more servers were found: only {MOST} are asked at once, so make the search narrower"
+        if left_out := len(clients[MAX_PARALLEL_SERVERS:]):
+            reason = f"{left_out} more servers were found: only {MAX_PARALLEL_SERVERS} are asked at once, so make the search narrower"
             self._failures.append(JoinFailure(SEARCH, reason, reason))
 
     def _ask(self, client: RemoteClient, params: JoinParams) -> None:

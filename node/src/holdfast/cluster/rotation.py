@@ -23,9 +23,9 @@ from cryptography.hazmat.primitives import hashes
 from holdfast.cluster.ca import CertificateError, ClusterCa
 from holdfast.storage.types import CertificateFingerprints, RaftMembership
 
-_PAUSE = 0.2  # between checks during a rotation
-_REST = 3600.0  # between checks of the CA's age
-EARLY = timedelta(days=365)  # how long before its expiry the CA is rotated automatically
+_POLL_INTERVAL_S = 0.2  # between checks during a rotation
+_EXPIRY_CHECK_INTERVAL_S = 3600.0  # between checks of the CA's age
+ROTATE_BEFORE_EXPIRY = timedelta(days=365)  # how long before its expiry the CA is rotated automatically
 
 
 def fingerprint(pem: str) -> str:
@@ -113,7 +113,7 @@ class CaRotation:
         self._cluster.certificates.sign_with(self._sign)
         while True:
             self._wake.clear()
-            rest = _PAUSE if await self._step() else _REST
+            rest = _POLL_INTERVAL_S if await self._step() else _EXPIRY_CHECK_INTERVAL_S
             with contextlib.suppress(TimeoutError):
                 async with asyncio.timeout(rest):
                     await self._wake.wait()
@@ -125,7 +125,7 @@ class CaRotation:
             await self.begin()
             return True
         if len(trusted) < 2:
-            if self._ca() is None or not trusted or _expiry(trusted[0]) - datetime.now(UTC) > EARLY:
+            if self._ca() is None or not trusted or _expiry(trusted[0]) - datetime.now(UTC) > ROTATE_BEFORE_EXPIRY:
                 return False
             await self.begin()
             return True

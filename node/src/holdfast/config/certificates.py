@@ -17,7 +17,7 @@ from holdfast.config.tree import Config
 from holdfast.hcl.errors import ConfigError
 
 # Patterns that identify a file that is not a usable PEM certificate or key, each with its explanation.
-_FORMS = (
+_UNUSABLE_FORMATS = (
     (r"\A\s*\Z", "is empty"),
     (
         r"\A\x30.{1,5}\x02\x01\x03",
@@ -45,7 +45,7 @@ def with_certificates(config: Config) -> Config:
 
     Raise ConfigError for unusable files.
     """
-    anchors = [one for stanza in config.storage.retry_join for one in _all(stanza.leader_ca_cert.encode())]
+    anchors = [one for stanza in config.storage.retry_join for one in _certificates(stanza.leader_ca_cert.encode())]
     warnings = []
     for listener in config.listeners:
         certificate, key = listener.tls_cert_file, listener.tls_key_file
@@ -57,8 +57,8 @@ def with_certificates(config: Config) -> Config:
             if reason := _reason(certificate, key):
                 raise ConfigError(f"cannot use tls_cert_file {certificate} with tls_key_file {key}: {reason}") from None
         else:
-            chain = _all(Path(certificate).read_bytes())
-            if anchors and chain and (missing := _missing(chain, anchors)):
+            chain = _certificates(Path(certificate).read_bytes())
+            if anchors and chain and (missing := _missing_issuer(chain, anchors)):
                 warnings.append(
                     f'{certificate} lacks the certificate of "{missing}", which must follow the server\'s own: clients and servers '
                     "that trust only the CA in leader_ca_cert_file do not accept it"
@@ -72,11 +72,11 @@ def _reason(certificate: str, key: str) -> str:
         contents = {path: Path(path).read_bytes() for path in (certificate, key)}
     except OSError:
         return ""
-    chain = _all(contents[certificate])
-    if not chain and _all(contents[key]):
+    chain = _certificates(contents[certificate])
+    if not chain and _certificates(contents[key]):
         return f"{certificate} has no certificate, but {key} has: they are swapped"
     for path, content in contents.items():
-        for pattern, text in _FORMS:
+        for pattern, text in _UNUSABLE_FORMATS:
             if re.search(pattern.encode("latin-1"), content, re.DOTALL | re.MULTILINE):
                 return f"{path} {text.format(path)}"
     try:
@@ -89,14 +89,14 @@ def _reason(certificate: str, key: str) -> str:
     return f"the key in {key} does not belong to a certificate in {certificate}" if chain else ""
 
 
-def _all(pem: bytes) -> list[x509.Certificate]:
+def _certificates(pem: bytes) -> list[x509.Certificate]:
     try:
         return x509.load_pem_x509_certificates(pem)
     except ValueError:
         return []
 
 
-def _missing(chain: Sequence[x509.Certificate], anchors: Sequence[x509.Certificate]) -> str:
+def _missing_issuer(chain: Sequence[x509.Certificate], anchors: Sequence[x509.Certificate]) -> str:
     """Return the name of the issuer that is missing between the first certificate and a trust anchor, or "" if the
     chain is complete.
     """

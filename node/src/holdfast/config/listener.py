@@ -64,7 +64,7 @@ def parse(label: str, block: Block, warnings: list[str], **defaults: Any) -> Lis
     known = {*_KEYS, *_PROXIES, "custom_response_headers", "telemetry"}
     block.fold([*known, *unsupported.LISTENER])
     unsupported.check(block, known, unsupported.LISTENER, 'listener "tcp"', warnings)
-    metrics = telemetry.of_listener(block, warnings)
+    metrics = telemetry.listener_settings(block, warnings)
     # As in OpenBao, 0 selects the default. It never means "none" or "no limit".
     found = defaults | {key: value for key, value in scalars(block, _KEYS).items() if value or not _is_number(value)}
     if found.get("max_request_size", 0) < 0:

@@ -13,9 +13,14 @@ from holdfast.config.tree import Config
 from holdfast.config.validate import validate
 from holdfast.hcl.block import Block, from_plain, merge
 from holdfast.hcl.errors import ConfigError
-from holdfast.hcl.parser import parse_hcl, without_last_commas
+from holdfast.hcl.parser import parse_hcl, without_trailing_commas
 
-_ONE = ("storage", "backend", "ha_storage", "ha_backend")  # For these blocks, the last file replaces the earlier ones.
+_SINGLE_BLOCKS = (
+    "storage",
+    "backend",
+    "ha_storage",
+    "ha_backend",
+)  # For these blocks, the last file replaces the earlier ones.
 
 
 def load_config(paths: Path | Sequence[Path], environ: Mapping[str, str] | None = None) -> Config:
@@ -27,7 +32,7 @@ def load_config(paths: Path | Sequence[Path], environ: Mapping[str, str] | None 
     given = [paths] if isinstance(paths, Path) else list(paths)
     raw = _read(given[0])
     for further in given[1:]:
-        merge(raw, _read(further), _ONE)
+        merge(raw, _read(further), _SINGLE_BLOCKS)
     return validate(build(raw, environ), ", ".join(str(path) for path in given))
 
 
@@ -43,7 +48,7 @@ def _read(path: Path) -> Block:
         raise ConfigError(f"{path}: the directory contains no *.hcl or *.json file")
     merged = Block(str(path))
     for file in files:
-        merge(merged, _read_file(file), _ONE)
+        merge(merged, _read_file(file), _SINGLE_BLOCKS)
     return merged
 
 
@@ -60,7 +65,7 @@ def _read_file(path: Path) -> Block:
 def parse_json(text: str, source: str) -> Block:
     """Decode a JSON configuration. Raise ConfigError with the file and line."""
     try:
-        value = json.loads(without_last_commas(text), object_pairs_hook=lambda pairs: _object(pairs, source))
+        value = json.loads(without_trailing_commas(text), object_pairs_hook=lambda pairs: _object(pairs, source))
     except json.JSONDecodeError as error:
         raise ConfigError(f"{source}:{error.lineno}: this is not valid JSON: {error.msg}") from None
     except RecursionError:

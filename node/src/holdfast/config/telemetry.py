@@ -37,7 +37,7 @@ KEYS: dict[str, Reader] = {
 }
 LISTENER_KEYS: dict[str, Reader] = {"unauthenticated_metrics_access": v.boolean, "disallow_metrics": v.boolean}
 _ALIASES = {"UnauthenticatedMetricsAccess": "unauthenticated_metrics_access", "DisallowMetrics": "disallow_metrics"}
-_IN_DOUBT = {"disallow_metrics": True}  # An invalid value of this security setting counts as true.
+_FAIL_SAFE = {"disallow_metrics": True}  # An invalid value of this security setting counts as true.
 
 _SINKS = (
     "statsite_address statsd_address dogstatsd_addr dogstatsd_tags stackdriver_project_id stackdriver_location "
@@ -48,7 +48,7 @@ _SINKS = (
 )
 _YES = (None, "", True, "true", "1")
 _UNFILTERED = "all series are served; drop some where they are scraped"
-_MISSING: Mapping[str, UnsupportedSetting] = {
+_UNSUPPORTED: Mapping[str, UnsupportedSetting] = {
     **dict.fromkeys(_SINKS.split(), UnsupportedSetting(False, "metrics are sent nowhere; scrape sys/metrics")),
     "disable_hostname": UnsupportedSetting(False, "the name of the host is never part of a metric's name", _YES),
     "filter_default": UnsupportedSetting(False, _UNFILTERED, _YES),
@@ -67,10 +67,10 @@ def parse(top: Block, warnings: list[str]) -> Telemetry:
     except ConfigError as error:
         warnings.append(f"{error}; it is left out")
         return Telemetry()
-    return Telemetry(**_read(blocks, KEYS, _MISSING, warnings))
+    return Telemetry(**_read(blocks, KEYS, _UNSUPPORTED, warnings))
 
 
-def of_listener(listener: Block, warnings: list[str]) -> dict[str, Any]:
+def listener_settings(listener: Block, warnings: list[str]) -> dict[str, Any]:
     """Return the `Listener` fields that its telemetry blocks set.
 
     Raise ConfigError for an unsupported security setting.
@@ -93,7 +93,7 @@ def _read(
             try:
                 found |= scalars(block, {key: reader})
             except ConfigError as error:
-                warnings.append(f"{error}; it is {'taken for true' if key in _IN_DOUBT else 'left out'}")
-                if key in _IN_DOUBT:
-                    found[key] = _IN_DOUBT[key]
+                warnings.append(f"{error}; it is {'taken for true' if key in _FAIL_SAFE else 'left out'}")
+                if key in _FAIL_SAFE:
+                    found[key] = _FAIL_SAFE[key]
     return found

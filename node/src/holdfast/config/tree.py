@@ -41,12 +41,12 @@ class Config:
     warnings: tuple[str, ...] = ()
 
 
-_RELOADED = {"audit", "log_level", "default_lease_ttl", "max_lease_ttl", "warnings"}
+_RELOADABLE = {"audit", "log_level", "default_lease_ttl", "max_lease_ttl", "warnings"}
 
 
 def needs_restart(old: Config, new: Config) -> list[str]:
     """Return the names of the changed settings that a running server cannot reload."""
-    changed = [f.name for f in fields(Config) if f.name not in _RELOADED and f.name != "listeners"]
+    changed = [f.name for f in fields(Config) if f.name not in _RELOADABLE and f.name != "listeners"]
     found = [name for name in changed if getattr(old, name) != getattr(new, name)]
     before, after = ([listener.taking_up(Listener()) for listener in config.listeners] for config in (old, new))
     return found + (["listener"] if before != after else [])

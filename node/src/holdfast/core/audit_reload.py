@@ -13,7 +13,7 @@ from holdfast.core.core import HoldfastCore
 from holdfast.logical.response import ApiError
 
 _LOGGER = logging.getLogger("holdfast.audit")
-_OPENING = 2.0  # Seconds to wait for a device to open. A slower device may still succeed, so it is not rejected.
+_OPEN_TIMEOUT_S = 2.0  # Seconds to wait for a device to open. A slower device may still succeed, so it is not rejected.
 
 
 async def check_start(settings: AuditSettings) -> str:
@@ -43,10 +43,10 @@ class AuditReloader:
         if self._task is not None:
             self._task.cancel()
         if settings != core.audit.settings:
-            self._task = asyncio.get_running_loop().create_task(_take_up(core, settings))
+            self._task = asyncio.get_running_loop().create_task(_apply_settings(core, settings))
 
 
-async def _take_up(core: HoldfastCore, settings: AuditSettings) -> None:
+async def _apply_settings(core: HoldfastCore, settings: AuditSettings) -> None:
     new = [device for device in settings.declared if device not in core.audit.settings.declared]
     try:
         check_format(core.cluster, settings)
@@ -68,7 +68,7 @@ async def _unusable(settings: AuditSettings, devices: Sequence[DeviceConfig]) ->
     for sink in sinks:
         sink.close()
     if openings:
-        await asyncio.wait(openings, timeout=_OPENING)
+        await asyncio.wait(openings, timeout=_OPEN_TIMEOUT_S)
     return [
         f"the audit device {device.path} cannot be used: {opening.result()}"
         for device, opening in zip(devices, openings, strict=True)

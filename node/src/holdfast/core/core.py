@@ -25,7 +25,7 @@ from holdfast.core.audit.table import check_format
 from holdfast.core.errors import removed, sealed, translate
 from holdfast.core.lifecycle import ha_storage, initialize
 from holdfast.core.lifecycle.loader import Loader
-from holdfast.core.lifecycle.serving import TAKEOVER, ServingState
+from holdfast.core.lifecycle.serving import LOAD_TIMEOUT_S, ServingState
 from holdfast.core.lifecycle.unsealed import UnsealedState
 from holdfast.core.metrics import Metrics
 from holdfast.core.paths import Paths
@@ -33,7 +33,7 @@ from holdfast.core.seal.config_cache import SealConfigCache
 from holdfast.core.seal.configured import ConfiguredSeals
 from holdfast.core.seal.health import SealHealth
 from holdfast.core.seal.shares import check_length, parse_share
-from holdfast.core.seal.unseal import POLL, Unsealer, leader_known, open_arriving, open_keyring
+from holdfast.core.seal.unseal import POLL_INTERVAL_S, Unsealer, leader_known, open_keyring, unseal_after_join
 from holdfast.logical.response import ApiError
 from holdfast.logical.ttl import TtlLimits
 from holdfast.remote import client as remote_client
@@ -41,7 +41,9 @@ from holdfast.seals.types import Seal, SealConfig, SealError
 from holdfast.snapshot.restore import Restorer
 from holdfast.storage.types import Backend, Event, StorageError, TakenOver
 
-_TRANSFER = 3.0  # Seconds that sealing a leader waits for the leadership transfer. A concurrent unseal waits too.
+_TRANSFER_TIMEOUT_S = (
+    3.0  # Seconds that sealing a leader waits for the leadership transfer. A concurrent unseal waits too.
+)
 
 
 class HoldfastCore(ServingState):
@@ -188,7 +190,7 @@ class HoldfastCore(ServingState):
             if self.initialized():
                 raise ApiError(400, "Vault is already initialized")
             if self._init_interrupted():
-                raise await initialize.cut_off(self.storage)
+                raise await initialize.interrupted_init_error(self.storage)
             if self._joiner is not None:
                 self._joiner.drop()
             try:
@@ -303,7 +305,7 @@ class HoldfastCore(ServingState):
         self._unsealed_state = state
         self._loader = loader = Loader(state, self.ha, self._on_load_failed)
         loader.demand()
-        loaded = await loader.wait(TAKEOVER)
+        loaded = await loader.wait(LOAD_TIMEOUT_S)
         if self._unsealed_state is not state:
             raise ApiError(500, f"the stored state cannot be loaded: {self._trouble}") if self._trouble else sealed()
         if not loaded:
@@ -390,8 +392,10 @@ class HoldfastCore(ServingState):
         """Wait for the cluster's data after a successful join, and then unseal."""
         self.known.expect()
         while not self.known.stored:  # Applying log entries fires no event, so poll.
-            await asyncio.sleep(POLL)
-        await open_arriving(self.storage, self.cluster, lambda: self._unsealed_state is None, lambda: self._open(used))
+            await asyncio.sleep(POLL_INTERVAL_S)
+        await unseal_after_join(
+            self.storage, self.cluster, lambda: self._unsealed_state is None, lambda: self._open(used)
+        )
 
     def _on_load_failed(self, reason: str, replaced: bool) -> None:
         state = self._unsealed_state
@@ -420,7 +424,7 @@ class HoldfastCore(ServingState):
             alone = self.cluster is not None and len(self.cluster.servers()) == 1
             if active and self.ha is not None and not alone:
                 try:
-                    await self.ha.transfer_leadership(timeout=_TRANSFER)
+                    await self.ha.transfer_leadership(timeout=_TRANSFER_TIMEOUT_S)
                 except StorageError as error:
                     self._logger.warning("sealing without a handover of leadership: %s", error)
             self._close()

@@ -36,7 +36,7 @@ def removed() -> ApiError:
 # The only mapping of storage errors to an HTTP status and a message. After OutcomeUnknown the write may have taken
 # effect. After the other errors nothing has changed.
 _UNKNOWN = "the outcome of this request is unknown; check the result before retrying: "
-_TABLE: tuple[tuple[type[StorageError], int, Callable[[StorageError], str]], ...] = (
+_STORAGE_ERRORS: tuple[tuple[type[StorageError], int, Callable[[StorageError], str]], ...] = (
     (OutcomeUnknown, 500, lambda error: f"{_UNKNOWN}{error}"),
     (
         PreconditionFailed,
@@ -60,7 +60,7 @@ def translate(error: Exception) -> Exception:
         return StandbyError()
     if isinstance(error, SealError):
         return ApiError(503, f"the seal of this cluster cannot be used now: {error}")
-    for kind, status, text in _TABLE:
+    for kind, status, text in _STORAGE_ERRORS:
         if isinstance(error, kind):
             return ApiError(status, text(error))
     return error

@@ -15,9 +15,11 @@ from holdfast.logical.path_spec import MAX_COLLECTION_CHARS, MAX_STRING_CHARS, S
 from holdfast.logical.response import ApiError
 from holdfast.storage.types import EntryTooLarge
 
-_VALUE = 1_048_576  # Maximum bytes in a policy if the storage has no limit. This is the default of max_entry_size.
-_LOOKS = 10_000  # Number of values examined between two chances to yield to the event loop.
-_LONG = frozenset({str, Number, dict, list})  # Types whose values can be longer than a few characters.
+_DEFAULT_VALUE_LIMIT = (
+    1_048_576  # Maximum bytes in a policy if the storage has no limit. This is the default of max_entry_size.
+)
+_VALUES_PER_STEP = 10_000  # Number of values examined between two chances to yield to the event loop.
+_VARIABLE_LENGTH_TYPES = frozenset({str, Number, dict, list})  # Types whose values can be longer than a few characters.
 
 
 async def check(route: PathSpec[Any], data: dict[str, Any], value_limit: int) -> None:
@@ -38,7 +40,7 @@ async def check(route: PathSpec[Any], data: dict[str, Any], value_limit: int) ->
     others = dict(data)
     for item in route.parameters:
         if item.name in others:
-            longest = _longest(item, value_limit)
+            longest = _max_chars(item, value_limit)
             if await exceeds(others.pop(item.name), longest):
                 raise ApiError(400, f"{item.name} is too long: it may have {longest} characters")
     if others and await exceeds(others, MAX_COLLECTION_CHARS):
@@ -48,9 +50,9 @@ async def check(route: PathSpec[Any], data: dict[str, Any], value_limit: int) ->
         )
 
 
-def _longest(item: Parameter, value_limit: int) -> int:
+def _max_chars(item: Parameter, value_limit: int) -> int:
     if item.longest == STORAGE_LIMIT:
-        return 2 * (value_limit or _VALUE)  # Base64 with line breaks makes a value up to 50% longer.
+        return 2 * (value_limit or _DEFAULT_VALUE_LIMIT)  # Base64 with line breaks makes a value up to 50% longer.
     return item.longest or (
         MAX_COLLECTION_CHARS if item.kind == "map" or item.kind.startswith("[]") else MAX_STRING_CHARS
     )
@@ -72,8 +74,10 @@ async def exceeds(value: Any, most: int) -> bool:
                 return True
             if type(inside) is dict:
                 inside = [*inside, *inside.values()]
-            for start in range(0, len(inside), _LOOKS):
-                for item in [item for item in inside[start : start + _LOOKS] if type(item) in _LONG]:
+            for start in range(0, len(inside), _VALUES_PER_STEP):
+                for item in [
+                    item for item in inside[start : start + _VALUES_PER_STEP] if type(item) in _VARIABLE_LENGTH_TYPES
+                ]:
                     if type(item) is str:
                         most -= len(item)
                     elif type(item) is Number:

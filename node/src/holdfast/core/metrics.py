@@ -30,9 +30,11 @@ from holdfast.telemetry.metrics import Family, Kind, Tally, Telemetry, add, gaug
 from holdfast.telemetry.metrics_formats import Scrape
 
 # Holds {"time": Unix time} for the last snapshot that a client downloaded completely.
-SAVED_KEY = "sys/metrics/snapshot"
-_WRITE = 2.0  # Seconds that a finished download waits for that record to be written.
-_COUNT = 0.5  # Seconds that a scrape waits for the token count. If counting takes longer, a later scrape reports it.
+LAST_SNAPSHOT_KEY = "sys/metrics/snapshot"
+_WRITE_TIMEOUT_S = 2.0  # Seconds that a finished download waits for that record to be written.
+_COUNT_TIMEOUT_S = (
+    0.5  # Seconds that a scrape waits for the token count. If counting takes longer, a later scrape reports it.
+)
 
 
 @runtime_checkable
@@ -90,9 +92,9 @@ class Metrics:
         snapshot is valid without the record, and is needed most when the storage cannot be written.
         """
         try:
-            async with asyncio.timeout(_WRITE):
+            async with asyncio.timeout(_WRITE_TIMEOUT_S):
                 record = json.dumps({"time": int(taken)}).encode()
-                await self._core.unsealed().barrier.transaction({}, {SAVED_KEY: record})
+                await self._core.unsealed().barrier.transaction({}, {LAST_SNAPSHOT_KEY: record})
         except (ApiError, BarrierError, StorageError, TimeoutError) as error:
             reason = str(error) or "the storage did not answer in time"
             self._logger.warning("a snapshot was saved, but metrics may not show it: %s", reason)
@@ -151,7 +153,7 @@ class Metrics:
         """Yield the metrics that require a storage read, skipping any that cannot be read now."""
         if self._core.storage.snapshots is not None:
             with contextlib.suppress(BarrierError, StorageError, ValueError, LookupError, TypeError):
-                item = await opened.barrier.get(SAVED_KEY)
+                item = await opened.barrier.get(LAST_SNAPSHOT_KEY)
                 taken = float(json.loads(item.value)["time"]) if item else 0
                 text = "Unix time of the last snapshot that a client downloaded completely, or 0."
                 yield gauge("holdfast.snapshot.saved_timestamp_seconds", text, taken)
@@ -160,7 +162,7 @@ class Metrics:
             if time.monotonic() - self._counted >= period and (self._counting is None or self._counting.done()):
                 self._counted = time.monotonic()
                 self._counting = asyncio.create_task(self._count_tokens())
-                await asyncio.wait([self._counting], timeout=_COUNT)
+                await asyncio.wait([self._counting], timeout=_COUNT_TIMEOUT_S)
             if self._tokens is not None:
                 text = "Number of stored tokens."
                 yield gauge("vault.token.count", text, self._tokens, cluster=opened.name, namespace="root")
@@ -182,7 +184,7 @@ def _raft(raft: RaftMembership, term: int, cluster: str) -> Iterator[Family]:
     ):
         yield gauge(f"vault.raft_storage.stats.{name}", text, value, cluster=cluster, peer_id=raft.node_id)
     yield gauge("vault.raft.peers", "Members of the cluster.", len(raft.servers()))
-    if (end := end_of(raft.ca_pem().encode())) is not None:
+    if (end := earliest_expiry(raft.ca_pem().encode())) is not None:
         yield gauge(
             "holdfast.cluster_ca.expiry_timestamp_seconds", "Unix time when the cluster port's CA expires.", end
         )
@@ -218,7 +220,7 @@ def _autopilot(state: AutopilotState, applied: int, led: float) -> Iterator[Fami
         )
 
 
-def end_of(pem: bytes) -> float | None:
+def earliest_expiry(pem: bytes) -> float | None:
     """Return the earliest expiry of the certificates in `pem` as a Unix time, or None if they cannot be parsed."""
     try:
         return min(one.not_valid_after_utc.timestamp() for one in x509.load_pem_x509_certificates(pem))

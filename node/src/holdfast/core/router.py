@@ -18,7 +18,7 @@ from holdfast.logical.response import Response
 Route = BaseRoute[HoldfastCore]
 Handler = Callable[[HoldfastCore, Request], Awaitable[Response | None]]
 
-SMALL = 65_536  # Maximum body size in bytes for unauthenticated requests and for routes with few parameters.
+SMALL_BODY_BYTES = 65_536  # Maximum body size in bytes for unauthenticated requests and for routes with few parameters.
 
 
 @dataclass(slots=True)
@@ -63,14 +63,14 @@ class Router:
     def find(self, path: str) -> tuple[Route, Mapping[str, str]]:
         """Return the route for `path` and the values of its path parameters."""
         if not path.startswith(self.paths.built_in):
-            return self.mounts, _NOTHING
+            return self.mounts, _NO_PARAMS
         route = self._exact.get(path.rstrip("/"))
         if route is not None:
-            return route, _NOTHING
+            return route, _NO_PARAMS
         for pattern in self._patterns:
             if match := pattern.expression.fullmatch(path):
                 return pattern.route, match.groupdict()
-        return self.mounts, _NOTHING
+        return self.mounts, _NO_PARAMS
 
 
-_NOTHING: Mapping[str, str] = {}
+_NO_PARAMS: Mapping[str, str] = {}

@@ -87,7 +87,7 @@ async def watch(core: HoldfastCore) -> Check:
     """
     before: tuple[str, Key | None] | None = None
     with contextlib.suppress(*_FAILURES):
-        before = await _present(core)
+        before = await _current_keys(core)
 
     async def compare() -> list[str]:
         with contextlib.suppress(*_FAILURES):
@@ -108,7 +108,7 @@ def _holders(core: HoldfastCore, kind: str) -> KeyHolders:
     return KeyHolders(core.storage, lambda: core.seals.usable(kind))
 
 
-async def _present(core: HoldfastCore) -> tuple[str, Key | None]:
+async def _current_keys(core: HoldfastCore) -> tuple[str, Key | None]:
     """Return the seal type and the current unseal or recovery key.
 
     The key is None for auto-unseal without recovery keys.

@@ -7,6 +7,6 @@ from holdfast.barrier.keyring import KEYRING_KEY
 from holdfast.seals.types import SEAL_CONFIG_KEY
 
 # Prefixes that must stay readable while the rest of the state is replaced, because they describe how to unseal.
-KEPT = ("core/",)
-FIRST = KEYRING_KEY  # A key that exists from initialisation on.
+ALWAYS_READABLE_PREFIXES = ("core/",)
+FIRST_STORED_KEY = KEYRING_KEY  # A key that exists from initialisation on.
 REQUIRED = frozenset((KEYRING_KEY, SEAL_CONFIG_KEY))  # No server could be unsealed without these keys.

@@ -11,16 +11,19 @@ from typing import Final
 from holdfast.logical.response import ApiError
 from holdfast.storage.types import RaftMembership
 
-OTHER_KEYS: Final = 3  # The first format in which running servers pick up a new data key, root key or seal.
-SAFEGUARDS: Final = (
+KEY_ROTATION_FORMAT: Final = 3  # The first format in which running servers pick up a new data key, root key or seal.
+SAFEGUARDS_FORMAT: Final = (
     3  # The first format with logins, response wrapping and audit devices. Earlier versions enforce none of these.
 )
 # A marker that is stored when an auth method is configured. It is a key because a snapshot reveals keys but not values.
-MARK = "core/format"
-SAFEGUARDED = (MARK, "audit/")  # Prefixes of the storage keys that exist only if those features are in use.
+FORMAT_MARKER_KEY = "core/format"
+SAFEGUARDED_PREFIXES = (
+    FORMAT_MARKER_KEY,
+    "audit/",
+)  # Prefixes of the storage keys that exist only if those features are in use.
 
 
-def needs_format(cluster: RaftMembership | None, wanted: int, what: str) -> None:
+def require_format(cluster: RaftMembership | None, wanted: int, what: str) -> None:
     """Raise ApiError 400 if the cluster's data format is still older than `wanted`.
 
     `what` names the blocked feature and is the subject of the error message.

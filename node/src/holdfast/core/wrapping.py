@@ -20,12 +20,14 @@ from holdfast.core.mounts.table import MountTable
 from holdfast.core.request import Request
 from holdfast.logical import fields, numbers
 from holdfast.logical.response import ApiError, Response
-from holdfast.storage.space_freeing import makes_room
+from holdfast.storage.space_freeing import frees_space
 from holdfast.storage.types import EntryTooLarge
 
 _RESPONSE, _INFO = "response", "wrapinfo"  # Key names in the cubbyhole.
 _STATUS = "http_status_code"  # Stored next to the response if the status is not 200.
-_MOST = 1_048_576  # Maximum characters in a response if the storage has no limit. Encoding it blocks the event loop.
+_MAX_RESPONSE_CHARS = (
+    1_048_576  # Maximum characters in a response if the storage has no limit. Encoding it blocks the event loop.
+)
 
 
 class Wrapping:
@@ -38,7 +40,7 @@ class Wrapping:
 
     async def wrap(self, answer: Response, request: Request) -> Response:
         """Store `answer` under a new wrapping token, and return a response that carries only `wrap_info`."""
-        most = self._barrier.value_limit or _MOST
+        most = self._barrier.value_limit or _MAX_RESPONSE_CHARS
         too_large = EntryTooLarge(f"the response is too large to be wrapped: the limit is {most} bytes of JSON")
         if await exceeds(answer.data, most):
             raise too_large
@@ -69,7 +71,7 @@ class Wrapping:
         info = numbers.decode_stored(await self._read(await self.holder(token), _INFO))
         return {**info, "creation_ttl": info["creation_ttl"] // SECOND}
 
-    @makes_room
+    @frees_space
     async def unwrap(self, token: str) -> Response:
         """Return the wrapped response and revoke the wrapping token. Raises ApiError 400 if the token is invalid."""
         client = await self.holder(token)

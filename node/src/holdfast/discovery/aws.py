@@ -27,7 +27,7 @@ from botocore.utils import IMDSRegionProvider
 from holdfast.discovery.threads import Check, in_thread
 from holdfast.discovery.types import DiscoveryError, Finder, Provider
 
-PAGE = 500  # instances in one response
+PAGE_SIZE = 500  # instances in one response
 
 _TYPES = ("private_v4", "public_v4", "public_v6")
 _CREDENTIALS = frozenset(
@@ -96,13 +96,13 @@ class Instances:
                     {"Name": f"tag:{self.tag_key}", "Values": [self.tag_value]},
                     {"Name": "instance-state-name", "Values": ["running"]},
                 ],
-                PaginationConfig={"PageSize": PAGE},
+                PaginationConfig={"PageSize": PAGE_SIZE},
             ):
                 check()
                 found |= dict.fromkeys(self._of_page(page))
             return list(found)
         except ClientError as error:
-            raise DiscoveryError(_refusal(str(error.response.get("Error", {}).get("Code", "")))) from None
+            raise DiscoveryError(_error_message(str(error.response.get("Error", {}).get("Code", "")))) from None
         except (NoCredentialsError, PartialCredentialsError):
             raise DiscoveryError(
                 "there are no AWS credentials here: give the instance a role, or give access_key_id and secret_access_key"
@@ -135,7 +135,7 @@ class Instances:
             yield address
 
 
-def _refusal(code: str) -> str:
+def _error_message(code: str) -> str:
     if code in ("UnauthorizedOperation", "AccessDenied"):
         return f"AWS refuses DescribeInstances ({code}): allow the account ec2:DescribeInstances"
     if code in _CREDENTIALS:

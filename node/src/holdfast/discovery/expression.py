@@ -10,7 +10,7 @@ import re
 
 from holdfast.discovery.types import DiscoveryError
 
-_MAX = 8192  # characters
+_MAX_CHARS = 8192  # characters
 _TOKEN = re.compile(r' *(?:(?P<equal>=)|"(?P<quoted>(?:[^"\\]|\\.)*)"|(?P<text>[^ ="][^ =]*))', re.DOTALL)
 _ESCAPE = re.compile(
     r"\\(?:(?P<octal>[0-3][0-7]{2})|x(?P<byte>[0-9a-fA-F]{2})|(?:u(?P<short>[0-9a-fA-F]{4})|U(?P<long>[0-9a-fA-F]{8}))"
@@ -28,8 +28,8 @@ def parse(expression: str) -> dict[str, str]:
     escapes apply there, such as \n, \\, \x41, \101, \u0041 and \U00000041.
     """
     text = expression.strip()
-    if len(text) > _MAX:
-        raise DiscoveryError(f"the expression is longer than {_MAX} characters")
+    if len(text) > _MAX_CHARS:
+        raise DiscoveryError(f"the expression is longer than {_MAX_CHARS} characters")
     tokens = _Tokens(text)
     found: dict[str, str] = {}
     last = ""

@@ -19,10 +19,10 @@ from holdfast.discovery.types import DiscoveryError, Finder, Provider
 from holdfast.hcl import values
 
 ANNOTATION = "consul.hashicorp.com/auto-join-port"
-PAGE = 200  # pods in one response
+PAGE_SIZE = 200  # pods in one response
 
 _TIMEOUT = urllib3.Timeout(connect=3.0, read=6.0)
-_MAX_ANSWER = 32 * 1024 * 1024  # bytes in one response; a pod takes a few KiB
+_MAX_RESPONSE_BYTES = 32 * 1024 * 1024  # bytes in one response; a pod takes a few KiB
 
 log = logging.getLogger("holdfast.discovery")
 # With verification turned off in the kubeconfig, urllib3 would warn on standard error in every search.
@@ -50,7 +50,7 @@ class Pods:
 
     def _pods(self, api: _Api) -> Iterator[Mapping[str, Any]]:
         query = {"labelSelector": self.label_selector, "fieldSelector": self.field_selector}
-        fields = {name: value for name, value in query.items() if value} | {"limit": str(PAGE)}
+        fields = {name: value for name, value in query.items() if value} | {"limit": str(PAGE_SIZE)}
         while True:
             page = api.get(f"/api/v1/namespaces/{quote(self.namespace, safe='')}/pods", fields, self.namespace)
             items = page.get("items") or []
@@ -113,7 +113,7 @@ class _Api:
                 f"the Kubernetes API at {self._to.server} does not answer ({type(error).__name__}): check the address and the network"
             ) from None
         if response.status != 200:
-            raise DiscoveryError(_refusal(response.status, namespace))
+            raise DiscoveryError(_error_message(response.status, namespace))
         try:
             document = json.loads(body)
         except (ValueError, RecursionError):
@@ -125,14 +125,14 @@ class _Api:
         for piece in response.stream(64 * 1024):
             self._check()
             pieces += piece
-            if len(pieces) > _MAX_ANSWER:
+            if len(pieces) > _MAX_RESPONSE_BYTES:
                 raise DiscoveryError(
                     "the answer of the Kubernetes API is too long: narrow it with label_selector or field_selector"
                 )
         return bytes(pieces)
 
 
-def _refusal(status: int, namespace: str) -> str:
+def _error_message(status: int, namespace: str) -> str:
     if status == 401:
         return "the Kubernetes API does not accept the credentials (401): check the token or the client certificate"
     if status == 403:

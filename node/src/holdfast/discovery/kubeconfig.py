@@ -30,7 +30,7 @@ _CLUSTER_KEYS = {
     "tls-server-name",
 }
 _USER_KEYS = {"token", "tokenFile", "client-certificate", "client-certificate-data", "client-key", "client-key-data"}
-_NO_MATTER = {"extensions", "disable-compression"}
+_IGNORED_KEYS = {"extensions", "disable-compression"}
 
 
 @dataclass(frozen=True, slots=True)
@@ -106,7 +106,8 @@ class _File:
                 f"{self.path} gets its credentials by running a program, which is not supported: use a token or a client certificate"
             )
         unknown = sorted(
-            {key for key in cluster if key not in _CLUSTER_KEYS | _NO_MATTER} | (set(user) - _USER_KEYS - _NO_MATTER)
+            {key for key in cluster if key not in _CLUSTER_KEYS | _IGNORED_KEYS}
+            | (set(user) - _USER_KEYS - _IGNORED_KEYS)
         )
         if unknown:
             raise DiscoveryError(

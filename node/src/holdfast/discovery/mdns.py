@@ -27,10 +27,10 @@ from holdfast.discovery.types import DiscoveryError, Finder, Provider
 from holdfast.hcl import values
 
 INTERFACES: InterfacesType = InterfaceChoice.All
-LONGEST = 60.0
+MAX_TIMEOUT_S = 60.0
 
 _IN, _A, _PTR, _AAAA, _SRV = 1, 1, 12, 28, 33
-_FIRST_WAIT = 0.25  # The delay before the second query. It doubles each time.
+_FIRST_RETRY_S = 0.25  # The delay before the second query. It doubles each time.
 
 
 @dataclass(frozen=True, slots=True)
@@ -56,7 +56,7 @@ class Announced:
                 f"mdns cannot be queried ({error.strerror or type(error).__name__}): it needs a network with multicast"
             ) from None
         loop = asyncio.get_running_loop()
-        end, wait, first = loop.time() + self.seconds, _FIRST_WAIT, True
+        end, wait, first = loop.time() + self.seconds, _FIRST_RETRY_S, True
         try:
             await zeroconf.zeroconf.async_wait_for_start()
             cache = zeroconf.zeroconf.cache
@@ -143,8 +143,8 @@ class Mdns:
             seconds = values.duration(settings.get("timeout", "5s"))
         except ValueError:
             seconds = 0.0
-        if not 0 < seconds <= LONGEST:
-            raise DiscoveryError(f"timeout must be a duration such as 5s, of at most {LONGEST:g}s")
+        if not 0 < seconds <= MAX_TIMEOUT_S:
+            raise DiscoveryError(f"timeout must be a duration such as 5s, of at most {MAX_TIMEOUT_S:g}s")
         v4, v6 = (_switch(settings, key) for key in ("v4", "v6"))
         if not v4 and not v6:
             raise DiscoveryError("v4 and v6 are both false, so that no address could be found: leave one of them out")

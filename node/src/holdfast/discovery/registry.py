@@ -18,9 +18,9 @@ from holdfast.discovery.types import DiscoveryError, Finder, Provider
 
 GROUP = "holdfast.discovery"
 HIDDEN = "<hidden>"
-LIMIT = 60.0  # for one search with any provider
+SEARCH_TIMEOUT_S = 60.0  # for one search with any provider
 _NAME = re.compile(r"[A-Za-z0-9_.-]{1,40}")
-_SHORT = 4  # A shorter secret cannot be told apart from other text.
+_MIN_SECRET_CHARS = 4  # A shorter secret cannot be told apart from other text.
 
 
 def _file(name: str, extra: str = "") -> Callable[[], Provider]:
@@ -88,12 +88,12 @@ class Search:
     async def addresses(self) -> list[str]:
         """Run the search (see `Finder.addresses`). Any error of the provider is raised as DiscoveryError."""
         try:
-            async with asyncio.timeout(LIMIT):
+            async with asyncio.timeout(SEARCH_TIMEOUT_S):
                 return [str(address) for address in await self._finder.addresses()]
         except DiscoveryError as error:
             raise DiscoveryError(_without(str(error), self._secrets)) from None
         except TimeoutError:
-            raise DiscoveryError(f"the provider {self._name} found nothing within {LIMIT:g} s") from None
+            raise DiscoveryError(f"the provider {self._name} found nothing within {SEARCH_TIMEOUT_S:g} s") from None
         except Exception as error:  # Its message may contain secrets.
             raise DiscoveryError(f"the provider {self._name} failed: {type(error).__name__}") from None
 
@@ -143,7 +143,7 @@ def _check(name: str, keys: Mapping[str, bool], settings: Mapping[str, str]) -> 
 
 def _secrets(keys: Mapping[str, bool], settings: Mapping[str, str]) -> list[str]:
     """Return the secret values, longest first, so that hiding one never leaves part of a longer one visible."""
-    found = {value for key, value in settings.items() if keys.get(key) and len(value) >= _SHORT}
+    found = {value for key, value in settings.items() if keys.get(key) and len(value) >= _MIN_SECRET_CHARS}
     return sorted(found, key=len, reverse=True)
 
 

@@ -14,7 +14,7 @@ import dns.resolver
 
 from holdfast.discovery.types import DiscoveryError, Finder, Provider
 
-SECONDS = 8.0  # for one search, including all name servers and retries
+SEARCH_TIMEOUT_S = 8.0  # for one search, including all name servers and retries
 
 
 @dataclass(frozen=True, slots=True)
@@ -32,11 +32,11 @@ class Records:
         """
         try:
             # Use the search list of resolv.conf, as other programs on this host do.
-            answer = await _resolver().resolve(self.name, "SRV", search=True, lifetime=SECONDS)
+            answer = await _resolver().resolve(self.name, "SRV", search=True, lifetime=SEARCH_TIMEOUT_S)
         except (dns.resolver.NXDOMAIN, dns.resolver.NoAnswer):
             raise DiscoveryError(f"there is no SRV record {self.name}: check service, proto and domain") from None
         except dns.exception.Timeout:
-            raise DiscoveryError(f"no DNS server answered about {self.name} within {SECONDS:g} s") from None
+            raise DiscoveryError(f"no DNS server answered about {self.name} within {SEARCH_TIMEOUT_S:g} s") from None
         except (dns.exception.DNSException, OSError) as error:
             raise DiscoveryError(
                 f"the SRV record {self.name} cannot be resolved ({type(error).__name__}): check the DNS servers in /etc/resolv.conf"

@@ -13,10 +13,10 @@ from holdfast.discovery.types import DiscoveryError, configured
 
 T = TypeVar("T")
 Check = Callable[[], None]  # Raises SearchCancelled once the result is no longer wanted.
-SECONDS = 10.0  # for one search
+SEARCH_TIMEOUT_S = 10.0  # for one search
 
 # Searches from unauthenticated join requests have their own limit, so they cannot starve the configured ones.
-_FREE = {True: threading.BoundedSemaphore(8), False: threading.BoundedSemaphore(4)}
+_THREAD_SLOTS = {True: threading.BoundedSemaphore(8), False: threading.BoundedSemaphore(4)}
 
 
 class SearchCancelled(Exception):
@@ -31,7 +31,7 @@ async def in_thread(call: Callable[[Check], T], subject: str) -> T:
     Raise DiscoveryError if the search times out, or if too many earlier searches are still running. The message begins
     with `subject`.
     """
-    free = _FREE[configured.get()]
+    free = _THREAD_SLOTS[configured.get()]
     if not free.acquire(blocking=False):
         raise DiscoveryError(
             f"{subject} was not queried, because earlier searches are still running: check the network of this server"
@@ -71,10 +71,10 @@ async def in_thread(call: Callable[[Check], T], subject: str) -> T:
         raise DiscoveryError(f"{subject} was not queried, because this system cannot start another thread") from None
     try:
         # With asyncio.timeout, a TimeoutError from the call itself would look the same.
-        done, _ = await asyncio.wait([future], timeout=SECONDS)
+        done, _ = await asyncio.wait([future], timeout=SEARCH_TIMEOUT_S)
     finally:
         ended.set()
         future.cancel()  # Otherwise a late exception would be logged as never retrieved.
     if not done:
-        raise DiscoveryError(f"{subject} gave no answer within {SECONDS:g} s")
+        raise DiscoveryError(f"{subject} gave no answer within {SEARCH_TIMEOUT_S:g} s")
     return future.result()

@@ -37,7 +37,7 @@ from holdfast.logical import fields
 from holdfast.logical.path_spec import Parameter
 from holdfast.logical.response import ApiError, Response, unsupported_operation
 from holdfast.logical.ttl import TtlLimits
-from holdfast.storage.space_freeing import makes_room
+from holdfast.storage.space_freeing import frees_space
 from holdfast.storage.types import ABSENT, PreconditionFailed, Version
 
 _ATTEMPTS = 5
@@ -409,11 +409,11 @@ class Kv2(BackendType):
             exists=_exists,
             stores=True,
         ),
-        MountRoute("delete/*path", {UPDATE: makes_room(_delete)}, "Mark versions as deleted.", parameters=_VERSIONS),
+        MountRoute("delete/*path", {UPDATE: frees_space(_delete)}, "Mark versions as deleted.", parameters=_VERSIONS),
         MountRoute("undelete/*path", {UPDATE: _undelete}, "Restore deleted versions.", parameters=_VERSIONS),
         MountRoute(
             "destroy/*path",
-            {UPDATE: makes_room(_destroy)},
+            {UPDATE: frees_space(_destroy)},
             "Permanently remove the data of versions.",
             parameters=_VERSIONS,
         ),

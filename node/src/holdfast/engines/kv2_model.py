@@ -36,7 +36,7 @@ def timestamp(moment: datetime) -> str:
     return moment.astimezone(UTC).isoformat().replace("+00:00", "Z")
 
 
-def _made(cls: Callable[..., _T], known: frozenset[str], found: dict[str, Any]) -> _T:
+def _from_stored(cls: Callable[..., _T], known: frozenset[str], found: dict[str, Any]) -> _T:
     """Build an instance of `cls` from its stored fields, putting the unknown ones into `more`."""
     more = {name: found.pop(name) for name in found.keys() - known}
     return cls(**found, more=more)
@@ -81,7 +81,7 @@ class Config:
     @classmethod
     def from_bytes(cls, value: bytes) -> Config:
         """Parse settings that `to_bytes` has serialised."""
-        return _made(cls, _CONFIG, stored.decode(value))
+        return _from_stored(cls, _CONFIG, stored.decode(value))
 
 
 @dataclass(slots=True)
@@ -171,7 +171,7 @@ class Metadata:
         """Parse metadata that `to_bytes` has serialised."""
         found = stored.decode(value)
         found["versions"] = {int(number): Version.from_record(*record) for number, record in found["versions"].items()}
-        return _made(cls, _METADATA, found)
+        return _from_stored(cls, _METADATA, found)
 
     def version_dict(self, number: int) -> dict[str, Any]:
         """Return the API's `metadata` object for version `number`."""

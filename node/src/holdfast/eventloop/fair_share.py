@@ -10,7 +10,7 @@ from __future__ import annotations
 import asyncio
 from collections import deque
 
-_EACH = 4  # unauthenticated requests or handshakes per loop iteration, each well under a millisecond
+_SLOTS_PER_ITERATION = 4  # unauthenticated requests or handshakes per loop iteration, each well under a millisecond
 
 _Waiting = dict[str, deque[asyncio.Future[None]]]  # by address, in round-robin order
 
@@ -19,7 +19,7 @@ class FairScheduler:
     """A round-robin scheduler for unauthenticated work. All listeners share it, and only the event loop may use it."""
 
     def __init__(self) -> None:
-        self._left = _EACH
+        self._left = _SLOTS_PER_ITERATION
         self._running = False  # whether `_next` is scheduled for the next iteration
         self._first: _Waiting = {}
         self._then: _Waiting = {}
@@ -42,7 +42,7 @@ class FairScheduler:
 
     def _next(self) -> None:
         """Hand out the slots of a new loop iteration."""
-        self._left = _EACH
+        self._left = _SLOTS_PER_ITERATION
         while self._left > 0 and (queues := self._first or self._then):
             address = next(iter(queues))
             queue = queues.pop(address)
@@ -52,6 +52,6 @@ class FairScheduler:
             if not future.done():  # a cancelled waiter uses no slot
                 future.set_result(None)
                 self._left -= 1
-        self._running = self._left < _EACH
+        self._running = self._left < _SLOTS_PER_ITERATION
         if self._running:
             asyncio.get_running_loop().call_soon(self._next)

@@ -11,8 +11,8 @@ from itertools import islice
 from types import TracebackType
 from typing import Any
 
-_TURN = 0.004  # time that all long work together may take per loop iteration
-_RUN = 1000  # items sorted or freed at a time
+_SLICE_S = 0.004  # time that all long work together may take per loop iteration
+_BATCH_SIZE = 1000  # items sorted or freed at a time
 
 
 class TimeSlicer:
@@ -29,7 +29,7 @@ class TimeSlicer:
 
     def __enter__(self) -> TimeSlicer:
         TimeSlicer._working += 1
-        self._until = time.perf_counter() + _TURN / TimeSlicer._working
+        self._until = time.perf_counter() + _SLICE_S / TimeSlicer._working
         return self
 
     def __exit__(
@@ -40,30 +40,30 @@ class TimeSlicer:
     async def __call__(self) -> None:
         if time.perf_counter() >= self._until:
             await asyncio.sleep(0)
-            self._until = time.perf_counter() + _TURN / TimeSlicer._working
+            self._until = time.perf_counter() + _SLICE_S / TimeSlicer._working
 
 
-async def sorted_in_turns(names: list[str]) -> list[str]:
+async def sorted_in_slices(names: list[str]) -> list[str]:
     """Return `names` sorted, without blocking the event loop however many there are."""
-    if len(names) <= _RUN:
+    if len(names) <= _BATCH_SIZE:
         return sorted(names)
     runs, found = [], []
     with TimeSlicer() as rest:
-        for start in range(0, len(names), _RUN):
+        for start in range(0, len(names), _BATCH_SIZE):
             await rest()
-            runs.append(sorted(names[start : start + _RUN]))
+            runs.append(sorted(names[start : start + _BATCH_SIZE]))
         merged = heapq.merge(*runs)
-        while piece := list(islice(merged, _RUN)):
+        while piece := list(islice(merged, _BATCH_SIZE)):
             await rest()
             found += piece
     return found
 
 
-def free_in_turns(items: list[Any] | set[Any] | dict[Any, Any]) -> None:
+def free_in_slices(items: list[Any] | set[Any] | dict[Any, Any]) -> None:
     """Empty an unused container gradually in the background. Freeing it at once would block the event loop."""
-    if len(items) > _RUN:
+    if len(items) > _BATCH_SIZE:
         pop = items.popitem if isinstance(items, dict) else items.pop
-        for _ in range(_RUN):
+        for _ in range(_BATCH_SIZE):
             pop()
         with contextlib.suppress(RuntimeError):  # without an event loop there is nothing to block
-            asyncio.get_running_loop().call_soon(free_in_turns, items)
+            asyncio.get_running_loop().call_soon(free_in_slices, items)

@@ -111,7 +111,7 @@ def watch() -> None:
         _steps.apart("starting")
 
 
-def apart(reason: str) -> None:
+def expect_slow_step(reason: str) -> None:
     """Mark the current step as expected to be slow, such as unsealing, so that it is logged only at debug level."""
     if _steps is not None:
         _steps.apart(reason)

@@ -12,7 +12,7 @@ from typing import NamedTuple
 from holdfast.hcl.syntax import tokens
 
 _COMMENT = re.compile(r"#[^\n]*|//[^\n]*|/\*.*?\*/", re.DOTALL)
-_KEPT = "\0"  # Marks a line break inside a token, after which nothing is indented.
+_INNER_NEWLINE = "\0"  # Marks a line break inside a token, after which nothing is indented.
 
 
 class _Token(NamedTuple):
@@ -45,7 +45,7 @@ class _Entry:
         return "\n".join([*self.above, f"{self.head:{head}}{self.mark}{behind}"])
 
     def short(self) -> bool:
-        return bool(self.head) and len(self.above) < 2 and "\n" not in self.value and _KEPT not in self.value
+        return bool(self.head) and len(self.above) < 2 and "\n" not in self.value and _INNER_NEWLINE not in self.value
 
 
 def formatted(text: str) -> str:
@@ -55,7 +55,7 @@ def formatted(text: str) -> str:
     lines = [
         entry.text() + ("\n" if _apart(entry, after) else "") for entry, after in zip_longest(entries, entries[1:])
     ]
-    return ("\n".join(lines) + "\n").replace(_KEPT, "\n")
+    return ("\n".join(lines) + "\n").replace(_INNER_NEWLINE, "\n")
 
 
 def _apart(entry: _Entry, after: _Entry | None) -> bool:
@@ -93,7 +93,7 @@ class _Reader:
             for first, last, comment in [*spans, (start, stop, False)]:
                 line += text.count("\n", end, first)
                 word = text[first:last].rstrip("\n")
-                self._tokens.append(_Token(word.replace("\n", _KEPT), line, line + word.count("\n"), comment))
+                self._tokens.append(_Token(word.replace("\n", _INNER_NEWLINE), line, line + word.count("\n"), comment))
                 line, end = line + text.count("\n", first, last), last
 
     def _word(self) -> _Token:

@@ -13,8 +13,8 @@ from dataclasses import dataclass
 from pathlib import Path
 
 _ALL, _FLAGS, _MASK = 0x8912, 0x8913, 0x891B  # SIOCGIFCONF, SIOCGIFFLAGS, SIOCGIFNETMASK
-_REQUEST = 40  # bytes of a struct ifreq
-_MOST = 4096
+_IFREQ_BYTES = 40  # bytes of a struct ifreq
+_MAX_ADDRESSES = 4096
 _UP = 1
 _NET = Path("/proc/net")
 
@@ -52,11 +52,11 @@ def _table(name: str) -> list[list[str]]:
 
 
 def _version_4(sock: socket.socket) -> Iterator[tuple[str, Address]]:
-    buffer = array.array("B", bytes(_MOST * _REQUEST))
+    buffer = array.array("B", bytes(_MAX_ADDRESSES * _IFREQ_BYTES))
     answer = fcntl.ioctl(sock, _ALL, struct.pack("iL", len(buffer), buffer.buffer_info()[0]))
     length = struct.unpack("iL", answer)[0]
-    for start in range(0, length, _REQUEST):
-        request = buffer[start : start + _REQUEST].tobytes()
+    for start in range(0, length, _IFREQ_BYTES):
+        request = buffer[start : start + _IFREQ_BYTES].tobytes()
         mask = int.from_bytes(fcntl.ioctl(sock, _MASK, request)[20:24], "big")  # the mask of exactly this address
         name = request[:16].partition(b"\0")[0].decode().partition(":")[0]  # eth0:1 is a second address of eth0
         yield name, ipaddress.IPv4Interface((request[20:24], mask.bit_count()))
@@ -68,5 +68,5 @@ def _version_6() -> Iterator[tuple[str, Address]]:
 
 
 def _is_up(sock: socket.socket, name: str) -> bool:
-    answer = fcntl.ioctl(sock, _FLAGS, struct.pack(f"{_REQUEST}s", name.encode()))
+    answer = fcntl.ioctl(sock, _FLAGS, struct.pack(f"{_IFREQ_BYTES}s", name.encode()))
     return bool(struct.unpack_from("H", answer, 16)[0] & _UP)

@@ -53,6 +53,6 @@ def _value(value: Any, source: str, line: int) -> Any:
 _COMMA = re.compile(r'"[^"\\]*(?:\\.[^"\\]*)*"?|,(?=\s*[\]}])', re.DOTALL)
 
 
-def without_last_commas(text: str) -> str:
+def without_trailing_commas(text: str) -> str:
     """Return the text without trailing commas. Line numbers do not change."""
     return _COMMA.sub(lambda match: "" if match[0] == "," else match[0], text)

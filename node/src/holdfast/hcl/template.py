@@ -14,7 +14,7 @@ from typing import Any
 
 from holdfast.hcl.interfaces import Interface, interfaces
 
-Found = list[Interface]
+Interfaces = list[Interface]
 _TEMPLATE = re.compile(r"\{\{-?(.*?)-?\}\}", re.DOTALL)
 _WORD = re.compile(r'\s*(?:"((?:[^"\\]|\\.)*)"|`([^`]*)`|([^\s|"`]+)|(\|))')
 
@@ -34,13 +34,13 @@ _RFC = {
         "::ffff:0:0/96 100::/64 2001::/16 2002::/16 fc00::/7 fe80::/10"
     ),
 }
-_STAYS_HERE = _networks(
+_NOT_FORWARDABLE = _networks(
     "0.0.0.0/8 127.0.0.0/8 169.254.0.0/16 192.0.0.0/24 192.0.2.0/24 198.51.100.0/24 203.0.113.0/24 240.0.0.0/4 255.255.255.255/32 "
     "::1/128 ::/128 ::ffff:0:0/96 2001:db8::/32 2001:10::/28 fe80::/10"
 )
 
 
-def expand(text: str, known: Callable[[], Found] = interfaces) -> str:
+def expand(text: str, known: Callable[[], Interfaces] = interfaces) -> str:
     """Return `text` with its templates expanded.
 
     Raise ValueError if a template is invalid or does not find exactly one address.
@@ -66,7 +66,7 @@ def expand(text: str, known: Callable[[], Found] = interfaces) -> str:
         raise ValueError(f"the addresses of this host cannot be read: {error.strerror}") from None
 
 
-def _evaluate(text: str, all_of_them: Found) -> Any:
+def _evaluate(text: str, all_of_them: Interfaces) -> Any:
     value: Any = None
     for index, (name, *arguments) in enumerate(_calls(text)):
         function = (_FILTERS if index else _SOURCES).get(name)
@@ -107,14 +107,14 @@ def _within(item: Interface, networks: Sequence[Any]) -> bool:
     return any(item.address.ip in network for network in networks)
 
 
-def _travels(item: Interface) -> bool:
-    return not _within(item, _STAYS_HERE)
+def _is_forwardable(item: Interface) -> bool:
+    return not _within(item, _NOT_FORWARDABLE)
 
 
 _FLAGS: dict[str, Callable[[Interface], bool]] = {
     "up": lambda item: item.up,
     "down": lambda item: True,  # as in go-sockaddr
-    "forwardable": _travels,
+    "forwardable": _is_forwardable,
     "loopback": lambda item: item.address.ip.is_loopback,
     "global unicast": lambda item: (
         not (item.address.ip.is_loopback or item.address.ip.is_link_local or item.address.ip.is_multicast)
@@ -123,7 +123,7 @@ _FLAGS: dict[str, Callable[[Interface], bool]] = {
 }
 
 
-def _picked(selector: str, text: str, found: Found) -> Found:
+def _matching(selector: str, text: str, found: Interfaces) -> Interfaces:
     """Return the addresses that match one of the alternatives in `text`, which are separated by "|"."""
     parts = text.lower().split("|")
     selector = selector.lower()
@@ -151,12 +151,12 @@ def _picked(selector: str, text: str, found: Found) -> Found:
     return [item for item in found if any(table[part](item) for part in parts)]
 
 
-def _include(selector: str, text: str, found: Found) -> Found:
-    return _picked(selector, text, found)
+def _include(selector: str, text: str, found: Interfaces) -> Interfaces:
+    return _matching(selector, text, found)
 
 
-def _exclude(selector: str, text: str, found: Found) -> Found:
-    out = _picked(selector, text, found)
+def _exclude(selector: str, text: str, found: Interfaces) -> Interfaces:
+    out = _matching(selector, text, found)
     return [item for item in found if item not in out]
 
 
@@ -170,7 +170,7 @@ _ORDERS: dict[str, Callable[[Interface], Any]] = {
 }
 
 
-def _sort(text: str, found: Found) -> Found:
+def _sort(text: str, found: Interfaces) -> Interfaces:
     for clause in reversed(text.lower().split(",")):
         order = _ORDERS.get(clause.strip().lstrip("+-"))
         if order is None:
@@ -185,39 +185,39 @@ def _attribute(name: str, item: Interface) -> str:
     return str(item.address.ip) if name.lower() == "address" else item.name
 
 
-def _attr(name: str, found: Found) -> str:
+def _attr(name: str, found: Interfaces) -> str:
     return _attribute(name, found[0]) if found else ""
 
 
-def _join(name: str, separator: str, found: Found) -> str:
+def _join(name: str, separator: str, found: Interfaces) -> str:
     return separator.join(_attribute(name, item) for item in found)
 
 
-def _unique(name: str, found: Found) -> Found:
-    kept: Found = []
+def _unique(name: str, found: Interfaces) -> Interfaces:
+    kept: Interfaces = []
     for item in found:
         if not kept or _attribute(name, kept[-1]) != _attribute(name, item):
             kept.append(item)
     return kept
 
 
-def _offset(number: str, found: Found) -> Found:
+def _offset(number: str, found: Interfaces) -> Interfaces:
     return found[int(number) :]
 
 
-def _with_route(found: Found) -> Found:
-    return _sort("default,type,size", [item for item in found if item.up and _travels(item)])
+def _with_route(found: Interfaces) -> Interfaces:
+    return _sort("default,type,size", [item for item in found if item.up and _is_forwardable(item)])
 
 
-def _private(found: Found) -> Found:
+def _private(found: Interfaces) -> Interfaces:
     return _include("rfc", "6890", _with_route(found))
 
 
-def _public(found: Found) -> Found:
+def _public(found: Interfaces) -> Interfaces:
     return _exclude("rfc", "6890", _with_route(found))
 
 
-def _of_interface(name: str, found: Found) -> Found:
+def _of_interface(name: str, found: Interfaces) -> Interfaces:
     return _sort("type,size", _include("name", name, found))
 
 
@@ -230,11 +230,11 @@ _SOURCES: dict[str, Callable[..., Any]] = {
     "GetPrivateIP": lambda found: _attr("address", _private(found)),
     "GetPublicIP": lambda found: _attr("address", _public(found)),
     "GetPrivateIPs": lambda found: _join(
-        "address", " ", _sort("type,size", [item for item in _include("rfc", "6890", found) if _travels(item)])
+        "address", " ", _sort("type,size", [item for item in _include("rfc", "6890", found) if _is_forwardable(item)])
     ),
     "GetPublicIPs": lambda found: _join("address", " ", _sort("type,size", _exclude("rfc", "6890", found))),
     "GetInterfaceIP": lambda name, found: _attr(
-        "address", [item for item in _of_interface(name, found) if _travels(item)]
+        "address", [item for item in _of_interface(name, found) if _is_forwardable(item)]
     ),
     "GetInterfaceIPs": lambda name, found: _join("address", " ", _of_interface(name, found)),
 }

@@ -23,19 +23,19 @@ from holdfast.eventloop.fair_share import FairScheduler
 from holdfast.http import tls
 
 _BACKLOG = 2048
-_BATCH = 256  # One in this many connections is evicted at a time.
-_AT_ONCE = 64  # Connections accepted in one iteration of the event loop.
-_HANDSHAKE = 5.0
-_PAUSE = 1.0  # Accepting pauses for this long when the system has no descriptor left.
-_KEPT = 128  # Descriptors reserved for the WAL, the state files and the peers.
-_CLUSTER_PORT = 256  # Descriptors reserved for incoming cluster connections, if the limit allows.
-_MOST = 16_384
+_EVICTION_DIVISOR = 256  # One in this many connections is evicted at a time.
+_ACCEPTS_PER_ITERATION = 64  # Connections accepted in one iteration of the event loop.
+_HANDSHAKE_TIMEOUT_S = 5.0
+_ACCEPT_PAUSE_S = 1.0  # Accepting pauses for this long when the system has no descriptor left.
+_RESERVED_DESCRIPTORS = 128  # Descriptors reserved for the WAL, the state files and the peers.
+_CLUSTER_PORT_DESCRIPTORS = 256  # Descriptors reserved for incoming cluster connections, if the limit allows.
+_MAX_CONNECTIONS = 16_384
 # The size to which the buffers of one TLS connection can grow. All connections together may use half of the machine's
 # memory.
-_MEMORY = 640 * 1024
+_CONNECTION_BUFFER_BYTES = 640 * 1024
 
 
-def outcome(task: asyncio.Task[None]) -> BaseException | None:
+def task_error(task: asyncio.Task[None]) -> BaseException | None:
     """Return the exception of a finished task, or None.
 
     Its traceback is dropped, because the frames refer to the task and would form a reference cycle.
@@ -61,10 +61,12 @@ def raise_descriptor_limit() -> None:
 def connection_limit() -> int:
     """Return the number of client connections that leaves enough descriptors and memory for the rest of the server."""
     soft, _ = resource.getrlimit(resource.RLIMIT_NOFILE)
-    most = min(_MOST, os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE") // 2 // _MEMORY)
+    most = min(
+        _MAX_CONNECTIONS, os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE") // 2 // _CONNECTION_BUFFER_BYTES
+    )
     if soft == resource.RLIM_INFINITY:
         return most
-    return max(8, min(soft - _KEPT - min(_CLUSTER_PORT, soft // 4), most))
+    return max(8, min(soft - _RESERVED_DESCRIPTORS - min(_CLUSTER_PORT_DESCRIPTORS, soft // 4), most))
 
 
 class ConnectionSlots:
@@ -119,7 +121,7 @@ class Acceptor:
     def start(self) -> None:
         """Start listening and accepting."""
         self.sock.listen(_BACKLOG)
-        self._spare = _spare()
+        self._spare = _open_spare_descriptor()
         self._loop.add_reader(self.sock, self._accept)
         self._slots.acceptors.append(self)
 
@@ -140,7 +142,7 @@ class Acceptor:
             self._spare = None
 
     def _accept(self) -> None:
-        for _ in range(_AT_ONCE):
+        for _ in range(_ACCEPTS_PER_ITERATION):
             if self._ssl is None and self._opening and self._slots.taken >= self._slots.total:
                 return  # They open in the next loop iteration, and can then be evicted before any used connection.
             try:
@@ -183,7 +185,7 @@ class Acceptor:
         if self._ssl is None:
             await self._connect(connection, release)
             return
-        async with asyncio.timeout(_HANDSHAKE):
+        async with asyncio.timeout(_HANDSHAKE_TIMEOUT_S):
             await readable(connection)  # TLS buffers take 300 KiB, so wait until the client sends something.
             await self._scheduler.turn(address)
             task = asyncio.current_task()
@@ -205,12 +207,12 @@ class Acceptor:
     ) -> None:
         self._silent.pop(task, None)
         self._opening.pop(task, None)
-        error = outcome(task)
+        error = task_error(task)
         if error is not None:  # It was evicted, was closed by the client, or failed the handshake.
             release()
             connection.close()
         if isinstance(error, ssl.SSLError) and error.reason:
-            self._warn(f"no TLS connection with {address}: {tls.explained(error)}", error.reason)
+            self._warn(f"no TLS connection with {address}: {tls.explain_handshake_error(error)}", error.reason)
 
     def make_room(self) -> bool:
         """Evict the connections that have waited longest, and free their slots immediately.
@@ -220,7 +222,7 @@ class Acceptor:
         """
         if self._cancel(self._silent, 1):
             return True
-        several = max(1, self._slots.total // _BATCH)
+        several = max(1, self._slots.total // _EVICTION_DIVISOR)
         waiting = [(rank, connection) for connection in self._connections if (rank := connection.waiting) is not None]
         longest = nsmallest(several, waiting, key=itemgetter(0))
         unused = [item for item in longest if not item[0][0]]
@@ -252,17 +254,17 @@ class Acceptor:
             os.close(self._spare)
             with contextlib.suppress(OSError):
                 self.sock.accept()[0].close()
-            self._spare = _spare()
+            self._spare = _open_spare_descriptor()
         if self._spare is None:
             self._loop.remove_reader(self.sock)
-            self._pause = self._loop.call_later(_PAUSE, self._resume)
+            self._pause = self._loop.call_later(_ACCEPT_PAUSE_S, self._resume)
 
     def _resume(self) -> None:
-        self._spare = _spare()
+        self._spare = _open_spare_descriptor()
         self._loop.add_reader(self.sock, self._accept)
 
 
-def _spare() -> int | None:
+def _open_spare_descriptor() -> int | None:
     try:
         return os.open(os.devnull, os.O_RDONLY | os.O_CLOEXEC)
     except OSError:

@@ -14,11 +14,11 @@ from typing import Any
 from holdfast.core.request import PREFIX, AuthRequirement, BodyFormat, Request, ServedBy
 from holdfast.core.router import Route
 from holdfast.http import forwarding
-from holdfast.http.body import Disconnected, pieces
-from holdfast.http.budget import ANONYMOUS_LIMIT, LARGE
+from holdfast.http.body import Disconnected, read_chunks
+from holdfast.http.budget import ANONYMOUS_LIMIT, LARGE_BODY_BYTES
 from holdfast.http.context import Context
-from holdfast.http.envelope import encode, encode_in_turns, errors
-from holdfast.http.failures import reply_for, unexpected
+from holdfast.http.envelope import encode, encode_in_slices, errors
+from holdfast.http.failures import reply_for, unexpected_error_log
 from holdfast.http.headers import CommonHeaders
 from holdfast.http.message import Receive, Redirect, Reply, Scope, Send, Stream
 from holdfast.http.proxies import Proxies
@@ -44,7 +44,7 @@ class Application:
         self._pipeline = context.pipeline
         self._streams = tuple(PREFIX + path for path in self._pipeline.router.streams)
         self._limit = TimeLimit(context.max_request_duration)
-        self._unexpected = unexpected(context.logger)
+        self._unexpected = unexpected_error_log(context.logger)
         self._from_standbys: dict[str, Request] = {}  # Forwarded requests in progress, by ID.
         self._large = asyncio.Lock()  # Decoding an unauthenticated document can take 30 times its size.
 
@@ -103,7 +103,7 @@ class Application:
         if gone := forwarding.gone_request(head):
             if gone in self._from_standbys:
                 self._from_standbys[gone].abandon()
-            return forwarding.pack_answer(Reply(204))
+            return forwarding.pack_response(Reply(204))
         try:
             request = forwarding.request_of(head)
         except ApiError as error:
@@ -116,7 +116,7 @@ class Application:
                 raise NotLeader("not leader") from None
             finally:
                 self._from_standbys.pop(request.request_id, None)
-        return forwarding.pack_answer(reply)
+        return forwarding.pack_response(reply)
 
     async def _head(self, request: Request) -> Route:
         proxies = self.context.proxies
@@ -155,7 +155,7 @@ class Application:
         try:
             response = await self._run(request)
             if request.operation in (Operation.LIST, Operation.SCAN):
-                return await encode_in_turns(response, request.operation, request.request_id)
+                return await encode_in_slices(response, request.operation, request.request_id)
             return encode(response, request.operation, request.request_id)
         except StandbyError:
             raise
@@ -181,7 +181,7 @@ class Application:
 
     async def _decode(self, request: Request) -> dict[str, Any]:
         json = forwarding.limits(self.context, request)[1]
-        if request.client is None and len(request.body) > LARGE:
+        if request.client is None and len(request.body) > LARGE_BODY_BYTES:
             async with self._large:
                 return await decode(request, json)
         return await decode(request, json)
@@ -206,9 +206,9 @@ class Application:
         if (refusal := await self.admit(request)) is not None:
             return refusal
         upload = request.operation in (Operation.UPDATE, Operation.PATCH)
-        body = forwarding.SingleUseBody(pieces(receive, self.context.read_timeout) if upload else BufferedBody())
+        body = forwarding.SingleUseBody(read_chunks(receive, self.context.read_timeout) if upload else BufferedBody())
         work = self._stream_anywhere(request, body)
-        reply = await (work if upload else _while_there(work, receive))
+        reply = await (work if upload else _until_disconnect(work, receive))
         if isinstance(reply, Reply):
             return reply
         await self._send(reply, None if upload else receive, send)
@@ -277,7 +277,7 @@ class Application:
         await send({"type": "http.response.body", "body": b""})
 
 
-async def _while_there(work: Coroutine[Any, Any, Reply | Stream], receive: Receive) -> Reply | Stream:
+async def _until_disconnect(work: Coroutine[Any, Any, Reply | Stream], receive: Receive) -> Reply | Stream:
     """Return the result of `work`.
 
     Cancel it and raise Disconnected if the client leaves, since a download can take long to start.

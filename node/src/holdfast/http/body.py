@@ -19,8 +19,8 @@ from holdfast.logical import numbers
 from holdfast.logical.numbers import Number
 from holdfast.logical.response import ApiError
 
-_AT_ONCE = 64 * 1024  # Bodies up to this size go to Python's decoder in one call.
-_FEW = 10_000  # So do somewhat larger bodies with fewer values than this.
+_DIRECT_DECODE_BYTES = 64 * 1024  # Bodies up to this size go to Python's decoder in one call.
+_DIRECT_DECODE_VALUES = 10_000  # So do somewhat larger bodies with fewer values than this.
 
 
 class Disconnected(ApiError):
@@ -33,7 +33,7 @@ class Disconnected(ApiError):
         super().__init__(400, "the client closed the connection")
 
 
-async def pieces(receive: Receive, patience: float) -> AsyncIterator[bytes]:
+async def read_chunks(receive: Receive, patience: float) -> AsyncIterator[bytes]:
     """Yield the chunks of a request body.
 
     Raise ApiError 408 if nothing arrives for `patience` seconds (0: no limit), and Disconnected if the client leaves.
@@ -57,8 +57,8 @@ def decode_form(body: bytes) -> dict[str, Any]:
 
     Repeated fields are joined with commas, as in OpenBao. Raise ApiError 400 if it is invalid.
     """
-    if len(body) > _AT_ONCE:
-        raise ApiError(400, f"error parsing form data: it may have {_AT_ONCE} bytes; send JSON")
+    if len(body) > _DIRECT_DECODE_BYTES:
+        raise ApiError(400, f"error parsing form data: it may have {_DIRECT_DECODE_BYTES} bytes; send JSON")
     found: dict[str, Any] = {}
     try:
         pairs = parse_qsl(body.decode(), keep_blank_values=True, errors="strict", max_num_fields=MAX_FIELDS)
@@ -83,11 +83,13 @@ async def decode_object(body: bytes, limits: JsonLimits) -> dict[str, Any]:
         return {}
     try:
         if not is_plain(body, limits):
-            await _in_turns(check(body, limits))
-        if len(body) <= _AT_ONCE or (len(body) <= 4 * _AT_ONCE and body.count(b",") + body.count(b"[") < _FEW):
+            await _run_in_slices(check(body, limits))
+        if len(body) <= _DIRECT_DECODE_BYTES or (
+            len(body) <= 4 * _DIRECT_DECODE_BYTES and body.count(b",") + body.count(b"[") < _DIRECT_DECODE_VALUES
+        ):
             value = numbers.decode(body)
         else:
-            value = await _in_turns(stepwise.decode(body))
+            value = await _run_in_slices(stepwise.decode(body))
     except TooComplex as error:
         raise ApiError(400, f"refused JSON input due to high complexity: {error}") from None
     except (ValueError, RecursionError) as error:
@@ -101,7 +103,7 @@ async def decode_object(body: bytes, limits: JsonLimits) -> dict[str, Any]:
     return value
 
 
-async def _in_turns(work: Iterator[None]) -> Any:
+async def _run_in_slices(work: Iterator[None]) -> Any:
     """Run the generator `work` and return its result, yielding to the event loop every few milliseconds."""
     await asyncio.sleep(0)  # Joining the body has just taken some time.
     with TimeSlicer() as rest:

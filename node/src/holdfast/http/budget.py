@@ -4,9 +4,9 @@
 from __future__ import annotations
 
 ANONYMOUS_LIMIT = 1_048_576  # Maximum bytes of an unauthenticated body, regardless of max_request_size.
-LARGE = 65_536  # Larger unauthenticated bodies are decoded one at a time, and their connection is closed.
+LARGE_BODY_BYTES = 65_536  # Larger unauthenticated bodies are decoded one at a time, and their connection is closed.
 BODIES_LIMIT = 67_108_864  # Maximum bytes of all bodies that are arriving or being processed.
-STRANGERS_LIMIT = 16_777_216  # The part of that limit that unauthenticated requests may use.
+ANONYMOUS_TOTAL_LIMIT = 16_777_216  # The part of that limit that unauthenticated requests may use.
 
 
 class Budget:

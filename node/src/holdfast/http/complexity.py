@@ -14,8 +14,8 @@ from itertools import accumulate
 
 MAX_DEPTH = 100
 _ARRAY, _OBJECT, _NUMBER, _WORD, _STRING = 40, 88, 24, 17, 32  # estimated bytes for each value
-_PIECE = 32 * 1024  # bytes between strings that are counted at once
-STRING_PIECE = 256 * 1024  # bytes of a string that are counted at once
+_CHUNK_BYTES = 32 * 1024  # bytes between strings that are counted at once
+STRING_CHUNK_BYTES = 256 * 1024  # bytes of a string that are counted at once
 # Matches the next part of a string's content, and never ends within an escape. Each repetition of the group costs memory, so their
 # number is limited. The group must not be possessive: Python 3.11.2 then keeps the start of an incomplete escape.
 STRING = re.compile(rb'[^"\\]*(?:\\(?:u[0-9a-fA-F]{4}|[^u])[^"\\]*){0,4096}')
@@ -62,14 +62,14 @@ def check(body: bytes, limits: JsonLimits) -> Iterator[None]:
     position, end = 0, len(body)
     while position < end:
         quote = body.find(b'"', position)
-        for piece in _pieces(body, position, end if quote < 0 else quote):
+        for piece in _chunks(body, position, end if quote < 0 else quote):
             counter.structure(piece)
             yield
         if quote < 0:
             return
         position = reached = quote + 1
         while position < end:
-            reached = STRING.match(body, position, position + STRING_PIECE).end()  # type: ignore[union-attr]
+            reached = STRING.match(body, position, position + STRING_CHUNK_BYTES).end()  # type: ignore[union-attr]
             counter.memory += reached - position
             if reached == position or body[reached : reached + 1] == b'"':
                 break
@@ -79,10 +79,10 @@ def check(body: bytes, limits: JsonLimits) -> Iterator[None]:
         position = reached + 1
 
 
-def _pieces(body: bytes, start: int, end: int) -> Iterator[bytes]:
+def _chunks(body: bytes, start: int, end: int) -> Iterator[bytes]:
     while start < end:
-        cut = min(start + _PIECE, end)
-        if cut < end and (found := _DELIMITER.search(body, cut, min(cut + _PIECE, end))):
+        cut = min(start + _CHUNK_BYTES, end)
+        if cut < end and (found := _DELIMITER.search(body, cut, min(cut + _CHUNK_BYTES, end))):
             cut = found.start()  # Do not split a number.
         yield body[start:cut]
         start = cut

@@ -8,7 +8,7 @@ from dataclasses import dataclass, field
 
 from holdfast.core.pipeline.pipeline import Pipeline
 from holdfast.eventloop.fair_share import FairScheduler
-from holdfast.http.budget import STRANGERS_LIMIT, Budget
+from holdfast.http.budget import ANONYMOUS_TOTAL_LIMIT, Budget
 from holdfast.http.complexity import JsonLimits
 from holdfast.http.message import Headers
 from holdfast.http.proxies import Proxies
@@ -24,7 +24,7 @@ class Context:
     max_request_size: int = 33_554_432
     bodies: Budget = field(default_factory=Budget)
     # for unauthenticated requests, within `bodies`
-    strangers: Budget = field(default_factory=lambda: Budget(STRANGERS_LIMIT))
+    strangers: Budget = field(default_factory=lambda: Budget(ANONYMOUS_TOTAL_LIMIT))
     rounds: FairScheduler = field(default_factory=FairScheduler)
     json_limits: JsonLimits = field(default_factory=JsonLimits)
     max_request_duration: float = 90.0

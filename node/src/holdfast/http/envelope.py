@@ -11,8 +11,8 @@ from holdfast.logical.numbers import Encoded, encode_line
 from holdfast.logical.numbers import encode as encode_json
 from holdfast.logical.response import ApiError, Operation, Response
 
-_AT_ONCE = 10_000  # keys encoded in one step
-_HERE = b"\0"  # A placeholder for the key list. JSON never contains this byte.
+_KEYS_PER_STEP = 10_000  # keys encoded in one step
+_PLACEHOLDER = b"\0"  # A placeholder for the key list. JSON never contains this byte.
 _READS = (Operation.READ, Operation.LIST, Operation.SCAN, Operation.HEADER)
 
 
@@ -26,18 +26,18 @@ def errors(status: int, *texts: str) -> Reply:
     return bare({"errors": list(texts)}, status)
 
 
-async def encode_in_turns(response: Response | None, operation: Operation | None, request_id: str) -> Reply:
+async def encode_in_slices(response: Response | None, operation: Operation | None, request_id: str) -> Reply:
     """Encode a response like `encode`, but a long list of keys in steps, so that it does not block the event loop."""
     keys = response.data.get("keys") if response is not None and response.data is not None else None
-    if response is None or not isinstance(keys, list) or len(keys) <= _AT_ONCE:
+    if response is None or not isinstance(keys, list) or len(keys) <= _KEYS_PER_STEP:
         return encode(response, operation, request_id)
-    response.data = {**(response.data or {}), "keys": Encoded(_HERE)}
+    response.data = {**(response.data or {}), "keys": Encoded(_PLACEHOLDER)}
     reply = encode(response, operation, request_id)
-    before, _, after = reply.body.partition(_HERE)
+    before, _, after = reply.body.partition(_PLACEHOLDER)
     body = bytearray(before + b"[")
     with TimeSlicer() as rest:
-        for start in range(0, len(keys), _AT_ONCE):
-            body += encode_json(keys[start : start + _AT_ONCE])[1:-1] + b","
+        for start in range(0, len(keys), _KEYS_PER_STEP):
+            body += encode_json(keys[start : start + _KEYS_PER_STEP])[1:-1] + b","
             await rest()
     body[-1:] = b"]" + after
     reply.body = body

@@ -17,7 +17,7 @@ from uvicorn.protocols.http.httptools_impl import STATUS_LINE
 
 from holdfast.core.request import AuthRequirement, Request
 from holdfast.http.app import Application, too_large
-from holdfast.http.budget import LARGE
+from holdfast.http.budget import LARGE_BODY_BYTES
 from holdfast.http.message import Reply
 from holdfast.logical.response import ApiError
 
@@ -26,7 +26,7 @@ _BUSY = "too many request bodies are arriving at once; try again"
 # Admitted requests have higher limits, because hvac sends its whole body before it reads the response.
 DRAIN = (1_048_576, 1.0)
 ADMITTED_DRAIN = (134_217_728, 10.0)
-_PIECE = 262_144  # bytes of a response that are written at once
+_CHUNK_BYTES = 262_144  # bytes of a response that are written at once
 _ANSWERED = Request(None, "")  # Replaces a finished request, so that an idle connection does not keep its body.
 
 
@@ -182,7 +182,7 @@ class Exchange:
         try:
             reply = await self._app.answer(self.request)
             if self.request.client is None:
-                if len(self.request.body) > LARGE:  # TLS buffers never shrink, so close the connection.
+                if len(self.request.body) > LARGE_BODY_BYTES:  # TLS buffers never shrink, so close the connection.
                     self.keep_alive = False
                 self.request.body = b""
                 self.release()
@@ -193,7 +193,7 @@ class Exchange:
             self.release()
             self._transport.close()
             raise
-        if len(reply.body) > _PIECE and self.request.method != "HEAD":
+        if len(reply.body) > _CHUNK_BYTES and self.request.method != "HEAD":
             await self._write_in_pieces(reply)
         else:
             self._write(reply)
@@ -257,10 +257,10 @@ class Exchange:
         """Write a large response in chunks. Encrypting it takes long, so other tasks run in between."""
         self.release()
         rest, body = self._head(reply), memoryview(reply.body)
-        for start in range(0, len(body), _PIECE):
+        for start in range(0, len(body), _CHUNK_BYTES):
             if self._transport.is_closing():
                 break
-            self._transport.write(rest + bytes(body[start : start + _PIECE]))
+            self._transport.write(rest + bytes(body[start : start + _CHUNK_BYTES]))
             rest = b""
             await (self._flow.drain() if self._flow.write_paused else asyncio.sleep(0))
         self.response_complete, self.request = True, _ANSWERED

@@ -15,10 +15,10 @@ from holdfast.telemetry.rate_limit import RateLimitedLog
 NO_ACTIVE_NODE = "local node not active but active cluster node not found"
 
 
-_FRAMES = 30  # Only the last frames of a traceback are logged.
+_MAX_FRAMES = 30  # Only the last frames of a traceback are logged.
 
 
-def unexpected(logger: logging.Logger) -> RateLimitedLog:
+def unexpected_error_log(logger: logging.Logger) -> RateLimitedLog:
     """Return the log for unexpected errors. It is rate-limited, because a client may be able to trigger one repeatedly."""
     return RateLimitedLog(logger, burst=20, rate=0.2, level=logging.ERROR)
 
@@ -39,7 +39,7 @@ def reply_for(error: Exception, request: Request, lines: RateLimitedLog) -> Repl
         "method": request.method,
         "path": request.path,
         "error": type(error).__name__,
-        "traceback": "".join(traceback.format_exception(error, limit=-_FRAMES)),
+        "traceback": "".join(traceback.format_exception(error, limit=-_MAX_FRAMES)),
     }
     lines.line("unexpected error", fields)
     return errors(500, f"internal error, request id {request.request_id}")

@@ -35,10 +35,10 @@ from holdfast.storage.types import (
 )
 
 _NO_REDIRECT_TARGET = "no active Vault instance found"
-_LONGEST = 3600.0  # The time limit of a forwarded request if max_request_duration sets none.
-_POLL = 0.02  # How often to check for a leader during an election.
+_DEFAULT_TIMEOUT_S = 3600.0  # The time limit of a forwarded request if max_request_duration sets none.
+_POLL_INTERVAL_S = 0.02  # How often to check for a leader during an election.
 # The headers that are forwarded. Hop-by-hop headers and lengths are not.
-_CARRIED = (
+_FORWARDED_HEADERS = (
     b"x-vault-token",
     b"authorization",
     b"x-vault-namespace",
@@ -51,9 +51,9 @@ _READS = ("GET", "HEAD", "LIST", "SCAN")  # These can be retried if the response
 _MAX_HEADERS = 100
 _GONE = "gone"
 _ABANDONED = b"x-holdfast-gone"  # The client disconnected before the request was forwarded.
-_NOTICE = 5.0  # The time limit for delivering a "gone" notice.
+_NOTICE_TIMEOUT_S = 5.0  # The time limit for delivering a "gone" notice.
 _notices: set[asyncio.Task[None]] = set()  # The event loop keeps only weak references to tasks.
-_PIECE = 262_144  # bytes of a long response that are sent at once
+_CHUNK_BYTES = 262_144  # bytes of a long response that are sent at once
 _MOVED = "leadership moved while the request was received; nothing was changed: send it again"
 
 Local = Callable[[Request], Awaitable[Reply]]
@@ -86,7 +86,7 @@ async def send_to_leader(context: Context, request: Request, local: Local) -> Re
         if request.method not in _READS:
             request.on_abandon = partial(_report_gone, cluster, request.request_id)
         head, body = await cluster.forward(_pack(context, request), BufferedBody(request.body), time_left)
-        status, headers = _unpack_answer(head)
+        status, headers = _unpack_response(head)
         whole = bytearray()  # Joining megabytes at the end would block the event loop.
         async for piece in body:
             whole += piece
@@ -97,7 +97,7 @@ async def send_to_leader(context: Context, request: Request, local: Local) -> Re
         reply.headers = tuple(kept.items())
         return reply
 
-    return await _have_done(context, request, lambda: local(request), ask, lambda: False)
+    return await _run_on_leader(context, request, lambda: local(request), ask, lambda: False)
 
 
 def _report_gone(cluster: HighAvailability, request_id: str) -> None:
@@ -106,7 +106,7 @@ def _report_gone(cluster: HighAvailability, request_id: str) -> None:
     async def report() -> None:
         with contextlib.suppress(StorageError):
             # With a body, it uses the same connection as a small request, and so arrives after it.
-            _, body = await cluster.forward(msgpack.packb([_GONE, request_id]), BufferedBody(b"-"), _NOTICE)
+            _, body = await cluster.forward(msgpack.packb([_GONE, request_id]), BufferedBody(b"-"), _NOTICE_TIMEOUT_S)
             await close(body)
 
     task = asyncio.get_running_loop().create_task(report())
@@ -134,13 +134,13 @@ async def stream_to_leader(
 
     async def ask(cluster: HighAvailability, _time_left: float) -> Reply | Stream:
         head, answer = await cluster.forward(_pack(context, request), BufferedBody() if empty else body, None)
-        status, headers = _unpack_answer(head)
+        status, headers = _unpack_response(head)
         return Stream(status, headers, answer)
 
-    return await _have_done(context, request, lambda: local(body), ask, lambda: body.touched)
+    return await _run_on_leader(context, request, lambda: local(body), ask, lambda: body.touched)
 
 
-async def _have_done(
+async def _run_on_leader(
     context: Context,
     request: Request,
     local: Callable[[], Awaitable[T]],
@@ -154,7 +154,7 @@ async def _have_done(
         return redirect_to_leader(context, request)
     loop = asyncio.get_running_loop()
     deadline = loop.time() + context.election_wait
-    end = loop.time() + (context.max_request_duration or _LONGEST)
+    end = loop.time() + (context.max_request_duration or _DEFAULT_TIMEOUT_S)
     while True:
         if spent():
             raise ApiError(503, _MOVED)
@@ -162,7 +162,7 @@ async def _have_done(
             if cluster.is_leader():
                 return await local()
             if cluster.leader() is not None:
-                return await ask(cluster, max(_POLL, end - loop.time()))
+                return await ask(cluster, max(_POLL_INTERVAL_S, end - loop.time()))
         except ForwardingUnsupported:
             return redirect_to_leader(context, request)
         except (NotLeader, StandbyError):
@@ -178,7 +178,7 @@ async def _have_done(
             deadline = loop.time() + context.election_wait
         if loop.time() >= deadline:
             raise ApiError(500, NO_ACTIVE_NODE)
-        await asyncio.sleep(_POLL)
+        await asyncio.sleep(_POLL_INTERVAL_S)
 
 
 def redirect_to_leader(context: Context, request: Request) -> Reply:
@@ -233,7 +233,7 @@ async def read_whole(body: Body, limit: int) -> bytes:
     return parts[0] if len(parts) == 1 else b"".join(parts)
 
 
-def pack_answer(reply: Reply | Stream) -> tuple[bytes, Body]:
+def pack_response(reply: Reply | Stream) -> tuple[bytes, Body]:
     """Return the head and body of the leader's response to a standby."""
     if isinstance(reply, Stream):
         headers, body = reply.headers, reply.pieces
@@ -245,12 +245,12 @@ def pack_answer(reply: Reply | Stream) -> tuple[bytes, Body]:
 
 
 async def _cut(body: bytearray) -> Body:
-    for start in range(0, len(body), _PIECE):
-        yield bytes(body[start : start + _PIECE])
+    for start in range(0, len(body), _CHUNK_BYTES):
+        yield bytes(body[start : start + _CHUNK_BYTES])
 
 
 def _pack(context: Context, request: Request) -> bytes:
-    headers = [(name, request.headers[name]) for name in _CARRIED if name in request.headers]
+    headers = [(name, request.headers[name]) for name in _FORWARDED_HEADERS if name in request.headers]
     headers.append((b"x-request-id", request.request_id.encode("latin-1")))
     if request.abandoned:
         headers.append((_ABANDONED, b"1"))
@@ -262,7 +262,7 @@ def _pack(context: Context, request: Request) -> bytes:
     return packed
 
 
-def _unpack_answer(head: bytes) -> tuple[int, list[tuple[bytes, bytes]]]:
+def _unpack_response(head: bytes) -> tuple[int, list[tuple[bytes, bytes]]]:
     fields = _unpacked(head, 2)
     if fields is None or type(fields[0]) is not int or not 200 <= fields[0] <= 599:
         raise OutcomeUnknown("the leader's answer is malformed")

@@ -12,8 +12,8 @@ JSON_MEMORY = 34_078_720
 JSON_STRINGS = 1_000
 # Settings that disable paths on a listener. They can be reloaded, because an operator who has lost every token cannot
 # order a rolling restart.
-_CLOSES = ("disable_unauthed_generate_root_endpoints", "disable_unauthed_rekey_endpoints")
-RELOADED = ("custom_response_headers", *_CLOSES)  # applied on SIGHUP
+_DISABLING_SETTINGS = ("disable_unauthed_generate_root_endpoints", "disable_unauthed_rekey_endpoints")
+RELOADABLE = ("custom_response_headers", *_DISABLING_SETTINGS)  # applied on SIGHUP
 _METRICS = ("disallow_metrics", "unauthenticated_metrics_access")
 
 
@@ -54,9 +54,9 @@ class Listener:
 
     def taking_up(self, other: Listener) -> Listener:
         """Return this listener with the reloadable settings of `other`."""
-        return replace(self, **{name: getattr(other, name) for name in RELOADED})
+        return replace(self, **{name: getattr(other, name) for name in RELOADABLE})
 
     @property
     def without(self) -> frozenset[str]:
         """Return the active settings that disable a path, or its token check, on this listener."""
-        return frozenset(name for name in (*_CLOSES, *_METRICS) if getattr(self, name) is not False)
+        return frozenset(name for name in (*_DISABLING_SETTINGS, *_METRICS) if getattr(self, name) is not False)

@@ -26,7 +26,7 @@ from holdfast.http.cycle import ApiCycle
 from holdfast.http.exchange import DRAIN, Exchange
 from holdfast.http.listener import Listener
 from holdfast.http.request import request_id
-from holdfast.http.upgrade import Resumed, head_without
+from holdfast.http.upgrade import ResumedParserCallbacks, head_without_upgrade
 from holdfast.logical.response import ApiError
 
 _VERB = re.compile(rb"(LIST|SCAN) ")
@@ -34,11 +34,11 @@ _VERBS = (b"LIST ", b"SCAN ")
 _STARTS = frozenset(verb[:length] for verb in _VERBS for length in range(1, 5))
 _START_ENDS = frozenset(start[-1] for start in _STARTS)
 _HIGH = re.compile(rb"[\x80-\xff]")
-_STUCK = 5.0  # A connection without progress for this long may be evicted when there are too many.
+_STALLED_AFTER_S = 5.0  # A connection without progress for this long may be evicted when there are too many.
 _MAX_HEAD = 65_536  # bytes of request line and headers
 _LARGE_HEAD = "request head too large"
 _MAX_TRAILERS = 65_536  # bytes between two chunks of a body, or after the last one
-_AT_ONCE = 8  # Requests parsed at a time. One packet can hold thousands.
+_REQUESTS_PER_STEP = 8  # Requests parsed at a time. One packet can hold thousands.
 _HEAD_END = b"\r\n\r\n"
 
 
@@ -103,7 +103,7 @@ class ApiProtocol(HttpToolsProtocol):
             return None
         begun = not self._between and not self.flow.read_paused
         since = self._stuck_since or (self._active if begun or self.transport.is_closing() else None)
-        if since is not None and self.loop.time() - since >= _STUCK:
+        if since is not None and self.loop.time() - since >= _STALLED_AFTER_S:
             return self.cycle is not None, since
         if self.transport.is_closing():
             return None
@@ -153,9 +153,9 @@ class ApiProtocol(HttpToolsProtocol):
         if self._kept:  # Reading is paused, but this data was already in transit.
             self._kept += data
             return
-        while data.count(_HEAD_END, self._body_left) > _AT_ONCE:
+        while data.count(_HEAD_END, self._body_left) > _REQUESTS_PER_STEP:
             end = self._body_left
-            for _ in range(_AT_ONCE):
+            for _ in range(_REQUESTS_PER_STEP):
                 end = data.index(_HEAD_END, end) + len(_HEAD_END)
             self._take(data[:end])
             data = data[end:]
@@ -242,8 +242,8 @@ class ApiProtocol(HttpToolsProtocol):
         try:
             self.parser.feed_data(data)
         except httptools.HttpParserUpgrade as upgrade:
-            head = head_without(self.headers, self.parser.get_http_version())
-            self.parser = httptools.HttpRequestParser(Resumed(self))
+            head = head_without_upgrade(self.headers, self.parser.get_http_version())
+            self.parser = httptools.HttpRequestParser(ResumedParserCallbacks(self))
             self.parser.set_dangerous_leniencies(lenient_data_after_close=True)  # as in uvicorn's parser
             self._parse(head + data[upgrade.args[0] :])
         except httptools.HttpParserError:

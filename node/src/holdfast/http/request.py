@@ -11,7 +11,7 @@ from urllib.parse import quote
 
 from holdfast.core.request import PREFIX, Request
 from holdfast.http.body import decode_form, decode_object
-from holdfast.http.budget import LARGE
+from holdfast.http.budget import LARGE_BODY_BYTES
 from holdfast.http.complexity import JsonLimits
 from holdfast.http.fields import typed
 from holdfast.http.message import Redirect, Reply
@@ -133,7 +133,7 @@ def _is_form(request: Request) -> bool:
 
     As in OpenBao, a body that starts like JSON is JSON, since curl sets the form type by default.
     """
-    if request.body[:1] == b"{" or request.body[:LARGE].lstrip()[:1] in (b"", b"{", b"["):
+    if request.body[:1] == b"{" or request.body[:LARGE_BODY_BYTES].lstrip()[:1] in (b"", b"{", b"["):
         return False
     kind = request.headers.get(b"content-type", b"").partition(b";")[0]
     return kind.strip().lower() == b"application/x-www-form-urlencoded"

@@ -16,7 +16,7 @@ from pathlib import Path
 from uvicorn.config import Config as UvicornConfig
 from uvicorn.server import ServerState
 
-from holdfast.core.metrics import end_of
+from holdfast.core.metrics import earliest_expiry
 from holdfast.http.accept import Acceptor, ConnectionSlots
 from holdfast.http.app import Application
 from holdfast.http.headers import STRICT_TRANSPORT, CommonHeaders
@@ -26,8 +26,8 @@ from holdfast.http.protocol import protocol_class
 from holdfast.http.tls import server_context
 from holdfast.telemetry.metrics import Family, Kind, gauge
 
-_TELL_EVERY = 60.0  # The minimum time between two similar warnings about rejected connections.
-_POLL = 0.01  # How often shutdown checks for running requests.
+_WARNING_INTERVAL_S = 60.0  # The minimum time between two similar warnings about rejected connections.
+_POLL_INTERVAL_S = 0.01  # How often shutdown checks for running requests.
 _NO_STORE = (b"cache-control", b"no-store")
 
 
@@ -95,7 +95,7 @@ class HttpServer:
 
     def _warn(self, text: str, kind: str) -> None:
         now = time.monotonic()
-        if kind not in self._last_warning or now - self._last_warning[kind] >= _TELL_EVERY:
+        if kind not in self._last_warning or now - self._last_warning[kind] >= _WARNING_INTERVAL_S:
             self._last_warning[kind] = now
             self._logger.warning(text)
 
@@ -115,7 +115,7 @@ class HttpServer:
     def _load_certificate(self) -> ssl.SSLContext:
         context = server_context(self.listener)
         with contextlib.suppress(OSError):
-            self.certificate_end = end_of(Path(self.listener.tls_cert_file).read_bytes())
+            self.certificate_end = earliest_expiry(Path(self.listener.tls_cert_file).read_bytes())
         return context
 
     @property
@@ -133,7 +133,7 @@ class HttpServer:
         loop = asyncio.get_running_loop()
         deadline = loop.time() + grace
         while (late := self._in_progress()) and loop.time() < deadline:
-            await asyncio.sleep(_POLL)
+            await asyncio.sleep(_POLL_INTERVAL_S)
         for task in list(self._state.tasks):
             task.cancel()
         if late:
@@ -157,7 +157,7 @@ class HttpServer:
         self._clock = asyncio.get_running_loop().call_later(1.0, self._tick)
 
 
-def figures(servers: Sequence[HttpServer], cluster: str) -> Iterator[Family]:
+def listener_metrics(servers: Sequence[HttpServer], cluster: str) -> Iterator[Family]:
     """Yield the metrics of a server's listeners."""
     loads = [server.load for server in servers]
     yield gauge("holdfast.listener.connections", "Connections of clients.", sum(load[0] for load in loads))

@@ -13,10 +13,10 @@ from itertools import accumulate
 from json import JSONDecodeError
 from typing import Any
 
-from holdfast.http.complexity import STRING, STRING_PIECE
+from holdfast.http.complexity import STRING, STRING_CHUNK_BYTES
 from holdfast.logical import numbers
 
-_PIECE = 16 * 1024
+_CHUNK_BYTES = 16 * 1024
 _MAX_DIGITS = 4_300  # Python's own limit for integers
 MAX_SPACE = 1_048_576  # bytes of consecutive whitespace
 _SPACE = re.compile(rb"[ \t\n\r]*+")
@@ -95,7 +95,7 @@ class _Parser:
         start = self.position
         if start < self._look_from:
             return b""
-        end = min(start + _PIECE, len(self.body))
+        end = min(start + _CHUNK_BYTES, len(self.body))
         if (quote := self.body.find(b'"', start, end)) >= 0:
             end = quote
         window = self.body[start:end]
@@ -104,7 +104,7 @@ class _Parser:
         while (last := window.rfind(b",", 0, last)) >= 0:
             if depths[last] == 0:
                 return window[:last]
-        self._look_from = start + _PIECE // 8
+        self._look_from = start + _CHUNK_BYTES // 8
         return b""
 
     def _array(self) -> Steps:
@@ -149,7 +149,7 @@ class _Parser:
         pieces: list[str] = []
         escapes = False
         while True:
-            reached = STRING.match(self.body, self.position, self.position + STRING_PIECE).end()  # type: ignore[union-attr]
+            reached = STRING.match(self.body, self.position, self.position + STRING_CHUNK_BYTES).end()  # type: ignore[union-attr]
             last = self.body[reached : reached + 1] == b'"'
             text = decoder.decode(self.body[self.position : reached], last)
             try:
@@ -159,7 +159,7 @@ class _Parser:
             escapes = escapes or self.body.find(b"\\u", self.position, reached) >= 0
             if last:
                 self.position = reached + 1
-                _mend(pieces)
+                _join_surrogates(pieces)
                 for index in range(len(pieces) if escapes else 0):
                     pieces[index] = numbers.whole(pieces[index])
                     yield
@@ -174,7 +174,7 @@ class _Parser:
             yield
 
 
-def _mend(pieces: list[str]) -> None:
+def _join_surrogates(pieces: list[str]) -> None:
     """Rejoin surrogate pairs that were split between two chunks of a string."""
     for index in range(len(pieces) - 1):
         before, after = pieces[index][-1:], pieces[index + 1][:1]

@@ -9,7 +9,7 @@ from collections.abc import Awaitable
 from typing import Any, TypeVar
 
 T = TypeVar("T")
-_SPARE = 1000  # The number of finished jobs that may accumulate before a cleanup.
+_CLEANUP_THRESHOLD = 1000  # The number of finished jobs that may accumulate before a cleanup.
 
 
 class _Job:
@@ -27,7 +27,7 @@ class TimeLimit:
     def __init__(self, limit: float) -> None:
         self.limit = limit
         self._jobs: deque[_Job] = deque()  # Oldest first, since all have the same limit.
-        self._full = _SPARE
+        self._full = _CLEANUP_THRESHOLD
         self._timer: asyncio.TimerHandle | None = None
 
     def __len__(self) -> int:
@@ -55,7 +55,7 @@ class TimeLimit:
             jobs.popleft()
         if len(jobs) >= self._full:  # One slow job keeps all later finished ones in the queue.
             self._jobs = jobs = deque(job for job in jobs if job.task is not None)
-            self._full = 2 * len(jobs) + _SPARE
+            self._full = 2 * len(jobs) + _CLEANUP_THRESHOLD
         job = _Job(loop.time() + self.limit, asyncio.current_task(loop))
         jobs.append(job)
         if self._timer is None:

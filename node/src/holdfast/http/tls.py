@@ -22,7 +22,7 @@ _VERSIONS = {"tls12": ssl.TLSVersion.TLSv1_2, "tls13": ssl.TLSVersion.TLSv1_3}
 
 
 _SUITE = re.compile(r"TLS_(RSA|ECDHE_RSA|ECDHE_ECDSA)_WITH_[A-Z0-9_]+")
-_OF_TLS13 = ("TLS_AES_128_GCM_SHA256", "TLS_AES_256_GCM_SHA384", "TLS_CHACHA20_POLY1305_SHA256")
+_TLS13_SUITES = ("TLS_AES_128_GCM_SHA256", "TLS_AES_256_GCM_SHA384", "TLS_CHACHA20_POLY1305_SHA256")
 
 
 class TlsError(Exception):
@@ -94,7 +94,7 @@ _HINTS = {
 }
 
 
-def explained(error: ssl.SSLError) -> str:
+def explain_handshake_error(error: ssl.SSLError) -> str:
     """Return the reason why a client's handshake failed."""
     return _HINTS.get(error.reason or "") or getattr(error, "verify_message", "") or _reason(error)
 
@@ -106,7 +106,7 @@ def cipher_names(text: str) -> str:
     """
     found = []
     for name in filter(None, (part.strip() for part in text.split(","))):
-        if name in _OF_TLS13:
+        if name in _TLS13_SUITES:
             continue
         exchange, _, cipher = name.removeprefix("TLS_").partition("_WITH_")
         parts = cipher.replace("AES_", "AES").replace("_CBC", "").replace("POLY1305_SHA256", "POLY1305").split("_")

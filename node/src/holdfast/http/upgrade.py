@@ -13,13 +13,13 @@ from typing import Any
 _FRAMING = (b"content-length", b"transfer-encoding", b"connection")
 
 
-def head_without(headers: list[tuple[bytes, bytes]], version: str) -> bytes:
+def head_without_upgrade(headers: list[tuple[bytes, bytes]], version: str) -> bytes:
     """Return a request head with the same framing headers but no upgrade. The header names must be in lower case."""
     lines = [b"%b: %b\r\n" % (name, value) for name, value in headers if name in _FRAMING]
     return b"POST / HTTP/%b\r\n%b\r\n" % (version.encode("ascii"), b"".join(lines))
 
 
-class Resumed:
+class ResumedParserCallbacks:
     """Parser callbacks that skip the first head, which the protocol has already seen, and pass on everything after it."""
 
     def __init__(self, protocol: Any) -> None:

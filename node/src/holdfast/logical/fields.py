@@ -16,7 +16,7 @@ from holdfast.logical.response import ApiError
 
 _TRUE = {"1", "t", "true"}
 _FALSE = {"0", "f", "false", ""}
-MOST_PARTS = 10_000  # Maximum items in a list. max_request_json_strings limits a JSON list to far fewer.
+MAX_LIST_ITEMS = 10_000  # Maximum items in a list. max_request_json_strings limits a JSON list to far fewer.
 
 
 def parse_duration(value: Any) -> float:
@@ -170,14 +170,14 @@ def plain_duration(data: Mapping[str, Any], name: str) -> float:
 
 
 def check_length(parts: Sequence[Any], name: str) -> None:
-    """Raise ApiError 400 if a list has more than `MOST_PARTS` items, because processing it would block the event loop."""
-    if len(parts) > MOST_PARTS:
-        raise invalid(name, f"'{name}' has more than {MOST_PARTS} parts")
+    """Raise ApiError 400 if a list has more than `MAX_LIST_ITEMS` items, because processing it would block the event loop."""
+    if len(parts) > MAX_LIST_ITEMS:
+        raise invalid(name, f"'{name}' has more than {MAX_LIST_ITEMS} parts")
 
 
 def parts(text: str, name: str) -> list[str]:
     """Split a comma-separated string into its non-empty, stripped items. Raises ApiError 400 if there are too many."""
-    found = text.split(",", MOST_PARTS)
+    found = text.split(",", MAX_LIST_ITEMS)
     check_length(found, name)
     return [part.strip() for part in found if part.strip()]
 

@@ -8,15 +8,15 @@ from dataclasses import dataclass
 from holdfast.logical.fields import brief_duration
 from holdfast.logical.response import ApiError
 
-_MOST = 2_764_800.0  # 768 hours.
+_DEFAULT_TTL_S = 2_764_800.0  # 768 hours.
 
 
 @dataclass(slots=True)
 class TtlLimits:
     """The `default_lease_ttl` and `max_lease_ttl` of the server or a mount. A reload or a tune changes them in place."""
 
-    default: float = _MOST
-    longest: float = _MOST
+    default: float = _DEFAULT_TTL_S
+    longest: float = _DEFAULT_TTL_S
 
 
 def time_to_live(

@@ -26,10 +26,10 @@ from urllib.parse import urljoin, urlsplit
 
 _REDIRECTS = (301, 302, 307, 308)
 _MAX_REDIRECTS = 3
-_MAX_ANSWER = 256 * 1024  # bytes; JSON decoding holds the GIL even in a thread
+_MAX_RESPONSE_BYTES = 256 * 1024  # bytes; JSON decoding holds the GIL even in a thread
 _MAX_TEXT = 500  # characters of a remote error message that are shown
-_CONNECT, _READ = 5.0, 15.0  # seconds
-_MOST_CA, _MOST_KEY = 256 * 1024, 16 * 1024  # characters
+_CONNECT_TIMEOUT_S, _READ_TIMEOUT_S = 5.0, 15.0  # seconds
+_MAX_CERT_CHARS, _MAX_KEY_CHARS = 256 * 1024, 16 * 1024  # characters
 _NO_KEY = "client_key is not an unencrypted PEM private key (RSA, EC, Ed25519)"
 _NOT_ACCEPTED = "the server's certificate is not accepted"
 _NO_CERTIFICATE = "client_cert is not a PEM certificate"
@@ -39,8 +39,8 @@ _KINDS = tuple(bytes.fromhex(text) for text in ("06092a864886f70d010101", "06072
 DEADLINE = 20.0  # seconds for one call, all redirects included
 # Dedicated threads, so that a slow remote server cannot use up those for disk access and policies. There are enough for
 # two searches at once: the retry loop's, and that of a join through the API.
-MOST = 32  # servers from one search that are contacted in parallel
-_THREADS = ThreadPoolExecutor(max_workers=2 * MOST, thread_name_prefix="join")
+MAX_PARALLEL_SERVERS = 32  # servers from one search that are contacted in parallel
+_THREADS = ThreadPoolExecutor(max_workers=2 * MAX_PARALLEL_SERVERS, thread_name_prefix="join")
 
 
 def prepare() -> None:
@@ -109,9 +109,9 @@ class TlsMaterial:
         if bool(self.cert) != bool(self.key):
             raise TlsMaterialError(f"{self.prefix}client_cert and {self.prefix}client_key must be given together")
         for name, text, most in (
-            ("ca_cert", self.ca, _MOST_CA),
-            ("client_cert", self.cert, _MOST_CA),
-            ("client_key", self.key, _MOST_KEY),
+            ("ca_cert", self.ca, _MAX_CERT_CHARS),
+            ("client_cert", self.cert, _MAX_CERT_CHARS),
+            ("client_key", self.key, _MAX_KEY_CHARS),
         ):
             if len(text) > most:
                 raise TlsMaterialError(f"{self.prefix}{name} has more than {most} characters")
@@ -247,7 +247,7 @@ class _Sockets:
 def _connect_unix(path: str) -> socket.socket:
     sock = socket.socket(socket.AF_UNIX)
     try:
-        sock.settimeout(_CONNECT)
+        sock.settimeout(_CONNECT_TIMEOUT_S)
         sock.connect(path)
     except OSError:
         sock.close()
@@ -344,7 +344,10 @@ class RemoteClient:
     def _send(self, url: str, body: bytes, more: Mapping[str, str], sockets: _Sockets) -> tuple[int, Any, bytes]:
         import urllib3  # see `prepare`
 
-        options: dict[str, Any] = {"timeout": urllib3.Timeout(connect=_CONNECT, read=_READ), "retries": False}
+        options: dict[str, Any] = {
+            "timeout": urllib3.Timeout(connect=_CONNECT_TIMEOUT_S, read=_READ_TIMEOUT_S),
+            "retries": False,
+        }
         if url.startswith("https:"):
             options["ssl_context"] = self._context
             if self._tls.servername:
@@ -360,7 +363,7 @@ class RemoteClient:
                     redirect=False,
                     preload_content=False,
                 )
-                text = response.read(_MAX_ANSWER)
+                text = response.read(_MAX_RESPONSE_BYTES)
                 response.release_conn()
                 return response.status, response.headers, text
         except urllib3.exceptions.HTTPError as error:

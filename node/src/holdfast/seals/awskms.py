@@ -42,7 +42,7 @@ _CREDENTIALS = ("access_key", "secret_key", "session_token")
 SETTINGS = dict.fromkeys(("kms_key_id", "region", "endpoint", *_CREDENTIALS), v.string)
 VARIABLES = {"AWSKMS_SEAL_KEY_ID": "kms_key_id"}
 # OpenBao settings that are not supported here, each with what to do instead.
-_ELSEWHERE = {
+_UNSUPPORTED_SETTINGS = {
     "shared_creds_filename": "set AWS_SHARED_CREDENTIALS_FILE in the environment",
     "shared_creds_profile": "set AWS_PROFILE in the environment",
     "web_identity_token_file": "set AWS_WEB_IDENTITY_TOKEN_FILE in the environment",
@@ -51,15 +51,20 @@ _ELSEWHERE = {
     "key_not_required": "leave it out, since the seal always needs its key",
     "disallow_env_vars": "leave it out, and unset the environment variables that should be ignored",
 }
-_REFUSALS = {
+_ERROR_HINTS = {
     "AccessDeniedException": "allow this server kms:Encrypt and kms:Decrypt on the key",
     "DisabledException": "enable the key",
     "KMSInvalidStateException": "enable the key, or cancel its deletion",
     "NotFoundException": "check kms_key_id and region",
 }
-_BUSY = ("ThrottlingException", "KMSInternalException", "DependencyTimeoutException", "KeyUnavailableException")
+_TRANSIENT_CODES = (
+    "ThrottlingException",
+    "KMSInternalException",
+    "DependencyTimeoutException",
+    "KeyUnavailableException",
+)
 # Timeouts in seconds: to connect, to read, and for a whole call including retries.
-_CONNECT, _READ, _DEADLINE = 3.0, 6.0, 10.0
+_CONNECT_TIMEOUT_S, _READ_TIMEOUT_S, _CALL_TIMEOUT_S = 3.0, 6.0, 10.0
 # A dedicated pool, so that slow AWS calls do not occupy the threads that disk I/O and policy parsing need.
 _THREADS = ThreadPoolExecutor(max_workers=4, thread_name_prefix=KIND)
 
@@ -137,10 +142,12 @@ class AwsKms:
         """
         loop = asyncio.get_running_loop()
         try:
-            return await retried(lambda: loop.run_in_executor(_THREADS, self._call, what, values, wanted), _DEADLINE)
+            return await retried(
+                lambda: loop.run_in_executor(_THREADS, self._call, what, values, wanted), _CALL_TIMEOUT_S
+            )
         except TimeoutError:
             raise SealUnavailable(
-                f"{self._where} gave no answer within {_DEADLINE:g} s: check region, endpoint and the network"
+                f"{self._where} gave no answer within {_CALL_TIMEOUT_S:g} s: check region, endpoint and the network"
             ) from None
 
     def _call(self, what: str, values: Mapping[str, Any], wanted: Sequence[str]) -> list[Any]:
@@ -158,7 +165,7 @@ class AwsKms:
             code = str(error.response.get("Error", {}).get("Code", ""))
             shown = code if re.fullmatch(r"[A-Za-z.]{1,64}", code) else "an error"
             status = error.response.get("ResponseMetadata", {}).get("HTTPStatusCode", 0)
-            if code in _BUSY or status == 429 or status >= 500:
+            if code in _TRANSIENT_CODES or status == 429 or status >= 500:
                 raise Transient(
                     f"{self._where} answered {shown} to {what}: AWS is busy or failing; try again"
                 ) from None
@@ -167,7 +174,7 @@ class AwsKms:
                 raise SealError(
                     f"no key of {self._where} can decrypt the value: it is damaged, or from another region"
                 ) from None
-            way = _REFUSALS.get(code, "check the credentials, region and the clock")
+            way = _ERROR_HINTS.get(code, "check the credentials, region and the clock")
             raise SealUnavailable(f"{self._where} answered {shown} to {what}: {way}") from None
         except (NoCredentialsError, PartialCredentialsError):
             self._client = None
@@ -204,7 +211,9 @@ def connect(settings: AwsKmsSettings) -> Any:
         "kms",
         region_name=region,
         endpoint_url=settings.endpoint or None,
-        config=Config(connect_timeout=_CONNECT, read_timeout=_READ, retries={"total_max_attempts": 1}),
+        config=Config(
+            connect_timeout=_CONNECT_TIMEOUT_S, read_timeout=_READ_TIMEOUT_S, retries={"total_max_attempts": 1}
+        ),
     )
 
 
@@ -217,7 +226,7 @@ def _parsed(sealed: bytes) -> blob.Blob:
 
 def parse(block: Block, environ: Mapping[str, str], warnings: list[str]) -> AwsKmsSettings:
     """Parse a `seal "awskms"` block, without contacting AWS. See `registry.Parse`."""
-    for name, way in _ELSEWHERE.items():
+    for name, way in _UNSUPPORTED_SETTINGS.items():
         if block.get(name) not in (None, ""):
             raise ConfigError(f"{block.where(name)}: {name} is not supported: {way}")
     variables = environment.overrides(environ, VARIABLES)
@@ -225,7 +234,7 @@ def parse(block: Block, environ: Mapping[str, str], warnings: list[str]) -> AwsK
         variables["endpoint"] = "AWS_KMS_ENDPOINT", endpoint
     found = {name: value.strip() for name, value in scalars(block, SETTINGS, variables).items()}
     found["kms_key_id"] = found.get("kms_key_id") or environ.get("AWSKMS_WRAPPER_KEY_ID", "").strip()
-    unknown(block, (*SETTINGS, *_ELSEWHERE), f'seal "{KIND}"', warnings)
+    unknown(block, (*SETTINGS, *_UNSUPPORTED_SETTINGS), f'seal "{KIND}"', warnings)
     if not found.get("kms_key_id"):
         raise ConfigError(f'{block.where()}: seal "{KIND}" needs kms_key_id, the id, ARN or alias of a key in AWS KMS')
     if found.get("endpoint") and not _is_url(found["endpoint"]):

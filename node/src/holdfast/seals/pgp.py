@@ -7,7 +7,7 @@ import base64
 import binascii
 from collections.abc import Sequence
 
-NEEDS = (
+MISSING_EXTRA_MESSAGE = (
     "PGP encryption needs the packages of the extra pgp: add pgp to holdfast_extras, or install it from a clone: "
     "pip install './node[pgp]'"
 )
@@ -26,7 +26,7 @@ def encrypt(texts: Sequence[str], keys: Sequence[str], option: str) -> list[byte
     try:
         import pysequoia
     except ImportError:
-        raise PgpError(NEEDS) from None
+        raise PgpError(MISSING_EXTRA_MESSAGE) from None
     found = []
     for number, (text, key) in enumerate(zip(texts, keys, strict=True), 1):
         try:

@@ -10,7 +10,7 @@ from typing import TypeVar
 from holdfast.seals.types import SealUnavailable
 
 T = TypeVar("T")
-_PAUSES = (0.1, 0.4, 1.5)  # Seconds between attempts.
+_RETRY_DELAYS_S = (0.1, 0.4, 1.5)  # Seconds between attempts.
 
 
 class Transient(SealUnavailable):
@@ -25,7 +25,7 @@ async def retried(call: Callable[[], Awaitable[T]], deadline: float) -> T:
     last: Transient | None = None
     try:
         async with asyncio.timeout(deadline):
-            for pause in _PAUSES:
+            for pause in _RETRY_DELAYS_S:
                 try:
                     return await call()
                 except Transient as error:

@@ -10,7 +10,7 @@ from pathlib import Path
 from holdfast.barrier.memory import Key
 
 CREDENTIALS = "CREDENTIALS_DIRECTORY"  # The variable in which systemd passes a service's credentials directory.
-_MOST = 16 * 1024  # Maximum bytes that are read from a file.
+_MAX_FILE_BYTES = 16 * 1024  # Maximum bytes that are read from a file.
 
 
 class NoCredentials(ValueError):
@@ -60,7 +60,7 @@ class SecretSource:
 
 
 def _content(path: Path) -> Key:
-    found = Key(_MOST)
+    found = Key(_MAX_FILE_BYTES)
     try:
         with path.open("rb", buffering=0) as file:
             size = file.readinto(found) or 0

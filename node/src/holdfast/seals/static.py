@@ -163,14 +163,14 @@ class StaticSettings:
                 keys[source.key_id] = key = source.read()
             except ValueError as error:
                 raise SealUnavailable(f"{source.where}: {error}") from None
-            if source.mark and _mark(key) != source.mark:
+            if source.mark and _fingerprint(key) != source.mark:
                 raise SealUnavailable(
                     f"{source.where}: the key has changed since the server was started; restart the server"
                 )
         return Static(self.sources[0].key_id, keys)
 
 
-def _mark(key: Key) -> str:
+def _fingerprint(key: Key) -> str:
     return hmac.digest(key, b"holdfast: which key this is", "sha256")[:6].hex()
 
 
@@ -198,7 +198,7 @@ def parse(block: Block, environ: Mapping[str, str], warnings: list[str]) -> Stat
         except ValueError as error:
             raise ConfigError(f"{where}: {error}") from None
         else:
-            source = replace(source, mark=_mark(keys[-1]))
+            source = replace(source, mark=_fingerprint(keys[-1]))
         sources.append(source)
     if len(keys) == 2 and (keys[0] == keys[1]) != (sources[0].key_id == sources[1].key_id):
         same = "are one key with two names" if keys[0] == keys[1] else "are two keys with one name"

@@ -52,7 +52,7 @@ VARIABLES = {
     "NAMESPACE": "namespace",
 }
 # The standard client variables, which apply only to settings that are otherwise unset.
-_OF_CLIENTS = {
+_CLIENT_VARIABLES = {
     "ADDR": "address",
     "TOKEN": "token",
     "CACERT": "tls_ca_cert",
@@ -62,11 +62,11 @@ _OF_CLIENTS = {
     "TLS_SERVER_NAME": "tls_server_name",
 }
 # OpenBao's alternative names for these variables. Earlier versions ignored them, so they never override a setting.
-_OF_WRAPPER = {
+_WRAPPER_VARIABLES = {
     name.replace("_SEAL_", "_WRAPPER_"): key for name, key in VARIABLES.items() if name.startswith("TRANSIT_SEAL_")
 }
 # In seconds: the minimum pause between token renewals, and the maximum pause after a failure.
-_SHORTEST, _AGAIN = 0.5, 30.0
+_MIN_RENEWAL_PAUSE_S, _MAX_RETRY_DELAY_S = 0.5, 30.0
 _UNIX = "unix://"
 # RSA keys do not accept associated data. Its hash is then prepended to the plaintext, and this marker replaces the
 # blob's IV.
@@ -242,12 +242,12 @@ class Transit:
                     log.warning("the token of the seal was not renewed; retrying: %s%s", error, advice)
                 failures += 1
                 pause = _retry_pause(failures, expires - loop.time())
-            await asyncio.sleep(max(_SHORTEST, pause))
+            await asyncio.sleep(max(_MIN_RENEWAL_PAUSE_S, pause))
 
 
 def _retry_pause(failures: int, left: float) -> float:
     """Return the seconds until the next attempt to renew a token that expires in `left` seconds."""
-    backoff = min(_AGAIN, 2.0 ** min(failures - 1, 10))
+    backoff = min(_MAX_RETRY_DELAY_S, 2.0 ** min(failures - 1, 10))
     return min(backoff, left / 3) if left > 0 else backoff
 
 
@@ -261,10 +261,10 @@ def _parsed(sealed: bytes) -> blob.Blob:
 def parse(block: Block, environ: Mapping[str, str], warnings: list[str]) -> TransitSettings:
     """Parse a `seal "transit"` block, without contacting the other cluster. See `registry.Parse`."""
     found = scalars(block, SETTINGS, environment.overrides(environ, VARIABLES))
-    for key, (_, text) in environment.overrides(environ, _OF_CLIENTS).items():
+    for key, (_, text) in environment.overrides(environ, _CLIENT_VARIABLES).items():
         if not found.get(key):
             found[key] = text
-    for name, key in _OF_WRAPPER.items():
+    for name, key in _WRAPPER_VARIABLES.items():
         if found.get(key, "") == "" and environ.get(name):
             found |= leniently(block, key, SETTINGS[key], warnings, (name, environ[name]))
     unknown(block, (*SETTINGS, "tls_skip_verify"), f'seal "{KIND}"', warnings)

@@ -14,7 +14,7 @@ from typing import Any, BinaryIO, cast
 from holdfast.snapshot.archive import META, SEALED, STATE, SUMS, SnapshotError
 
 _GZIP = b"\x1f\x8b"
-_MOST = 4  # limit on nested gzip layers, because a file can decompress to itself
+_MAX_GZIP_LAYERS = 4  # limit on nested gzip layers, because a file can decompress to itself
 _PIECE = 64 * 1024
 _MEMBERS = (META, STATE, SUMS, SEALED)
 # The magic bytes of formats that are not decoded here, and the command that decodes each.
@@ -38,7 +38,7 @@ def as_saved(path: str, file: BinaryIO) -> BinaryIO:
     try:
         while True:
             head = _unpacked(file, layers).read(tarfile.BLOCKSIZE)
-            if not head.startswith(_GZIP) or layers == _MOST:
+            if not head.startswith(_GZIP) or layers == _MAX_GZIP_LAYERS:
                 break
             layers += 1
     except (EOFError, zlib.error, gzip.BadGzipFile):

@@ -14,7 +14,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, BinaryIO
 
-from holdfast.consensus.wal.resource_errors import lacks_room
+from holdfast.consensus.wal.resource_errors import is_disk_full
 from holdfast.seals.types import WrongSealKey
 from holdfast.snapshot.archive import ArchiveReader, SnapshotError, Verified, parse_sums
 from holdfast.snapshot.sealer import Check, Sealer
@@ -267,11 +267,11 @@ class _Sink:
                 del self._reader  # break the reference cycle through `_state`, which would keep a MiB of output alive
                 self._file.close()
         except OSError as error:  # buffered bytes that no longer fit
-            if not lacks_room(error):
+            if not is_disk_full(error):
                 raise _disk(error) from None
 
 
 def _disk(error: OSError) -> StorageError:
-    if lacks_room(error):
+    if is_disk_full(error):
         return NoSpace("there is not enough disk space to receive the snapshot; nothing was changed")
     return StorageError(f"cannot write the snapshot to disk: {error.strerror}; nothing was changed")

@@ -16,7 +16,7 @@ from holdfast.state.records import encode_entry, encoded_size
 from holdfast.storage.types import SnapshotSource
 
 _PIECE = 512 * 1024  # bytes of state.bin in one piece
-_PORTION = 4096  # entries measured per call to the worker thread
+_ENTRIES_PER_BATCH = 4096  # entries measured per call to the worker thread
 _THREAD = ThreadPoolExecutor(1, "snapshots")  # shared, so many downloads slow the server no more than one
 
 
@@ -70,7 +70,7 @@ def _sizes(source: SnapshotSource) -> Iterator[int]:
     entries = iter(source.entries())
     while portion := list(islice(entries, 256)):
         size = sum(encoded_size(key, value) for key, value in portion)
-        for _ in range(_PORTION // 256 - 1):
+        for _ in range(_ENTRIES_PER_BATCH // 256 - 1):
             pace()
             size += sum(encoded_size(key, value) for key, value in islice(entries, 256))
         yield size

@@ -13,7 +13,7 @@ from collections.abc import Iterable, Iterator
 
 LEAF = 32  # maximum keys per leaf
 _FILL = 24  # keys per leaf in a bulk load, which leaves space for inserts without a split
-_PIECE = 32  # leaves released at once: about half a millisecond
+_LEAVES_PER_RELEASE = 32  # leaves released at once: about half a millisecond
 
 Value = tuple[bytes, int]  # stored bytes and revision
 Leaf = tuple[tuple[str, ...], tuple[Value, ...]]
@@ -182,5 +182,5 @@ class Frozen:
         """Release the data, a small piece per iteration. A reader that continues gets DiscardedError."""
         leaves, self._leaves = self._leaves, None
         while leaves:
-            del leaves[-_PIECE:]
+            del leaves[-_LEAVES_PER_RELEASE:]
             yield

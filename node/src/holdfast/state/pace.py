@@ -5,8 +5,8 @@ from __future__ import annotations
 
 import time
 
-_WORK = 0.004  # seconds of work between pauses
-_REST = 0.001
+_WORK_S = 0.004  # seconds of work between pauses
+_SLEEP_S = 0.001
 
 
 class Pace:
@@ -17,9 +17,9 @@ class Pace:
     """
 
     def __init__(self) -> None:
-        self._until = time.perf_counter() + _WORK
+        self._until = time.perf_counter() + _WORK_S
 
     def __call__(self) -> None:
         if time.perf_counter() >= self._until:
-            time.sleep(_REST)
-            self._until = time.perf_counter() + _WORK
+            time.sleep(_SLEEP_S)
+            self._until = time.perf_counter() + _WORK_S

@@ -125,7 +125,7 @@ class EntryDecoder:
             stop = start + size
             if stop > end:
                 break
-            yield _usual(data, start, stop) or _decode(data[start:stop])
+            yield _decode_fast(data, start, stop) or _decode(data[start:stop])
             position = stop
         self._rest = data[position:]
 
@@ -135,7 +135,7 @@ class EntryDecoder:
             raise RecordError("state.bin ends in the middle of a record")
 
 
-def _usual(data: bytes, start: int, stop: int) -> tuple[str, bytes] | None:
+def _decode_fast(data: bytes, start: int, stop: int) -> tuple[str, bytes] | None:
     """Decode the record at start:stop on a fast path, or return None if it needs the general decoder.
 
     The fast path handles a short key followed by a value of less than 2 MiB.

@@ -15,7 +15,7 @@ from collections import OrderedDict
 from collections.abc import AsyncIterator, Callable, Collection, Iterable, Mapping, Sequence
 from typing import Any, Protocol
 
-from holdfast.storage.space_freeing import making_room
+from holdfast.storage.space_freeing import is_freeing_space
 from holdfast.storage.types import (
     ABSENT,
     PAGE,
@@ -35,13 +35,18 @@ log = logging.getLogger("holdfast.storage")
 MAX_KEY = 32_768  # bytes, as in Raft storage
 _GROUP_SIZE = 1_000  # maximum transactions per commit
 _GROUP_BYTES = 16_777_216  # maximum size of the values in one commit
-_CACHE = 33_554_432  # maximum size of the cached keys and values
-_ITEM = 200  # bytes per cached item in addition to its key and value
-WENT_BACK = "the storage has gone back to an earlier state, which is being loaded; try again"
+_CACHE_BYTES = 33_554_432  # maximum size of the cached keys and values
+_ITEM_OVERHEAD_BYTES = 200  # bytes per cached item in addition to its key and value
+STORAGE_REVERTED = "the storage has gone back to an earlier state, which is being loaded; try again"
 _STOPPED = "the server is stopping"
 _FULL = "the disk is nearly full: writes are refused until there is room"
 _UNEXPECTED = "an unexpected storage error occurred; see the server's log"
-_ALL = (Unavailable, NoSpace, NotLeader, OutcomeUnknown)  # errors that affect the whole group, not one transaction
+_GROUP_ERRORS = (
+    Unavailable,
+    NoSpace,
+    NotLeader,
+    OutcomeUnknown,
+)  # errors that affect the whole group, not one transaction
 
 
 class Table(Protocol):
@@ -114,7 +119,7 @@ class _Transaction:
         self.deletes = deletes
         self.done = done
         self.size = sum(map(len, puts.values()))
-        self.frees = making_room() or not puts
+        self.frees = is_freeing_space() or not puts
 
 
 _Group = list[_Transaction]
@@ -135,7 +140,7 @@ class Cache:
     that key was in progress at any time since.
     """
 
-    def __init__(self, limit: int = _CACHE) -> None:
+    def __init__(self, limit: int = _CACHE_BYTES) -> None:
         self._limit = limit
         self._items: OrderedDict[str, Item | None] = OrderedDict()
         self._size = 0
@@ -209,7 +214,7 @@ class Cache:
 
 
 def _weight(key: str, item: Item | None) -> int:
-    return _ITEM + len(key) + (len(item.value) if item is not None else 0)
+    return _ITEM_OVERHEAD_BYTES + len(key) + (len(item.value) if item is not None else 0)
 
 
 _UNKNOWN = object()
@@ -223,7 +228,7 @@ class Database:
     shared = False
     high_availability = membership = snapshots = None
 
-    def __init__(self, storage_type: str, table: Table, cache: int = _CACHE) -> None:
+    def __init__(self, storage_type: str, table: Table, cache: int = _CACHE_BYTES) -> None:
         self.storage_type = storage_type
         self._table = table
         self._cache = Cache(cache)
@@ -267,7 +272,7 @@ class Database:
         """
         self._times_replaced += 1
         for waiting in self._waiting:
-            _fail(waiting, Unavailable(WENT_BACK))
+            _fail(waiting, Unavailable(STORAGE_REVERTED))
         self._waiting.clear()
         for listener in self._listeners:
             listener()
@@ -367,7 +372,7 @@ class Database:
         problem: StorageError
         try:
             return await self._commit(group, doubtful=doubtful)
-        except _ALL as error:
+        except _GROUP_ERRORS as error:
             for transaction in group:
                 _fail(transaction, error)
             return
@@ -386,7 +391,7 @@ class Database:
             await self._settle(group[middle:], doubtful=doubtful)
         else:
             for transaction in group[middle:]:
-                _fail(transaction, Unavailable(WENT_BACK))
+                _fail(transaction, Unavailable(STORAGE_REVERTED))
 
     def _next(self) -> _Group:
         group: _Group = []

@@ -11,8 +11,8 @@ from pathlib import Path
 
 from holdfast.storage.types import StorageError
 
-_LONGEST = 255
-_NO_TEXT = re.compile("[\x00-\x1f\x7f-\x9f\u2028\u2029\ud800-\udfff]")
+_MAX_ID_BYTES = 255
+_CONTROL_CHARACTERS = re.compile("[\x00-\x1f\x7f-\x9f\u2028\u2029\ud800-\udfff]")
 
 
 class InUse(StorageError):
@@ -52,8 +52,10 @@ def sync(directory: Path) -> None:
 
 def checked_id(text: str) -> str:
     """Return `text` if it is a valid node ID: 1 to 255 bytes without control characters. Raises ValueError."""
-    if not text.strip() or _NO_TEXT.search(text) or len(text.encode()) > _LONGEST:
-        raise ValueError(f"the id of a server must be a string of 1 to {_LONGEST} bytes without control characters")
+    if not text.strip() or _CONTROL_CHARACTERS.search(text) or len(text.encode()) > _MAX_ID_BYTES:
+        raise ValueError(
+            f"the id of a server must be a string of 1 to {_MAX_ID_BYTES} bytes without control characters"
+        )
     return text
 
 

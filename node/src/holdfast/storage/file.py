@@ -22,7 +22,7 @@ from holdfast.state.machine import State
 from holdfast.storage.database import MAX_KEY, Database
 from holdfast.storage.directory import DataLock, sync
 from holdfast.storage.ranges import children, end_of
-from holdfast.storage.reserve import give_room, keep_room
+from holdfast.storage.reserve import ensure_reserve, release_reserve
 from holdfast.storage.types import NoSpace, OutcomeUnknown, StorageError, Unavailable
 
 T = TypeVar("T")
@@ -30,16 +30,22 @@ T = TypeVar("T")
 _FILE = "holdfast.db"
 SHARED = "shared"  # the subdirectory that storage/shared_file.py uses
 _APPLICATION = 0x686F6C64  # "hold", in the header of the file
-_FORM = 1  # schema version
-_LOG = 4_194_304  # size in bytes at which SQLite's write-ahead log restarts
+_SCHEMA_VERSION = 1  # schema version
+_WAL_BYTES = 4_194_304  # size in bytes at which SQLite's write-ahead log restarts
 # Bytes reserved for deletions. The contents of SQLite's log may still have to be copied into the database.
-LAST = 2 * _LOG
-_PLENTY = 268_435_456  # with fewer free bytes than this, check the disk before every commit
-_ASK = 0.5  # seconds between disk checks otherwise
-_MANY = 500  # keys per query
+DELETION_RESERVE_BYTES = 2 * _WAL_BYTES
+_LOW_SPACE_BYTES = 268_435_456  # with fewer free bytes than this, check the disk before every commit
+_SPACE_CHECK_INTERVAL_S = 0.5  # seconds between disk checks otherwise
+_KEYS_PER_QUERY = 500  # keys per query
 # Files that reveal a directory of OpenBao or Vault. Their file backend stores each value in a file whose name starts
 # with "_".
-_OTHERS = (Path("core/_keyring"), Path("core/_seal-config"), Path("core/_shamir-kek"), Path("vault.db"), Path("raft"))
+_FOREIGN_FILES = (
+    Path("core/_keyring"),
+    Path("core/_seal-config"),
+    Path("core/_shamir-kek"),
+    Path("vault.db"),
+    Path("raft"),
+)
 
 
 class FileStorage(Database):
@@ -95,7 +101,7 @@ class FileTable:
 
     async def room(self) -> float:
         """Return how many bytes of values may be written now. See `Table.room`."""
-        if self._left < _PLENTY or time.monotonic() - self._asked > _ASK:
+        if self._left < _LOW_SPACE_BYTES or time.monotonic() - self._asked > _SPACE_CHECK_INTERVAL_S:
             self._left, self._asked = await self._run(self._writes, self._room), time.monotonic()
         return self._left
 
@@ -147,13 +153,13 @@ class FileTable:
                 f"{self._path} belongs to servers with ha_storage; nothing was changed: configure it here too"
             )
         if not file.exists():
-            refuse_others(self._path)
+            reject_foreign_data(self._path)
         try:
             os.close(os.open(file, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o600))
             try:
                 self._connect(file)
             except sqlite3.Error:
-                if not give_room(self._path):
+                if not release_reserve(self._path):
                     raise
                 self._connect(file)
         except OSError as error:
@@ -182,9 +188,9 @@ class FileTable:
                 connection.execute(f"PRAGMA {name}").fetchone()[0]
                 for name in ("page_count", "page_size", "freelist_count")
             )
-            kept = keep_room(self._path, LAST)
+            kept = ensure_reserve(self._path, DELETION_RESERVE_BYTES)
             log = self._path / f"{_FILE}-wal"
-            to_come = max(0, _LOG - (log.stat().st_size if log.exists() else 0))
+            to_come = max(0, _WAL_BYTES - (log.stat().st_size if log.exists() else 0))
             to_come += max(0, pages * size - (self._path / _FILE).stat().st_size)
             disk = os.statvfs(self._path)
         except sqlite3.Error as error:
@@ -201,7 +207,7 @@ class FileTable:
             self._commit(puts, deletes)
         except NoSpace:
             self._left = 0  # the file system may still report free space, because it ignores quotas
-            if not give_room(self._path):
+            if not release_reserve(self._path):
                 raise
             self._commit(puts, deletes)
 
@@ -246,9 +252,9 @@ class FileTable:
         return Unavailable(f"{self._path / _FILE} cannot be used: {error}")
 
 
-def refuse_others(path: Path) -> None:
+def reject_foreign_data(path: Path) -> None:
     """Raise StorageError if the directory holds the data of another program or backend."""
-    for other in _OTHERS:
+    for other in _FOREIGN_FILES:
         if (path / other).exists():
             raise StorageError(
                 f"{path} holds the data of OpenBao, Vault or another storage ({other}); "
@@ -256,12 +262,12 @@ def refuse_others(path: Path) -> None:
             )
 
 
-def of_one_server(path: Path) -> Path:
+def single_server_file(path: Path) -> Path:
     """Return the path of the database file that a single server uses in directory `path`."""
     return path / _FILE
 
 
-def take_values(path: Path) -> State | None:
+def read_single_server_state(path: Path) -> State | None:
     """Return the values that a single server left in `path`, or None if it left no database.
 
     Call `set_aside` once they are stored elsewhere. Raises StorageError.
@@ -283,7 +289,7 @@ def take_values(path: Path) -> State | None:
 def set_aside(path: Path) -> None:
     """Rename a single server's database out of the way, after its values have been migrated."""
     (path / _FILE).rename(path / f"{_FILE}.before-ha_storage")
-    give_room(path)
+    release_reserve(path)
     sync(path)
 
 
@@ -309,7 +315,7 @@ def _check(connection: sqlite3.Connection, file: Path) -> None:
     tables = _tables(connection)
     if application != _APPLICATION and (application or tables):
         raise StorageError(f"{file} is the database of another program; nothing was changed")
-    if form > _FORM:
+    if form > _SCHEMA_VERSION:
         raise StorageError(f"{file} was written by a later version of holdfast; nothing was changed")
 
 
@@ -324,15 +330,15 @@ def _prepare(connection: sqlite3.Connection, file: Path) -> None:
         connection.execute("BEGIN IMMEDIATE")
         connection.execute("CREATE TABLE entries (key TEXT PRIMARY KEY, value BLOB NOT NULL) WITHOUT ROWID")
         connection.execute(f"PRAGMA application_id = {_APPLICATION}")
-        connection.execute(f"PRAGMA user_version = {_FORM}")
+        connection.execute(f"PRAGMA user_version = {_SCHEMA_VERSION}")
         connection.execute("COMMIT")
         sync(file.parent)
 
 
 def _read(connection: sqlite3.Connection, keys: list[str]) -> dict[str, bytes]:
     found: dict[str, bytes] = {}
-    for start in range(0, len(keys), _MANY):
-        some = keys[start : start + _MANY]
+    for start in range(0, len(keys), _KEYS_PER_QUERY):
+        some = keys[start : start + _KEYS_PER_QUERY]
         marks = ", ".join("?" * len(some))
         found.update(connection.execute(f"SELECT key, value FROM entries WHERE key IN ({marks})", some))  # noqa: S608
     return found

@@ -89,7 +89,7 @@ class Generations:
                 changes, end = _records(name.file(self._folder, "log"), start)
                 return state, changes, LoadedGeneration(name, end)
             except FileNotFoundError:  # a new leader has replaced this generation
-                look_anew(self._folder)
+                refresh_listing(self._folder)
                 if self.latest() == name:
                     raise StorageError(f"{name.file(self._folder, 'log')} is missing") from None
             except files.StateFileError as error:
@@ -114,7 +114,7 @@ class Generations:
             raise
         self.close()
         self._log, self._own = log, LoadedGeneration(name, 0)
-        _certain(lambda: sync(self._folder))
+        _sync_or_eio(lambda: sync(self._folder))
         for old in self._folder.iterdir():
             match = re.match(r"(\d{16})-(\d{6,})\.", old.name)
             if match and (int(match[1]), int(match[2])) < name:
@@ -132,7 +132,7 @@ class Generations:
         except OSError:
             os.ftruncate(self._log, self._own.end)
             raise
-        _certain(lambda: os.fdatasync(self._log))
+        _sync_or_eio(lambda: os.fdatasync(self._log))
         self._own = self._own._replace(end=self._own.end + len(record))
         return self._own
 
@@ -150,7 +150,7 @@ class Generations:
         Return the number after which this cluster's leadership numbers start. Raises OSError, or StorageError if the
         ownership file is damaged.
         """
-        look_anew(self._folder)
+        refresh_listing(self._folder)
         path = self._folder / _CLUSTER
         latest = self.latest()
         new = self._folder / f"{_CLUSTER}-{cluster_id}"
@@ -180,7 +180,7 @@ class Generations:
             (self._folder / _CLUSTER).unlink()
 
 
-def look_anew(folder: Path) -> None:
+def refresh_listing(folder: Path) -> None:
     """Refresh the NFS client's cached listing of `folder` by creating a temporary file in it.
 
     An NFS client caches a listing for up to a minute, unless it changes the directory itself.
@@ -189,7 +189,7 @@ def look_anew(folder: Path) -> None:
         pass
 
 
-def _certain(work: Callable[[], None]) -> None:
+def _sync_or_eio(work: Callable[[], None]) -> None:
     """Run a sync and report any failure as EIO, because even after ENOSPC the disk's contents are unknown."""
     try:
         work()

@@ -5,14 +5,14 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-_LAST = 0x10FFFF
+_MAX_CODE_POINT = 0x10FFFF
 _SURROGATES = range(0xD800, 0xE000)  # these never occur in a valid string
-_LEAST, _MOST = 16, 1000  # smallest and largest page size, in keys
+_MIN_PAGE_KEYS, _MAX_PAGE_KEYS = 16, 1000  # smallest and largest page size, in keys
 
 
 def end_of(prefix: str) -> str | None:
     """Return the smallest string greater than all strings that start with `prefix`, or None if there is none."""
-    while prefix and ord(prefix[-1]) == _LAST:
+    while prefix and ord(prefix[-1]) == _MAX_CODE_POINT:
         prefix = prefix[:-1]
     if not prefix:
         return None
@@ -26,7 +26,7 @@ def children(page: Callable[[str, int], list[str]], prefix: str, after: str, lim
     `page(first, size)` returns up to `size` sorted keys that start with `prefix`, beginning at `first`.
     """
     result: list[str] = []
-    first, size = prefix + after, _LEAST
+    first, size = prefix + after, _MIN_PAGE_KEYS
     while keys := page(first, size):
         full, folder = len(keys) == size, ""
         for key in keys:
@@ -41,9 +41,9 @@ def children(page: Callable[[str, int], list[str]], prefix: str, after: str, lim
                 folder = head
                 break
         if folder:
-            first, size = prefix + folder + "0", _LEAST  # "0" sorts right after "/", so this skips the folder
+            first, size = prefix + folder + "0", _MIN_PAGE_KEYS  # "0" sorts right after "/", so this skips the folder
         elif full:
-            first, size = keys[-1], min(2 * size, _MOST)
+            first, size = keys[-1], min(2 * size, _MAX_PAGE_KEYS)
         else:
             break
     return result

@@ -6,12 +6,12 @@ from __future__ import annotations
 import os
 from pathlib import Path
 
-from holdfast.consensus.wal.resource_errors import lacks_room
+from holdfast.consensus.wal.resource_errors import is_disk_full
 
 _FILE = "holdfast.reserve"
 
 
-def keep_room(path: Path, size: int) -> bool:
+def ensure_reserve(path: Path, size: int) -> bool:
     """Reserve `size` bytes in directory `path`. Return False if there is not enough space. Raises OSError."""
     file = path / _FILE
     held = file.stat().st_size if file.exists() else 0
@@ -20,20 +20,20 @@ def keep_room(path: Path, size: int) -> bool:
     try:
         descriptor = os.open(file, os.O_WRONLY | os.O_CREAT | os.O_CLOEXEC, 0o600)
     except OSError as error:
-        if lacks_room(error):
+        if is_disk_full(error):
             return False
         raise
     try:
         os.posix_fallocate(descriptor, 0, size)
     except OSError as error:
         os.ftruncate(descriptor, held)
-        return not lacks_room(error)  # any other error means that the file system cannot preallocate
+        return not is_disk_full(error)  # any other error means that the file system cannot preallocate
     finally:
         os.close(descriptor)
     return True
 
 
-def give_room(path: Path) -> bool:
+def release_reserve(path: Path) -> bool:
     """Delete the reserve file in `path` to free its space. Return False if it could not be deleted."""
     try:
         (path / _FILE).unlink()

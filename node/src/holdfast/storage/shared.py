@@ -21,10 +21,10 @@ if TYPE_CHECKING:
 
 log = logging.getLogger("holdfast.storage")
 
-_LOOK = 2.0  # interval of the storage health check, and its timeout
+_CHECK_INTERVAL_S = 2.0  # interval of the storage health check, and its timeout
 _KEY = "core/seal-config"  # any key will do for the test read
-_PATIENCE = 8.0  # how long a leader may be unable to write before it steps down
-_SILENT = "it does not answer in time"
+_STEP_DOWN_AFTER_S = 8.0  # how long a leader may be unable to write before it steps down
+_NO_RESPONSE = "it does not answer in time"
 
 
 class FencedTable(Table, Protocol):
@@ -58,7 +58,7 @@ class Elector(Protocol):
         """Confirm that this server was the leader at some point after the call began. Raises NotLeader."""
 
 
-def leads_of(raft: RaftStorage) -> Callable[[], tuple[str, int] | None]:
+def leadership_getter(raft: RaftStorage) -> Callable[[], tuple[str, int] | None]:
     """Return a function that tells a `FencedTable` about Raft leadership.
 
     The function returns the cluster ID and term while this server is the leader, and None otherwise.
@@ -106,33 +106,35 @@ class Shared:
         """
         ha, good = self.high_availability, 0.0
         while True:
-            await asyncio.sleep(_LOOK)
+            await asyncio.sleep(_CHECK_INTERVAL_S)
             why = await self._check_storage() if ha.is_leader() else ""
             now = time.monotonic()
             if not why:
                 good = now
-            elif why == _SILENT:  # it may just be busy writing
+            elif why == _NO_RESPONSE:  # it may just be busy writing
                 good = max(good, self._data.written_at)
-            if now - good < _PATIENCE + (self._table.rewriting if why == _SILENT else 0):
+            if now - good < _STEP_DOWN_AFTER_S + (self._table.rewriting if why == _NO_RESPONSE else 0):
                 continue
             good = now  # if the storage itself is down, leadership rotates at this interval
             log.warning(
                 "this server leads and cannot use the storage: it hands over", extra={"fields": {"reason": why}}
             )
             try:
-                await ha.transfer_leadership(timeout=_LOOK)
+                await ha.transfer_leadership(timeout=_CHECK_INTERVAL_S)
             except StorageError as error:
                 log.warning("no other server has taken over", extra={"fields": {"reason": str(error)}})
 
     async def _check_storage(self) -> str:
         """Return why this leader cannot claim, write or read the storage, or "" if it can."""
-        if time.monotonic() - self._data.written_at < _LOOK / 2:
+        if time.monotonic() - self._data.written_at < _CHECK_INTERVAL_S / 2:
             return ""
         trial = self._trial
         if trial is None or trial.done():
             trial = self._trial = asyncio.create_task(self._try())
-        await asyncio.wait({trial}, timeout=_LOOK)  # not cancelled on timeout, because a claim may take long
-        return trial.result() if trial.done() else _SILENT
+        await asyncio.wait(
+            {trial}, timeout=_CHECK_INTERVAL_S
+        )  # not cancelled on timeout, because a claim may take long
+        return trial.result() if trial.done() else _NO_RESPONSE
 
     async def _try(self) -> str:
         try:

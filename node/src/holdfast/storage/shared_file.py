@@ -18,22 +18,29 @@ from pathlib import Path
 from typing import TypeVar
 
 from holdfast.consensus.wal.disk_space import spare
-from holdfast.consensus.wal.resource_errors import lacks_room
+from holdfast.consensus.wal.resource_errors import is_disk_full
 from holdfast.state.machine import State
 from holdfast.storage.database import MAX_KEY
 from holdfast.storage.directory import DataLock, InUse
-from holdfast.storage.file import LAST, SHARED, of_one_server, refuse_others, set_aside, take_values
-from holdfast.storage.generations import NOTHING, Change, GenerationName, Generations, look_anew
-from holdfast.storage.reserve import give_room, keep_room
+from holdfast.storage.file import (
+    DELETION_RESERVE_BYTES,
+    SHARED,
+    read_single_server_state,
+    reject_foreign_data,
+    set_aside,
+    single_server_file,
+)
+from holdfast.storage.generations import NOTHING, Change, GenerationName, Generations, refresh_listing
+from holdfast.storage.reserve import ensure_reserve, release_reserve
 from holdfast.storage.types import NoSpace, NotLeader, OutcomeUnknown, StorageError, Unavailable
 
 T = TypeVar("T")
 
-_WAIT = 60.0  # how long to wait for other servers that start at the same time
-_POLL = 0.1
-_SLOWEST = 10_000_000  # assumed write rate of a slow file system, in bytes per second
-_TAKEN_OVER = GenerationName(0, 0)  # the generation migrated from a single server; every leader's is higher
-_LOG = 67_108_864  # the state is rewritten once the log exceeds twice the state's size by this many bytes
+_OPEN_TIMEOUT_S = 60.0  # how long to wait for other servers that start at the same time
+_POLL_INTERVAL_S = 0.1
+_MIN_WRITE_BYTES_PER_S = 10_000_000  # assumed write rate of a slow file system, in bytes per second
+_MIGRATED_GENERATION = GenerationName(0, 0)  # the generation migrated from a single server; every leader's is higher
+_MAX_LOG_BYTES = 67_108_864  # the state is rewritten once the log exceeds twice the state's size by this many bytes
 
 
 class SharedFileTable:
@@ -73,33 +80,33 @@ class SharedFileTable:
     @property
     def rewriting(self) -> float:
         """Return how many seconds the table may be unresponsive while a new leader rewrites all of its data."""
-        return self._state.size / _SLOWEST
+        return self._state.size / _MIN_WRITE_BYTES_PER_S
 
     async def open(self) -> None:
         """Open the directory, waiting for other servers that start at the same time."""
-        end = time.monotonic() + _WAIT
+        end = time.monotonic() + _OPEN_TIMEOUT_S
         while True:
             try:
                 return await self._run(self._open)
             except InUse:
                 if time.monotonic() >= end:
                     raise
-            await asyncio.sleep(_POLL)
+            await asyncio.sleep(_POLL_INTERVAL_S)
 
     def _open(self) -> None:
-        refuse_others(self._path)
+        reject_foreign_data(self._path)
         # The lock proves that no single server runs here, and lets only one starting server migrate its data.
         lock = DataLock(self._path)
         try:
-            values = take_values(self._path)
+            values = read_single_server_state(self._path)
             (self._path / SHARED).mkdir(mode=0o700, exist_ok=True)
             if values is not None:
                 latest = self._files.latest()
                 if latest is None:
-                    self._files.begin(_TAKEN_OVER, values)
-                elif latest != _TAKEN_OVER:  # if equal, an earlier start was interrupted between the two steps
+                    self._files.begin(_MIGRATED_GENERATION, values)
+                elif latest != _MIGRATED_GENERATION:  # if equal, an earlier start was interrupted between the two steps
                     raise StorageError(
-                        f"{self._path} holds data of servers with ha_storage, and in {of_one_server(self._path).name} data of a "
+                        f"{self._path} holds data of servers with ha_storage, and in {single_server_file(self._path).name} data of a "
                         "server without it; nothing was changed: to keep the ha_storage data, move that file elsewhere"
                     )
                 set_aside(self._path)
@@ -118,14 +125,14 @@ class SharedFileTable:
             try:
                 return work()
             except OSError as error:
-                if not lacks_room(error) or not give_room(self._path):
+                if not is_disk_full(error) or not release_reserve(self._path):
                     raise
                 return work()
 
         try:
             return await asyncio.get_running_loop().run_in_executor(self._thread, attempt)
         except OSError as error:
-            if lacks_room(error):
+            if is_disk_full(error):
                 raise NoSpace("the disk is full: writes are refused until there is room") from None
             raise Unavailable(f"{self._path} cannot be used: {error.strerror}") from None
 
@@ -172,10 +179,10 @@ class SharedFileTable:
 
         Raises StorageError if a server without `ha_storage` has started using it in the meantime.
         """
-        look_anew(self._path)
-        if of_one_server(self._path).exists():
+        refresh_listing(self._path)
+        if single_server_file(self._path).exists():
             raise StorageError(
-                f"a server without ha_storage was started here and keeps its data in {of_one_server(self._path)}; "
+                f"a server without ha_storage was started here and keeps its data in {single_server_file(self._path)}; "
                 "nothing was changed: stop that server, then restart this one, which takes the data over"
             )
         return self._files.reserve(cluster_id)
@@ -193,8 +200,8 @@ class SharedFileTable:
 
     async def room(self) -> float:
         """Return how many bytes may be written, after reserving space for the next leader's copy of the state."""
-        needed = (self._state.size // LAST + 2) * LAST  # grows in steps
-        kept = await self._run(lambda: keep_room(self._path, needed))
+        needed = (self._state.size // DELETION_RESERVE_BYTES + 2) * DELETION_RESERVE_BYTES  # grows in steps
+        kept = await self._run(lambda: ensure_reserve(self._path, needed))
         return spare(*await self._disk()) if kept else 0
 
     async def _current(self) -> State:
@@ -260,10 +267,10 @@ class SharedFileTable:
     async def _compact_log(self) -> None:
         """Compact the log into a new generation if it is long or disk space is low, provided that the new one fits."""
         name, size, end = self._known.name, self._state.size, self._known.end
-        if name is None or end <= min(_LOG + 2 * size, max(_LOG // 64, size)):
+        if name is None or end <= min(_MAX_LOG_BYTES + 2 * size, max(_MAX_LOG_BYTES // 64, size)):
             return
         free, total = await self._disk()
-        if free > size + size // 8 and (end > _LOG + 2 * size or spare(free, total) < size):
+        if free > size + size // 8 and (end > _MAX_LOG_BYTES + 2 * size or spare(free, total) < size):
             following = GenerationName(name.leadership, name.part + 1)
             with contextlib.suppress(NoSpace):
                 self._known = await self._run(lambda: self._files.begin(following, self._state))

@@ -17,7 +17,7 @@ _R = TypeVar("_R")
 _marked: ContextVar[bool] = ContextVar("makes_room", default=False)
 
 
-def makes_room(action: Callable[_P, Awaitable[_R]]) -> Callable[_P, Awaitable[_R]]:
+def frees_space(action: Callable[_P, Awaitable[_R]]) -> Callable[_P, Awaitable[_R]]:
     """Decorate a coroutine function whose transactions may use the reserved disk space.
 
     Use it for deletions, revocations and counting the uses of a token.
@@ -34,6 +34,6 @@ def makes_room(action: Callable[_P, Awaitable[_R]]) -> Callable[_P, Awaitable[_R
     return marked
 
 
-def making_room() -> bool:
-    """Return whether the caller is running inside a function decorated with `makes_room`."""
+def is_freeing_space() -> bool:
+    """Return whether the caller is running inside a function decorated with `frees_space`."""
     return _marked.get()

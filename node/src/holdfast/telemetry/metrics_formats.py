@@ -64,7 +64,7 @@ class _Collected:
         return self.metrics
 
 
-def _of_process() -> bytes:
+def _process_metrics() -> bytes:
     """Render the process metrics.
 
     Call this in a thread: the first import and counting open files would block the event loop.
@@ -76,7 +76,7 @@ def _of_process() -> bytes:
 
 async def as_prometheus(scrape: Scrape, rest: Rest) -> bytes:
     """Render the metrics in Prometheus's text format, version 0.0.4."""
-    process = await asyncio.to_thread(_of_process)
+    process = await asyncio.to_thread(_process_metrics)
     from prometheus_client import Metric, generate_latest
 
     pieces, now = [process] if scrape.process else [], time.perf_counter()

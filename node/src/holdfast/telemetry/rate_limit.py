@@ -11,7 +11,9 @@ import logging
 import time
 from collections.abc import Callable, Mapping
 
-_QUIET = 10.0  # Seconds after which the number of dropped lines is logged, unless another line has reported it.
+_SUMMARY_DELAY_S = (
+    10.0  # Seconds after which the number of dropped lines is logged, unless another line has reported it.
+)
 
 
 class RateLimitedLog:
@@ -47,7 +49,7 @@ class RateLimitedLog:
             self._left_out += 1
             if self._timer is None:
                 with contextlib.suppress(RuntimeError):  # No event loop is running.
-                    self._timer = asyncio.get_running_loop().call_later(_QUIET, self._log_dropped)
+                    self._timer = asyncio.get_running_loop().call_later(_SUMMARY_DELAY_S, self._log_dropped)
             return
         self._tokens -= 1
         left_out, self._left_out = self._left_out, 0

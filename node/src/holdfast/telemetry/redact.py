@@ -19,7 +19,9 @@ _PATTERNS = re.compile(
 )
 
 
-SHORTEST = 4  # Minimum characters of a custom token that is masked. Masking shorter ones would garble most lines.
+MIN_TOKEN_CHARS = (
+    4  # Minimum characters of a custom token that is masked. Masking shorter ones would garble most lines.
+)
 _MAX_KNOWN = 10_000
 _WORDS = re.compile(r"[^\s\"'<>]+")
 _PARTS = re.compile(r"[^/=&?:,;()\[\]{}@%#]+")
@@ -29,7 +31,7 @@ _known: dict[bytes, None] = {}  # Hashes of the custom tokens that match no patt
 
 def remember(token: str) -> None:
     """Mask `token` in future log lines, even if it is a custom ID that matches no pattern. Only its hash is kept."""
-    if len(token) >= SHORTEST and not _PATTERNS.fullmatch(token):
+    if len(token) >= MIN_TOKEN_CHARS and not _PATTERNS.fullmatch(token):
         _known[_hash(token)] = None
         if len(_known) > _MAX_KNOWN:
             del _known[next(iter(_known))]

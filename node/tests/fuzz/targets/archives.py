@@ -57,5 +57,5 @@ def one(data: bytes) -> None:
 
 def _one_record(data: bytes) -> None:
     """Assert that the fast path and the general record parser agree."""
-    usual = records._usual(data, 0, len(data))
+    usual = records._decode_fast(data, 0, len(data))
     assert usual is None or usual == records._decode(data)

@@ -98,13 +98,13 @@ class Hanging:
 
 
 async def test_writes_to_a_hanging_target_time_out(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(writer, "PATIENCE", 0.05)
+    monkeypatch.setattr(writer, "WRITE_TIMEOUT_S", 0.05)
     log = writer.Writer(target := Hanging())
     first = log.write([b"1\n"])
     await asyncio.sleep(0)
     assert ["has not finished" in text for text in await asyncio.gather(first, log.write([b"2\n"]))] == [True, True]
     assert "has not finished" in log.write([b"3\n"]).result()
-    monkeypatch.setattr(writer, "PATIENCE", 60)
+    monkeypatch.setattr(writer, "WRITE_TIMEOUT_S", 60)
     target.free.set()
     while await log.write([b"4\n"]):
         await asyncio.sleep(0.01)

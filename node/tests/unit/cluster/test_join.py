@@ -109,7 +109,7 @@ async def test_a_leader_that_restarted_between_the_phases(
 
 
 async def test_retry_continues_until_there_is_a_leader(new_node: NewNode, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("holdfast.cluster.joiner._RETRY_PAUSE", 0.01)
+    monkeypatch.setattr("holdfast.cluster.joiner._RETRY_DELAY_S", 0.01)
     first, second = new_node("raft1"), new_node("raft2")
     async with serving(first) as server:
         body = {"leader_api_addr": server.url, "retry": True}

@@ -28,7 +28,7 @@ NO_LEADER = "local node not active but active cluster node not found"
 
 @pytest.fixture(autouse=True)
 def quick(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("holdfast.cluster.joiner._RETRY_PAUSE", 0.01)
+    monkeypatch.setattr("holdfast.cluster.joiner._RETRY_DELAY_S", 0.01)
 
 
 async def status(node: Any) -> dict[str, Any]:
@@ -226,7 +226,7 @@ async def test_a_refused_answer_ends_the_attempt(cluster: Any, new_node: NewNode
 async def test_reset_ends_an_answer_that_is_tried_again(
     cluster: Any, new_node: NewNode, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("holdfast.cluster.joiner._SETTLE", 0.01)
+    monkeypatch.setattr("holdfast.cluster.joiner._ARRIVAL_WAIT_S", 0.01)
     node = new_node("raft2")
     async with flaky(cluster, "bootstrap/answer", 1_000_000) as server:
         body = {"leader_api_addr": server.url, "retry": True}

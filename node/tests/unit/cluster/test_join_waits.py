@@ -148,7 +148,7 @@ async def test_only_one_of_several_concurrent_inits_succeeds(new_node: NewNode) 
 async def test_retry_join_contacts_all_addresses_concurrently(
     cluster: Any, new_node: NewNode, monkeypatch: pytest.MonkeyPatch, caplog: Any
 ) -> None:
-    monkeypatch.setattr("holdfast.cluster.joiner._RETRY_PAUSE", 0.01)
+    monkeypatch.setattr("holdfast.cluster.joiner._RETRY_DELAY_S", 0.01)
     caplog.set_level(logging.INFO)
     node = new_node("raft2")
     async with hanging() as address, serving(cluster) as server:
@@ -166,7 +166,7 @@ async def test_retry_join_contacts_all_addresses_concurrently(
 async def test_retry_join_logs_each_reason_once_and_yields_to_init(
     new_node: NewNode, monkeypatch: pytest.MonkeyPatch, caplog: Any
 ) -> None:
-    monkeypatch.setattr("holdfast.cluster.joiner._RETRY_PAUSE", 0.01)
+    monkeypatch.setattr("holdfast.cluster.joiner._RETRY_DELAY_S", 0.01)
     node = new_node("raft1")
     node.core.keep_joining([parse({"leader_api_addr": "http://127.0.0.1:1"}), parse({"leader_api_addr": "nonsense"})])
     await asyncio.sleep(0.2)

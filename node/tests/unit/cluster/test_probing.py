@@ -18,7 +18,7 @@ from holdfast.cluster.params import parse
 from holdfast.cluster.probing import ChallengeClient
 from holdfast.discovery.registry import PROVIDERS
 from holdfast.discovery.types import DiscoveryError, Finder
-from holdfast.remote.client import MOST, RemoteClient, RemoteError
+from holdfast.remote.client import MAX_PARALLEL_SERVERS, RemoteClient, RemoteError
 
 GOOD = {
     "challenge": base64.b64encode(b"x").decode(),
@@ -140,7 +140,7 @@ async def test_an_expression_that_cannot_be_used_does_not_hinder_the_address(net
 async def test_a_search_that_hangs_does_not_hold_up_the_address(
     network: Network, finds: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("holdfast.cluster.probing._GRACE", 0.01)
+    monkeypatch.setattr("holdfast.cluster.probing._SEARCH_GRACE_S", 0.01)
     finds([], hang=True)
     network.answers[BOTH["leader_api_addr"]] = GOOD
     assert await asyncio.wait_for(ask(BOTH), 5) == BOTH["leader_api_addr"]
@@ -160,10 +160,10 @@ async def test_errors_are_listed_in_a_fixed_order(network: Network, finds: Any) 
 
 
 async def test_the_number_of_probed_servers_is_limited(network: Network, finds: Any) -> None:
-    finds([f"10.0.1.{number}" for number in range(MOST + 3)])
+    finds([f"10.0.1.{number}" for number in range(MAX_PARALLEL_SERVERS + 3)])
     with pytest.raises(JoinError, match="3 more servers were found"):
         await ask({"auto_join": "provider=hosts"})
-    assert len(network.asked) == MOST
+    assert len(network.asked) == MAX_PARALLEL_SERVERS
 
 
 @pytest.mark.parametrize(

@@ -66,7 +66,7 @@ class Cluster:
 
 async def test_a_ca_that_cannot_be_stored_is_stored_later(monkeypatch: pytest.MonkeyPatch) -> None:
     """Retries reuse the same CA. A new one for each attempt would add log entries to a disk that is already full."""
-    monkeypatch.setattr(rotation, "_PAUSE", 0.001)
+    monkeypatch.setattr(rotation, "_POLL_INTERVAL_S", 0.001)
     stored, full = ClusterCa.generate("cl"), True
     cluster = Cluster(stored)
 

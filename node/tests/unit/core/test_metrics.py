@@ -81,7 +81,7 @@ def test_names_of_mounts_and_logins(audit: Any) -> None:
 
 
 def test_per_mount_summaries_are_bounded_and_removed(audit: Any, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(metrics, "MOST_ROUTES", 3)
+    monkeypatch.setattr(metrics, "MAX_ROUTES", 3)
     traffic = RequestMetrics(audit)
     for number in range(10):
         note(traffic, f"m{number}/")

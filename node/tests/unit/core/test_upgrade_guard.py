@@ -8,20 +8,20 @@ from typing import Any, cast
 
 import pytest
 
-from holdfast.core.upgrade_guard import MARK, OTHER_KEYS, needs_format
+from holdfast.core.upgrade_guard import FORMAT_MARKER_KEY, KEY_ROTATION_FORMAT, require_format
 from holdfast.logical.response import ApiError
 
 
-@pytest.mark.parametrize("written", [OTHER_KEYS, OTHER_KEYS + 1, None])
+@pytest.mark.parametrize("written", [KEY_ROTATION_FORMAT, KEY_ROTATION_FORMAT + 1, None])
 def test_features_are_allowed_after_an_upgrade_or_without_a_cluster(written: int | None) -> None:
-    needs_format(cast(Any, written and SimpleNamespace(format=written)), OTHER_KEYS, "a new data key")
+    require_format(cast(Any, written and SimpleNamespace(format=written)), KEY_ROTATION_FORMAT, "a new data key")
 
 
 def test_refused_with_the_command_that_finishes_an_upgrade() -> None:
     with pytest.raises(
         ApiError, match=r"^a new data key has to wait .* 'holdfast operator raft finish-upgrade'"
     ) as refused:
-        needs_format(cast(Any, SimpleNamespace(format=2)), OTHER_KEYS, "a new data key")
+        require_format(cast(Any, SimpleNamespace(format=2)), KEY_ROTATION_FORMAT, "a new data key")
     assert refused.value.status == 400
 
 
@@ -47,4 +47,4 @@ async def test_features_that_an_earlier_version_would_not_enforce_are_refused(
     assert await leader.stored() == before
     leader.cluster.format = 3
     await leader.done("POST", path, body, wrap=wrap)
-    assert bool(await leader.stored(MARK)) is ("/auth/" in path)
+    assert bool(await leader.stored(FORMAT_MARKER_KEY)) is ("/auth/" in path)

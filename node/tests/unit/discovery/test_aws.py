@@ -61,7 +61,7 @@ def elsewhere(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
     monkeypatch.setenv("AWS_CONFIG_FILE", str(tmp_path / "config"))
     monkeypatch.setenv("AWS_SHARED_CREDENTIALS_FILE", str(tmp_path / "credentials"))
     monkeypatch.setenv("AWS_EC2_METADATA_DISABLED", "true")
-    monkeypatch.setattr(threads, "SECONDS", 60.0)  # moto shares the processor with the tests
+    monkeypatch.setattr(threads, "SEARCH_TIMEOUT_S", 60.0)  # moto shares the processor with the tests
 
 
 @pytest.fixture
@@ -133,7 +133,7 @@ async def test_ipv6(ec2: Any, settings: dict[str, str], tag: str) -> None:
 async def test_all_pages_are_read(
     ec2: Any, settings: dict[str, str], tag: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(aws, "PAGE", 5)
+    monkeypatch.setattr(aws, "PAGE_SIZE", 5)
     for _ in range(6):
         started(ec2, tag, 2)
     found = await provider("aws").parse(settings).addresses()

@@ -109,7 +109,7 @@ async def test_namespace_and_selectors(api: KubeApi, configure: Configure) -> No
 
 
 async def test_all_pages_are_read(api: KubeApi, configure: Configure, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(k8s, "PAGE", 2)
+    monkeypatch.setattr(k8s, "PAGE_SIZE", 2)
     api.pods = [pod(f"p{number}", f"10.1.0.{number}", labels=APP) for number in range(1, 6)] + [pod("x", "10.9.9.9")]
     finder = provider("k8s").parse({"kubeconfig": configure(api.url), "label_selector": "app=holdfast"})
     assert await finder.addresses() == [f"10.1.0.{number}" for number in range(1, 6)]
@@ -312,7 +312,7 @@ async def test_responses_that_are_not_a_pod_list(
 async def test_an_oversized_response_is_refused(
     api: KubeApi, configure: Configure, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(k8s, "_MAX_ANSWER", 1000)
+    monkeypatch.setattr(k8s, "_MAX_RESPONSE_BYTES", 1000)
     api.pods = [pod(f"p{number}", "10.1.0.1") for number in range(10)]
     with pytest.raises(DiscoveryError, match="is too long: narrow it with label_selector or field_selector"):
         await found(kubeconfig=configure(api.url))

@@ -81,7 +81,7 @@ async def test_an_expression_becomes_addresses_and_is_shown_without_secrets() ->
     ],
 )
 async def test_unusable_expressions_are_refused(expression: str, text: str, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(registry, "LIMIT", 0.05)
+    monkeypatch.setattr(registry, "SEARCH_TIMEOUT_S", 0.05)
     assert (await refusal(expression)).startswith(text)
 
 

@@ -144,7 +144,7 @@ async def test_no_record(zone: Zone, records: list[str] | None) -> None:
 
 
 async def test_servers_that_fail_or_are_silent(zone: Zone, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(srv, "SECONDS", 0.2)
+    monkeypatch.setattr(srv, "SEARCH_TIMEOUT_S", 0.2)
     zone.silent.add(NAME)
     with pytest.raises(DiscoveryError, match=r"no DNS server answered about _vault\._tcp\.example\.test within 0.2 s"):
         await provider("srv").parse(SETTINGS).addresses()

@@ -42,7 +42,7 @@ async def test_results_and_exceptions_reach_the_caller() -> None:
 
 
 async def test_a_slow_search_times_out_and_its_thread_then_stops(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(threads, "SECONDS", 0.05)
+    monkeypatch.setattr(threads, "SEARCH_TIMEOUT_S", 0.05)
     slow = Slow()
     with pytest.raises(DiscoveryError, match=r"the API gave no answer within 0\.05 s"):
         await in_thread(slow, "the API")
@@ -62,8 +62,8 @@ async def test_cancelling_stops_the_search() -> None:
 
 
 async def test_searches_that_never_end_do_not_pile_up(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(threads, "SECONDS", 0.01)
-    monkeypatch.setattr(threads, "_FREE", {False: threading.BoundedSemaphore(1)})
+    monkeypatch.setattr(threads, "SEARCH_TIMEOUT_S", 0.01)
+    monkeypatch.setattr(threads, "_THREAD_SLOTS", {False: threading.BoundedSemaphore(1)})
     slow = Slow()
     with pytest.raises(DiscoveryError, match="no answer"):
         await in_thread(slow, "the API")

@@ -119,7 +119,7 @@ async def test_the_route_provides_parameter_validation(hits: Any) -> None:
 
 async def test_the_leader_runs_the_background_work_of_an_engine(hits: Any, monkeypatch: pytest.MonkeyPatch) -> None:
     await hits.call("POST", "hits/a", {})
-    monkeypatch.setattr(unsealed, "_AGAIN", 0)
+    monkeypatch.setattr(unsealed, "_RETRY_DELAY_S", 0)
     hits.core.unsealed().start()
     async with asyncio.timeout(10):
         while (await hits.call("GET", "hits/a"))[0] != 404:

@@ -16,7 +16,7 @@ import pytest
 from holdfast.core.request import Request
 from holdfast.eventloop import watchdog
 from holdfast.eventloop.time_slice import TimeSlicer
-from holdfast.http.envelope import encode, encode_in_turns
+from holdfast.http.envelope import encode, encode_in_slices
 from holdfast.logical.response import Operation, Response
 from holdfast.state.machine import State
 from holdfast.storage.raft.backend import RaftStorage
@@ -104,7 +104,7 @@ def test_a_protocol_is_watched_too(run: Run) -> None:
 
 def test_exempt_steps_are_not_logged(run: Run) -> None:
     async def job() -> None:
-        watchdog.apart("taking up a state")
+        watchdog.expect_slow_step("taking up a state")
         work(0.2)
 
     assert run(job) == []
@@ -193,6 +193,6 @@ async def test_time_sliced_encoding_gives_the_same_response() -> None:
     keys = [f"é{number}" for number in range(25_001)]
     answer = Response({"keys": keys, "other": 1})
     plain = encode(answer, Operation.LIST, "id")
-    in_turns = await encode_in_turns(answer, Operation.LIST, "id")
+    in_turns = await encode_in_slices(answer, Operation.LIST, "id")
     assert in_turns.body == plain.body
     assert in_turns.header_list() == plain.header_list()

@@ -139,7 +139,7 @@ async def test_a_new_connection_is_closed_if_none_can_be_evicted(running: Any, c
 
 
 async def test_a_client_that_does_not_read_is_evicted(running: Any, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(protocol, "_STUCK", 0.1)
+    monkeypatch.setattr(protocol, "_STALLED_AFTER_S", 0.1)
     running.core.answer = lambda request: Response(data={"a": "x" * 100_000})
     server = await serve(running.context.pipeline, 1)
     try:
@@ -165,7 +165,7 @@ async def test_a_client_that_does_not_read_is_evicted(running: Any, monkeypatch:
 async def test_a_client_that_does_not_finish_its_request_is_evicted(
     running: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(protocol, "_STUCK", 0.2)
+    monkeypatch.setattr(protocol, "_STALLED_AFTER_S", 0.2)
     running.core.answer = lambda request: Response(data={"ok": 1})
     server = await serve(running.context.pipeline, 1)
     try:
@@ -185,7 +185,7 @@ async def test_a_client_that_does_not_read_its_last_response_is_evicted(
     running: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """Closing the connection after that response would wait for the client forever."""
-    monkeypatch.setattr(protocol, "_STUCK", 0.2)
+    monkeypatch.setattr(protocol, "_STALLED_AFTER_S", 0.2)
     running.core.answer = lambda request: Response(data={"a": "x" * 250_000})
     server = await serve(running.context.pipeline, 1)
     stuck = socket.socket()
@@ -305,7 +305,7 @@ async def test_silent_connections_are_evicted_before_handshakes(running: Any) ->
 
 async def test_one_scan_evicts_several_connections(running: Any, monkeypatch: pytest.MonkeyPatch) -> None:
     """Otherwise, at the limit, every new connection would cost a scan of all connections."""
-    monkeypatch.setattr(accept, "_BATCH", 2)
+    monkeypatch.setattr(accept, "_EVICTION_DIVISOR", 2)
     server = await serve(running.context.pipeline, 8)
     try:
         opened = []
@@ -346,7 +346,7 @@ async def test_a_silent_connection_gets_no_tls_buffers(running: Any, monkeypatch
 
 
 async def test_the_server_survives_running_out_of_descriptors(running: Any, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(accept, "_PAUSE", 0.05)
+    monkeypatch.setattr(accept, "_ACCEPT_PAUSE_S", 0.05)
     server = await serve(running.context.pipeline, 10)
     acceptor = server._acceptor
     assert acceptor is not None

@@ -14,7 +14,7 @@ import pytest
 from holdfast.core.request import Request
 from holdfast.http import complexity, stepwise
 from holdfast.http.body import decode_object
-from holdfast.http.budget import LARGE
+from holdfast.http.budget import LARGE_BODY_BYTES
 from holdfast.http.complexity import JsonLimits
 from holdfast.logical import numbers
 from holdfast.logical.response import ApiError, Response
@@ -122,7 +122,7 @@ async def test_decoding_a_large_body_yields_to_other_tasks() -> None:
     task.cancel()
 
 
-@pytest.mark.parametrize(("size", "at_once"), [(LARGE, 5), (LARGE + 1, 1)])
+@pytest.mark.parametrize(("size", "at_once"), [(LARGE_BODY_BYTES, 5), (LARGE_BODY_BYTES + 1, 1)])
 async def test_large_unauthenticated_bodies_are_decoded_one_at_a_time(
     running: Any, monkeypatch: pytest.MonkeyPatch, size: int, at_once: int
 ) -> None:
@@ -236,10 +236,10 @@ DOCUMENTS = [
 def test_the_stepwise_decoder_agrees_with_the_json_module(
     text: str, piece: int, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(stepwise, "_PIECE", piece)
-    monkeypatch.setattr(stepwise, "STRING_PIECE", max(piece, 6))
-    monkeypatch.setattr(complexity, "_PIECE", piece)
-    monkeypatch.setattr(complexity, "STRING_PIECE", max(piece, 6))
+    monkeypatch.setattr(stepwise, "_CHUNK_BYTES", piece)
+    monkeypatch.setattr(stepwise, "STRING_CHUNK_BYTES", max(piece, 6))
+    monkeypatch.setattr(complexity, "_CHUNK_BYTES", piece)
+    monkeypatch.setattr(complexity, "STRING_CHUNK_BYTES", max(piece, 6))
     try:
         expected: Any = numbers.decode(text.encode())
     except ValueError:

@@ -18,7 +18,7 @@ from typing import Any
 import pytest
 
 from holdfast.core.storage_keys import REQUIRED
-from holdfast.core.upgrade_guard import MARK
+from holdfast.core.upgrade_guard import FORMAT_MARKER_KEY
 from holdfast.logical.response import ApiError, StandbyError
 from holdfast.seals.types import WrongSealKey
 from holdfast.snapshot.archive import SEALED, SUMS, ArchiveReader
@@ -291,7 +291,7 @@ async def test_a_state_of_a_foreign_layout_is_refused(setup: Any, key: str, monk
         assert list(found.spool.iterdir()) == []
 
 
-@pytest.mark.parametrize("key", ["audit/1/salt", MARK])
+@pytest.mark.parametrize("key", ["audit/1/salt", FORMAT_MARKER_KEY])
 async def test_safeguards_are_not_restored_before_the_upgrade_is_finished(
     setup: Any, key: str, monkeypatch: Any
 ) -> None:

@@ -36,8 +36,8 @@ PIECE_SIZES = st.integers(6, 40)  # The longest escape has six bytes.
 def pieces_of(size: int) -> Iterator[None]:
     with pytest.MonkeyPatch.context() as patch:
         for module in (stepwise, complexity):
-            patch.setattr(module, "_PIECE", size)
-            patch.setattr(module, "STRING_PIECE", size)
+            patch.setattr(module, "_CHUNK_BYTES", size)
+            patch.setattr(module, "STRING_CHUNK_BYTES", size)
         yield
 
 

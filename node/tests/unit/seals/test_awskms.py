@@ -131,7 +131,7 @@ async def test_kms_failures_raise_seal_unavailable(kms: Kms, seal: Seal, failure
 
 
 async def test_a_timeout_raises_seal_unavailable(kms: Kms, seal: Seal, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(awskms, "_DEADLINE", 0.0)
+    monkeypatch.setattr(awskms, "_CALL_TIMEOUT_S", 0.0)
     with pytest.raises(SealUnavailable, match=f"{ENDPOINT} gave no answer within 0 s"):
         await seal.wrap(b"x")
 
@@ -200,8 +200,8 @@ async def test_with_the_api_of_kms(monkeypatch: pytest.MonkeyPatch, tmp_path: Pa
     monkeypatch.setenv("AWS_EC2_METADATA_DISABLED", "true")
     monkeypatch.setenv("AWS_CONFIG_FILE", str(tmp_path / "config"))
     monkeypatch.setenv("AWS_SHARED_CREDENTIALS_FILE", str(tmp_path / "credentials"))
-    monkeypatch.setattr(awskms, "_DEADLINE", 60.0)  # moto shares the processor with the tests
-    monkeypatch.setattr(awskms, "_READ", 60.0)
+    monkeypatch.setattr(awskms, "_CALL_TIMEOUT_S", 60.0)  # moto shares the processor with the tests
+    monkeypatch.setattr(awskms, "_READ_TIMEOUT_S", 60.0)
     server = ThreadedMotoServer(ip_address="127.0.0.1", port=0, verbose=False)
     server.start()
     try:
@@ -244,7 +244,7 @@ async def test_with_the_api_of_kms(monkeypatch: pytest.MonkeyPatch, tmp_path: Pa
 async def test_a_call_is_retried_after_a_transient_failure(
     kms: Kms, seal: Seal, monkeypatch: pytest.MonkeyPatch, failure: Exception, text: str
 ) -> None:
-    monkeypatch.setattr("holdfast.seals.retry._PAUSES", (0.0, 0.0))
+    monkeypatch.setattr("holdfast.seals.retry._RETRY_DELAYS_S", (0.0, 0.0))
     kms.passing = [failure] * 2
     assert await seal.unwrap(await seal.wrap(b"x")) == b"x"
     kms.passing = [failure] * 3

@@ -84,7 +84,7 @@ def settings(environ: Any = None, **values: Any) -> TransitSettings:
 
 @pytest.fixture(autouse=True)
 def quick(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("holdfast.seals.retry._PAUSES", (0.0, 0.0, 0.0))
+    monkeypatch.setattr("holdfast.seals.retry._RETRY_DELAYS_S", (0.0, 0.0, 0.0))
 
 
 @pytest.fixture
@@ -143,8 +143,8 @@ async def test_values_from_another_seal_are_refused(seal: Seal) -> None:
 async def test_the_token_is_renewed_and_may_be_replaced(
     other: Other, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:
-    monkeypatch.setattr("holdfast.seals.transit._AGAIN", 0.01)
-    monkeypatch.setattr("holdfast.seals.transit._SHORTEST", 0.01)
+    monkeypatch.setattr("holdfast.seals.transit._MAX_RETRY_DELAY_S", 0.01)
+    monkeypatch.setattr("holdfast.seals.transit._MIN_RENEWAL_PAUSE_S", 0.01)
     caplog.set_level(logging.WARNING)
     file = tmp_path / "token"
     file.write_text("s.old\n")
@@ -213,7 +213,7 @@ async def test_permission_denied_is_not_retried(other: Other, seal: Seal) -> Non
 async def test_retries_stop_at_the_deadline_with_the_last_error(
     other: Other, seal: Seal, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("holdfast.seals.retry._PAUSES", (3600.0,))
+    monkeypatch.setattr("holdfast.seals.retry._RETRY_DELAYS_S", (3600.0,))
     monkeypatch.setattr(transit, "DEADLINE", 2.0)
     other.refusal = (503, "Vault is sealed")
     with pytest.raises(SealUnavailable, match="Vault is sealed"):

@@ -21,7 +21,7 @@ STEPS = st.lists(st.tuples(st.sampled_from(["put", "put", "put", "delete", "free
 def _small(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(leaves, "LEAF", request.param[0])
     monkeypatch.setattr(leaves, "_FILL", request.param[1])
-    monkeypatch.setattr(leaves, "_PIECE", 2)
+    monkeypatch.setattr(leaves, "_LEAVES_PER_RELEASE", 2)
 
 
 def check(items: Leaves, model: dict[str, Value]) -> None:

@@ -60,8 +60,8 @@ class Table(SlowTable):
 @pytest.mark.parametrize("trouble", ["the database cannot be reached", "silent"])
 async def test_a_leader_that_cannot_reach_the_storage_hands_over(monkeypatch: pytest.MonkeyPatch, trouble: str) -> None:
     """Otherwise all writes would fail during the outage, although the other servers can reach the storage."""
-    monkeypatch.setattr(shared, "_LOOK", 0.01)
-    monkeypatch.setattr(shared, "_PATIENCE", 0.1)
+    monkeypatch.setattr(shared, "_CHECK_INTERVAL_S", 0.01)
+    monkeypatch.setattr(shared, "_STEP_DOWN_AFTER_S", 0.1)
     raft, table = Raft(), Table()
     storage = shared.Shared("postgresql", cast(Any, table), cast(Any, raft))
     await storage.start()

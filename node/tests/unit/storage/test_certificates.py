@@ -41,7 +41,7 @@ async def rotate(storages: list[RaftStorage], old: ClusterCa, new: ClusterCa) ->
 async def test_a_certificate_from_the_old_ca_is_rejected(
     group: Group, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:
-    monkeypatch.setattr(transport, "_SETTLED", 0.5)
+    monkeypatch.setattr(transport, "_RENEWAL_DELAY_S", 0.5)
     monkeypatch.setattr(transport, "REQUEST_TIMEOUT", 1.0)
     one = await group.first()
     two, three = await group.join("n2", one), await group.join("n3", one)

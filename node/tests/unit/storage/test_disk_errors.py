@@ -19,7 +19,7 @@ from holdfast.consensus.raft import snapshots
 from holdfast.consensus.wal import writer
 from holdfast.consensus.wal.resource_errors import RESERVE
 from holdfast.state import files
-from holdfast.storage.space_freeing import makes_room
+from holdfast.storage.space_freeing import frees_space
 from holdfast.storage.types import NoSpace, StorageError, Unavailable
 
 from .conftest import Group, until
@@ -121,7 +121,7 @@ async def test_a_flush_waits_for_space_or_descriptors(
     refusal = (
         (NoSpace, "the disk is nearly full") if error in (errno.ENOSPC, errno.EDQUOT) else (Unavailable, "waits: Too")
     )
-    for transaction in (storage.transaction, makes_room(storage.transaction)):
+    for transaction in (storage.transaction, frees_space(storage.transaction)):
         with pytest.raises(refusal[0], match=refusal[1]):
             await transaction({}, {"refused": b"1"})
     disk.error = 0
@@ -169,7 +169,7 @@ async def test_a_hidden_quota_only_causes_writes_to_be_refused(group: Group, mon
             written += 1
     assert 10 < written < 100
     for number in range(written):
-        await makes_room(storage.transaction)({}, {"token": b"revoked"}, [f"k{number}"])
+        await frees_space(storage.transaction)({}, {"token": b"revoked"}, [f"k{number}"])
     disk.error = 0
     await until(lambda: running.has_space(0))
     await storage.transaction({}, {"new": b"1"})
@@ -184,7 +184,7 @@ async def test_a_server_over_quota_accepts_deletions_until_the_next_snapshot_fit
     running = storage._life.replica
     assert running is not None
     await storage.transaction({}, {"old": b"1"})
-    monkeypatch.setattr(snapshots, "_RETRY", 0.1)
+    monkeypatch.setattr(snapshots, "_RETRY_DELAY_S", 0.1)
 
     def full(*_: object) -> None:
         raise OSError(errno.EDQUOT, os.strerror(errno.EDQUOT))
@@ -195,7 +195,7 @@ async def test_a_server_over_quota_accepts_deletions_until_the_next_snapshot_fit
         await until(lambda: not running.has_space(0))
         with pytest.raises(NoSpace, match="the disk is nearly full"):
             await storage.transaction({}, {"new": b"1"})
-        await makes_room(storage.transaction)({}, {}, ["old"])
+        await frees_space(storage.transaction)({}, {}, ["old"])
     await until(lambda: running.has_space(0))
     await storage.transaction({}, {"new": b"1"})
     assert group.fatal == []
@@ -220,7 +220,7 @@ async def test_the_reserve_is_for_deletions(group: Group, monkeypatch: pytest.Mo
         await storage.transaction({}, {"last": b"1"})
         with pytest.raises(NoSpace, match="the disk is nearly full"):
             await storage.transaction({}, {"new": b"1"})
-        await makes_room(storage.transaction)({}, {}, ["old"])
+        await frees_space(storage.transaction)({}, {}, ["old"])
     assert await storage.get("old") is None
     await until(lambda: running.disk.exists(RESERVE))
     running.has_space.asked = float("-inf")

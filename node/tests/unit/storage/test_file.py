@@ -15,7 +15,7 @@ from typing import Any
 import pytest
 
 from holdfast.storage.file import FileStorage, FileTable
-from holdfast.storage.space_freeing import makes_room
+from holdfast.storage.space_freeing import frees_space
 from holdfast.storage.types import NoSpace, OutcomeUnknown, StorageError, Unavailable
 from tests.stores import value_of
 
@@ -193,7 +193,7 @@ async def test_a_nearly_full_disk_accepts_writes_that_free_space(
     await storage.transaction({}, {f"k{number}": b"x" * 100_000 for number in range(100)})
     disk.free = 5 * MIB
 
-    @makes_room
+    @frees_space
     async def revoke() -> None:
         await storage.transaction({}, {"token": b"revoked"}, ["k0"])
 

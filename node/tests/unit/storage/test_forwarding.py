@@ -367,7 +367,7 @@ async def test_requests_from_a_silent_or_lost_server_are_cancelled(pair: Pair, m
     asked = asyncio.create_task(two.high_availability.forward(b"", BufferedBody(), None))
     await until(lambda: log.pieces == 1)
     with monkeypatch.context() as patch:
-        patch.setattr("holdfast.storage.raft.forwarding._SILENT", -1.0)
+        patch.setattr("holdfast.storage.raft.forwarding._STANDBY_SILENCE_S", -1.0)
         with pytest.raises(OutcomeUnknown):
             await asked
     await until(lambda: log.ended == ["cancelled"])
@@ -384,7 +384,7 @@ async def test_idle_connections_are_closed(pair: Pair, monkeypatch: pytest.Monke
     leader, two = pair
     for module in (stream_client, stream_server):
         with monkeypatch.context() as patch:
-            patch.setattr(module, "_IDLE", 0.05)
+            patch.setattr(module, "_IDLE_TIMEOUT_S", 0.05)
             assert await whole(await two.high_availability.forward(b"a", BufferedBody(), 5.0)) == (b"a", b"")
             await until(lambda: open_to(two) == 0)
             await until(lambda: not leader.high_availability._forwarding._server.peers())
@@ -454,8 +454,8 @@ async def test_half_a_frame_and_a_request_without_end_are_given_up(pair: Pair, m
     async def refuses(_head: bytes, _body: Body) -> tuple[bytes, Body]:
         return b"403", BufferedBody()
 
-    monkeypatch.setattr(streams, "_HALF_FRAME", 0.05)
-    monkeypatch.setattr(stream_server, "_DRAIN", 0.05)
+    monkeypatch.setattr(streams, "_PARTIAL_FRAME_TIMEOUT_S", 0.05)
+    monkeypatch.setattr(stream_server, "_DRAIN_TIMEOUT_S", 0.05)
     leader.high_availability.on_forward(refuses)
     for sent in (GOOD[:7], GOOD, GOOD + frames.frame(frames.DATA, bytes(100))):
         reader, writer = await _greeted(two, leader)
@@ -517,7 +517,7 @@ async def test_a_leader_of_an_earlier_version_is_asked_as_before(pair: Pair, mon
         item = await two.get("k")
         assert item is not None
         assert item.value == str(number).encode()
-    monkeypatch.setattr("holdfast.storage.raft.forwarding._BARRIER", 0.1)
+    monkeypatch.setattr("holdfast.storage.raft.forwarding._BARRIER_TIMEOUT_S", 0.1)
     with monkeypatch.context() as patched:
         patched.setattr(type(replica), "applied_index", property(lambda self: 0 if self is replica else 9))
         with pytest.raises(NotLeader, match="did not catch up with the leader n1 within"):

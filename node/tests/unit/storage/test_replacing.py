@@ -47,7 +47,7 @@ async def begin_restore(storage: RaftStorage, path: Path, content: bytes) -> asy
 async def test_reads_are_refused_and_nothing_of_the_old_state_is_held(
     group: Group, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(fsm, "_PATIENCE", 0.05)
+    monkeypatch.setattr(fsm, "_REPLACE_WAIT_S", 0.05)
     storage = await group.first()
     await storage.transaction({}, {"core/seal": b"mine", "data/old": b"x" * 2000})
     download = await storage.snapshots.open()
@@ -116,7 +116,7 @@ async def test_a_request_waits_for_a_state_that_is_replaced_quickly(
 async def test_a_read_on_its_way_is_refused_when_the_new_state_takes_long(
     group: Group, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(fsm, "_PATIENCE", 0.2)
+    monkeypatch.setattr(fsm, "_REPLACE_WAIT_S", 0.2)
     storage = await group.first()
 
     async def at_once() -> None:
@@ -243,7 +243,7 @@ async def test_a_snapshot_that_fails_for_whatever_reason_is_tried_again(
         return write(*arguments)
 
     monkeypatch.setattr(fsm.files, "write", broken)
-    monkeypatch.setattr("holdfast.consensus.raft.snapshots._RETRY", 0.0)
+    monkeypatch.setattr("holdfast.consensus.raft.snapshots._RETRY_DELAY_S", 0.0)
     running.raft.request_snapshot()
     await until(lambda: tries and not running.raft.saving)
     running.raft.request_snapshot()
@@ -291,6 +291,6 @@ async def test_a_stalled_restore_is_abandoned(group: Group, tmp_path: Path, monk
     leader = await group.first()
     for other in [await group.join(name, leader) for name in ("n2", "n3")] + [leader]:
         other._life.need().raft._handlers[Chunk] = lambda *_: None
-    monkeypatch.setattr(restore, "STALLED", 0.3)
+    monkeypatch.setattr(restore, "STALL_TIMEOUT_S", 0.3)
     _, refusal = await restored(group, tmp_path, encode_entry("a", b"1"))
     assert "have received no snapshot data" in str(refusal)

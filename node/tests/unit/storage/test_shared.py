@@ -74,8 +74,8 @@ class Table(SlowTable):
 
 @pytest.fixture(autouse=True)
 def soon(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(shared, "_LOOK", 0.02)
-    monkeypatch.setattr(shared, "_PATIENCE", 0.1)
+    monkeypatch.setattr(shared, "_CHECK_INTERVAL_S", 0.02)
+    monkeypatch.setattr(shared, "_STEP_DOWN_AFTER_S", 0.1)
 
 
 @pytest.mark.parametrize("error", [Unavailable("its file system is read-only"), None])

@@ -191,7 +191,7 @@ async def test_a_disk_that_fails(
 
 
 async def test_a_long_log_is_compacted(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("holdfast.storage.shared_file._LOG", 1000)
+    monkeypatch.setattr("holdfast.storage.shared_file._MAX_LOG_BYTES", 1000)
     storage, reader = await server(tmp_path, Raft(1)), await server(tmp_path, Raft())
     for number in range(100):
         await storage.transaction({}, {"k": b"%03d" % number * 20})
@@ -275,7 +275,7 @@ async def test_servers_that_start_at_once_wait_for_each_other(tmp_path: Path, mo
     lock.release()
     await (await starting).stop()
     lock = DataLock(tmp_path)
-    monkeypatch.setattr("holdfast.storage.shared_file._WAIT", 0)
+    monkeypatch.setattr("holdfast.storage.shared_file._OPEN_TIMEOUT_S", 0)
     with pytest.raises(StorageError, match="in use by another holdfast process"):
         await server(tmp_path, Raft(1))
     lock.release()

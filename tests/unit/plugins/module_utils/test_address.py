@@ -5,7 +5,7 @@ from __future__ import annotations
 
 import pytest
 
-from ansible_collections.holdfast.raft.plugins.module_utils._address import endpoint, located
+from ansible_collections.holdfast.raft.plugins.module_utils._address import endpoint, infer_api_addresses
 
 NAMES = {"vault2.example": {"10.0.0.2"}}
 KNOWN = ("https://10.0.0.1:8200", "10.0.0.1:8201")
@@ -26,13 +26,16 @@ KNOWN = ("https://10.0.0.1:8200", "10.0.0.1:8201")
     ],
 )
 def test_one_unreported_address_is_inferred(lost: str, urls: list[str], found: str | None) -> None:
-    assert located({"n1": KNOWN, "n2": ("", lost)}, urls, lambda host: NAMES.get(host, set())).get("n2") == found
+    assert infer_api_addresses({"n1": KNOWN, "n2": ("", lost)}, urls, lambda host: NAMES.get(host, set())).get("n2") == found
 
 
 def test_addresses_are_inferred_when_none_is_reported() -> None:
     members = {f"n{number}": ("", f"10.0.0.{number}:8201") for number in (1, 2)}
-    assert located(members, ["http://10.0.0.1:82"], lambda _host: set()) == {"n1": "http://10.0.0.1:82", "n2": "http://10.0.0.2:82"}
-    assert located(members, ["https://balancer:443"], lambda _host: set()) == {}
+    assert infer_api_addresses(members, ["http://10.0.0.1:82"], lambda _host: set()) == {
+        "n1": "http://10.0.0.1:82",
+        "n2": "http://10.0.0.2:82",
+    }
+    assert infer_api_addresses(members, ["https://balancer:443"], lambda _host: set()) == {}
 
 
 def test_addresses_are_inferred_for_members_on_one_machine() -> None:
@@ -40,7 +43,7 @@ def test_addresses_are_inferred_for_members_on_one_machine() -> None:
     members = {f"n{port}": (f"http://127.0.0.1:{port}", f"127.0.0.1:{port + 100}") for port in (8200, 8201, 8202, 8203)}
     for lost, urls in (({"n8202"}, []), ({"n8201", "n8202"}, ["http://localhost:8202", "http://localhost:8201"])):
         told = {name: ("" if name in lost else api, cluster) for name, (api, cluster) in members.items()}
-        found = located(told, urls, lambda _host: set())
+        found = infer_api_addresses(told, urls, lambda _host: set())
         assert {name: endpoint(address) for name, address in found.items()} == {
             name: endpoint(api) for name, (api, _cluster) in members.items()
         }

@@ -17,12 +17,12 @@ from ansible_collections.holdfast.raft.tests.unit.plugins.fake_cluster import La
 @pytest.fixture(autouse=True)
 def prompt_autopilot(monkeypatch: pytest.MonkeyPatch) -> None:
     """Accept autopilot's report of an unhealthy voter at once, even if that voter responds."""
-    monkeypatch.setattr(membership, "LATE", 0.0)
+    monkeypatch.setattr(membership, "AUTOPILOT_LAG_S", 0.0)
 
 
 @pytest.fixture
 def build(lab: Lab, tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> Build:
-    monkeypatch.setattr(raft_preflight, "ELECTION_PATIENCE", 0.3)
+    monkeypatch.setattr(raft_preflight, "ELECTION_WAIT_S", 0.3)
     return Build(lab, lab.cluster(*IDS), tmp_path)
 
 

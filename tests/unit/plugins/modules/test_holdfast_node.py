@@ -282,7 +282,7 @@ def test_updates_of_libraries_restart_no_server(host: Host, monkeypatch: pytest.
     monkeypatch.setattr(Systemd, "_call", lambda *_arguments, **_options: "")
     file = host.root / "needrestart" / "conf.d" / "holdfast.conf"
     monkeypatch.setattr(files, "NEEDRESTART", tuple(map(str, (file.parent.parent, file.parent))))
-    left_alone = files.LEFT_ALONE.replace("WORD", "holdfast")
+    left_alone = files.NEEDRESTART_CONFIG.replace("WORD", "holdfast")
     predicted = host.run(service_manager="systemd", check=True)
     assert not file.exists()
     assert [diff["after"] for diff in predicted["diff"] if diff["after_header"] == str(file)] == [left_alone]
@@ -404,11 +404,11 @@ def test_a_rollback_restores_files_and_modes(tmp_path: pathlib.Path) -> None:
     changed.chmod(0o600)
     added.write_text("new")
     removed.unlink()
-    assert changes.bring_back(str(kept))
+    assert changes.restore_backup(str(kept))
     assert (changed.read_text(), removed.read_text(), added.exists()) == ("old", "old", False)
     assert {stat.S_IMODE(path.stat().st_mode) for path in (changed, removed)} == {0o640}
     changed.write_text("later")
-    assert not changes.bring_back(str(kept)), "they are forgotten"
+    assert not changes.restore_backup(str(kept)), "they are forgotten"
     assert changed.read_text() == "later"
 
 
@@ -418,7 +418,7 @@ def test_existing_directories_keep_their_owner_except_the_supervisors(
     host: Host, monkeypatch: pytest.MonkeyPatch, account: str, mended: bool
 ) -> None:
     """Earlier versions gave the supervisor's directories to the server's account. Only those are returned to root."""
-    monkeypatch.setattr(host_instance, "out_of_reach", lambda *_arguments: "")  # The tests' Python may be in a home directory.
+    monkeypatch.setattr(host_instance, "access_error", lambda *_arguments: "")  # The tests' Python may be in a home directory.
     places = [host.root / name for name in ("config", "data", "run", "log")]
     for place in places:
         place.mkdir(exist_ok=True)

@@ -130,7 +130,7 @@ def test_a_symlink_owned_by_the_servers_account_is_not_followed(host: Host) -> N
 @pytest.mark.root(reason="only root can give directories away")
 def test_leftover_directories_are_given_to_the_new_account(host: Host, monkeypatch: pytest.MonkeyPatch) -> None:
     """The new account has a different UID and could not enter them otherwise."""
-    monkeypatch.setattr(instance, "out_of_reach", lambda *_arguments: "")  # The tests' Python may be in a home directory.
+    monkeypatch.setattr(instance, "access_error", lambda *_arguments: "")  # The tests' Python may be in a home directory.
     for name, owner, mode in (("data", (4242, 4242), 0o700), ("config", (0, 4242), 0o750)):
         (host.root / name).mkdir()
         (host.root / name).chmod(mode)

@@ -63,7 +63,7 @@ def test_step_down_is_refused_without_a_healthy_successor(lab: Lab, cluster: Fak
 @pytest.mark.parametrize("check", [True, False])
 def test_step_down_tolerates_stale_autopilot_health(lab: Lab, cluster: FakeCluster, monkeypatch: pytest.MonkeyPatch, check: bool) -> None:
     """Just after an election, autopilot reports healthy servers as unhealthy."""
-    monkeypatch.setattr(membership, "LATE", 30.0)
+    monkeypatch.setattr(membership, "AUTOPILOT_LAG_S", 30.0)
     readings: list[int] = []
 
     def heard() -> None:
@@ -135,7 +135,7 @@ def test_servers_that_only_seal_as_leader_are_sealed_in_turn(
     """This applies to Vault and some OpenBao servers. Sealing the leader makes the next server lead."""
     said: list[str] = []
     monkeypatch.setattr(raft_seal._module, "warn", lambda _module, text: said.append(text))
-    monkeypatch.setattr(raft_seal, "NEXT_LEADER", 0.4)
+    monkeypatch.setattr(raft_seal, "NEXT_LEADER_TIMEOUT_S", 0.4)
     cluster.vault = vault
     urls = [lab.nodes[name].url for name in ("n1", "n2", "n3")]
     if vault:
@@ -152,7 +152,7 @@ def test_servers_that_only_seal_as_leader_are_sealed_in_turn(
 def test_a_standby_that_cannot_be_sealed_alone_is_reported(
     lab: Lab, cluster: FakeCluster, monkeypatch: pytest.MonkeyPatch, check: bool
 ) -> None:
-    monkeypatch.setattr(raft_seal, "NEXT_LEADER", 0.1)
+    monkeypatch.setattr(raft_seal, "NEXT_LEADER_TIMEOUT_S", 0.1)
     cluster.vault = True
     wish = {**lab.params(cluster), "url": [lab.nodes["n2"].url]}
     with pytest.raises(ModuleFailed, match=f"only its leader can be sealed over the API, {lab.nodes['n1'].url}. Restart those"):
@@ -177,7 +177,7 @@ def test_seal_advises_stopping_servers_that_a_restart_would_unseal(lab: Lab, clu
     """A restart would not remove the keys from their memory."""
     said: list[str] = []
     monkeypatch.setattr(raft_seal._module, "warn", lambda _module, text: said.append(text))
-    monkeypatch.setattr(raft_seal, "NEXT_LEADER", 0.4)
+    monkeypatch.setattr(raft_seal, "NEXT_LEADER_TIMEOUT_S", 0.4)
     cluster.vault = True
     for node in lab.nodes.values():
         node.seal_type = "transit"

@@ -89,7 +89,7 @@ def test_a_voter_that_gets_no_log_is_not_healthy_whatever_autopilot_says(
     lab: Lab, cluster: FakeCluster, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """The voter can reach the leader, but not the reverse. Restarting another voter would lose the quorum."""
-    monkeypatch.setattr(replication, "ARRIVAL", 0.2)
+    monkeypatch.setattr(replication, "REPLICATION_TIMEOUT_S", 0.2)
     lab.nodes["n3"].stuck_at = cluster.index
     refused(lab, cluster, "dispensable", "n3 responds but does not receive the Raft log")
     refused(lab, cluster, "serving", "n3 responds but does not receive the Raft log", node_id="n3")
@@ -97,7 +97,7 @@ def test_a_voter_that_gets_no_log_is_not_healthy_whatever_autopilot_says(
 
 
 def test_each_check_writes_a_log_entry(lab: Lab, cluster: FakeCluster, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(replication, "ARRIVAL", 0.2)
+    monkeypatch.setattr(replication, "REPLICATION_TIMEOUT_S", 0.2)
     for state in ("dispensable", "serving"):
         before = cluster.index
         gate(lab, cluster, state)

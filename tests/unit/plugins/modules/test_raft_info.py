@@ -132,7 +132,7 @@ def test_an_unreadable_membership_is_a_problem(lab: Lab) -> None:
 def test_unknown_health_is_a_problem(lab: Lab, monkeypatch: pytest.MonkeyPatch, said: t.Any) -> None:
     """It could hide a dead voter. It is not a problem if autopilot has no state, as after an election or when it is disabled."""
     cluster = lab.cluster("n1", "n2", "n3")
-    monkeypatch.setattr(raft_info_module, "PATIENCE", 0.2)
+    monkeypatch.setattr(raft_info_module, "AUTOPILOT_TIMEOUT_S", 0.2)
     for node in lab.nodes.values():
         monkeypatch.setattr(node, "_autopilot_state", lambda: said)
     result = run(lab.params(cluster))

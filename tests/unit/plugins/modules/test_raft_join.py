@@ -91,7 +91,7 @@ def test_a_removed_server_with_its_old_data_is_not_waited_for(
     run(params)
     del cluster.members["n2"]
     joiner.sealed = True
-    monkeypatch.setattr(raft_join_module, "HEALTH_PATIENCE", 0.2)
+    monkeypatch.setattr(raft_join_module, "HEALTH_TIMEOUT_S", 0.2)
     with pytest.raises(ModuleFailed, match=r"has no member n2.*If that server was removed from the cluster, stop it, move its data"):
         run({**params, "wait_timeout": 3600})
 

@@ -39,7 +39,7 @@ def test_two_servers_including_the_leader_are_removed(lab: Lab, cluster: FakeClu
 
 def test_a_voter_that_gets_no_log_does_not_count(lab: Lab, cluster: FakeCluster, monkeypatch: pytest.MonkeyPatch) -> None:
     """Autopilot calls it healthy, but a cluster of this voter and one other could not commit writes."""
-    monkeypatch.setattr(replication, "ARRIVAL", 0.2)
+    monkeypatch.setattr(replication, "REPLICATION_TIMEOUT_S", 0.2)
     run(lab.params(cluster, node_ids=["n4", "n5"], state="absent"))
     lab.nodes["n3"].stuck_at = cluster.index
     with pytest.raises(

@@ -292,7 +292,7 @@ def test_a_new_cluster_is_formed_on_a_database_whose_raft_state_is_lost(
     lab: Lab, tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """The servers are running and initialised, but must not be treated as joining a leaderless cluster."""
-    monkeypatch.setattr(raft_preflight, "ELECTION_PATIENCE", 0.3)
+    monkeypatch.setattr(raft_preflight, "ELECTION_WAIT_S", 0.3)
     nodes = shared(lab, *IDS)
     cluster = nodes[0].cluster
     assert cluster is not None

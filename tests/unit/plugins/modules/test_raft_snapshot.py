@@ -305,7 +305,7 @@ def test_a_leader_that_refuses_proven_shares_is_not_waited_for(
     lab: Lab, cluster: FakeCluster, foreign: FakeCluster, path: pathlib.Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """OpenBao keeps its old seal configuration until it is restarted."""
-    monkeypatch.setattr(transfer, "REFUSAL_PATIENCE", 0.3)
+    monkeypatch.setattr(transfer, "KEY_RELOAD_TIMEOUT_S", 0.3)
     lab.nodes["n1"].after_force_unsealable = 10**6
     with pytest.raises(ModuleFailed, match=r"restart that server.*the state before the restore is in") as caught:
         run(lab.params(cluster, path=str(path), state="restored", force=True, shares=foreign.shares, wait_timeout=600))

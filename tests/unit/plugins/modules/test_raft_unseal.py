@@ -10,7 +10,7 @@ import pytest
 from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client
 from ansible_collections.holdfast.raft.plugins.module_utils._api.models import Node
 from ansible_collections.holdfast.raft.plugins.module_utils._api.session import try_node
-from ansible_collections.holdfast.raft.plugins.module_utils._api.workers import LEAST
+from ansible_collections.holdfast.raft.plugins.module_utils._api.workers import MIN_REQUEST_TIMEOUT_S
 from ansible_collections.holdfast.raft.plugins.modules import raft_unseal
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, in_time, run_module
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_cluster import FakeCluster, Lab
@@ -208,7 +208,7 @@ def test_no_request_outlives_the_deadline(lab: Lab, cluster: FakeCluster, monkey
     monkeypatch.setattr(raft_unseal, "try_node", lambda client: allowed.append(client.settings.timeout) or Node(client.url, error="silent"))
     with pytest.raises(ModuleFailed, match="last state: silent; silent; silent"):
         run(params(lab, shares=cluster.shares, timeout=3600, wait_timeout=1))
-    assert max(allowed) <= LEAST
+    assert max(allowed) <= MIN_REQUEST_TIMEOUT_S
 
 
 def test_uninitialised_and_unreachable_servers_can_be_ignored(lab: Lab, cluster: FakeCluster) -> None:
@@ -255,7 +255,7 @@ def test_a_sealed_auto_unseal_server_is_reported_as_needing_a_restart(
     lab: Lab, cluster: FakeCluster, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """The module must not wait for the timeout or report missing keys."""
-    monkeypatch.setattr(raft_unseal, "OPENS_ITSELF", 0.2)
+    monkeypatch.setattr(raft_unseal, "AUTO_UNSEAL_TIMEOUT_S", 0.2)
     lab.nodes["n2"].seal_type = "transit"
     with pytest.raises(ModuleFailed, match=f"^{lab.nodes['n2'].url} is sealed and .* unseals only when it is restarted$") as caught:
         run(params(lab, shares=cluster.shares, wait_timeout=3600))

@@ -174,6 +174,6 @@ def test_a_leader_that_is_being_elected_is_waited_for(lab: Lab) -> None:
 def test_waiting_for_a_cluster_without_quorum_times_out(lab: Lab, monkeypatch: pytest.MonkeyPatch) -> None:
     cluster = lab.cluster("n1", "n2", "n3")
     cluster.leader = ""
-    monkeypatch.setattr(_module, "ELECTION", 0.5)
+    monkeypatch.setattr(_module, "ELECTION_TIMEOUT_S", 0.5)
     with pytest.raises(ModuleFailed, match=r"no leader found: .* knows no leader"):
         run_module(raft_autopilot.main, lab.params(cluster, max_trailing_logs=700))

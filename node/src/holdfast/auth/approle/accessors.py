@@ -7,7 +7,7 @@ import asyncio
 import weakref
 from bisect import bisect_left, insort
 
-from holdfast.eventloop.time_slice import free_in_turns
+from holdfast.eventloop.time_slice import free_in_slices
 
 
 class AccessorIndex:
@@ -21,7 +21,7 @@ class AccessorIndex:
         self.complete = complete
         self.loading = asyncio.Lock()
         self._entries: list[tuple[str, str]] = []  # Pairs of an accessor and the hash of its secret ID.
-        weakref.finalize(self, free_in_turns, self._entries)
+        weakref.finalize(self, free_in_slices, self._entries)
 
     def add(self, accessor: str, hashed: str) -> None:
         """Add a secret id, unless it is known."""

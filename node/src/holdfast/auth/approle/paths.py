@@ -46,7 +46,7 @@ _SECRET_ID = Parameter("secret_id", help="The secret ID.", normalize=str.strip)
 _ACCESSOR = Parameter("secret_id_accessor", help="The accessor of the secret ID.", normalize=str.strip)
 
 
-def _of_role(
+def _role_route(
     path: str, handlers: Mapping[Operation, Handler], summary: str, *parameters: Parameter, exists: Exists | None = None
 ) -> MountRoute:
     return MountRoute(
@@ -59,9 +59,9 @@ def _of_role(
     )
 
 
-def _of_parts(handlers: Mapping[Operation, Handler]) -> list[MountRoute]:
+def _field_routes(handlers: Mapping[Operation, Handler]) -> list[MountRoute]:
     return [
-        _of_role(
+        _role_route(
             "/" + path,
             handlers,
             f"Read or change a role's {part.names[0]}. A delete resets it to its default.",
@@ -276,37 +276,39 @@ class AppRole(AuthMethod):
     routes = Routes(
         MountRoute("login", {UPDATE: _login}, "Log in.", parameters=(_ROLE_ID, _SECRET_ID), login=True),
         MountRoute("role", {LIST: _list}, "List the roles.", parameters=PAGE),
-        _of_role(
+        _role_route(
             "",
             {READ: _read, UPDATE: _write, DELETE: _delete},
             "Write a role, read it, or remove it with its secret IDs.",
             *roles.PARAMETERS,
             exists=_exists,
         ),
-        _of_role("/role-id", {READ: _read_role_id, UPDATE: _write_role_id}, "Read or set a role's role ID.", _ROLE_ID),
-        _of_role(
+        _role_route(
+            "/role-id", {READ: _read_role_id, UPDATE: _write_role_id}, "Read or set a role's role ID.", _ROLE_ID
+        ),
+        _role_route(
             "/secret-id",
             {UPDATE: _generate, LIST: _accessors},
             "Generate a secret ID, or list the accessors of the valid ones.",
             *secret_ids.PARAMETERS,
             *PAGE,
         ),
-        _of_role(
+        _role_route(
             "/custom-secret-id", {UPDATE: _custom}, "Register a custom secret ID.", _SECRET_ID, *secret_ids.PARAMETERS
         ),
-        _of_role("/secret-id/lookup", {UPDATE: _lookup}, "Look up a secret ID.", _SECRET_ID),
-        _of_role("/secret-id/destroy", {UPDATE: _destroy, DELETE: _destroy}, "Destroy a secret ID.", _SECRET_ID),
-        _of_role(
+        _role_route("/secret-id/lookup", {UPDATE: _lookup}, "Look up a secret ID.", _SECRET_ID),
+        _role_route("/secret-id/destroy", {UPDATE: _destroy, DELETE: _destroy}, "Destroy a secret ID.", _SECRET_ID),
+        _role_route(
             "/secret-id-accessor/lookup", {UPDATE: _lookup_accessor}, "Look up a secret ID by its accessor.", _ACCESSOR
         ),
-        _of_role(
+        _role_route(
             "/secret-id-accessor/destroy",
             {UPDATE: _destroy_accessor, DELETE: _destroy_accessor},
             "Destroy a secret ID by its accessor.",
             _ACCESSOR,
         ),
-        _of_role("/local-secret-ids", {READ: _read_local}, "Read a role's local_secret_ids."),
-        *_of_parts({READ: _read_part, UPDATE: _write_part, DELETE: _delete_part}),
+        _role_route("/local-secret-ids", {READ: _read_local}, "Read a role's local_secret_ids."),
+        *_field_routes({READ: _read_part, UPDATE: _write_part, DELETE: _delete_part}),
         MountRoute(
             "tidy/secret-id",
             {UPDATE: _tidy},

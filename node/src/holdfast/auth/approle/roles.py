@@ -17,7 +17,7 @@ from holdfast.logical.response import ApiError
 from holdfast.logical.ttl import TtlLimits
 
 SECRET_IDS, LOCAL_SECRET_IDS = "secret_id/", "secret_id_local/"
-LONGEST = 4096  # Maximum bytes in a role name, a role ID or a secret ID.
+MAX_ID_BYTES = 4096  # Maximum bytes in a role name, a role ID or a secret ID.
 SETTINGS = TokenSettings(policies="policies", period="period")
 PARAMETERS = (
     Parameter("role_id", help="The ID that identifies the role in a login. Defaults to a UUID.", normalize=str.strip),
@@ -136,8 +136,8 @@ def usable(text: str, name: str) -> str:
 
     Raises ApiError 400, naming the field `name`, if the value is too long.
     """
-    if len(text.encode()) > LONGEST:
-        raise ApiError(400, f"{name} is longer than maximum of {LONGEST} bytes")
+    if len(text.encode()) > MAX_ID_BYTES:
+        raise ApiError(400, f"{name} is longer than maximum of {MAX_ID_BYTES} bytes")
     return text.strip()
 
 

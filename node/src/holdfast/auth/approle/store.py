@@ -23,12 +23,12 @@ from holdfast.eventloop.time_slice import TimeSlicer
 from holdfast.framework.view import View, repeated
 from holdfast.logical import fields
 from holdfast.logical.response import ApiError
-from holdfast.storage.space_freeing import makes_room
+from holdfast.storage.space_freeing import frees_space
 from holdfast.storage.types import ABSENT, OutcomeUnknown, PreconditionFailed, StorageError, Version
 
 ROLES = "role/"
 _SALT = "salt"
-_AT_ONCE = 200  # Number of secret IDs that are deleted in one transaction.
+_DELETE_BATCH_SIZE = 200  # Number of secret IDs that are deleted in one transaction.
 
 
 @dataclass(frozen=True, slots=True)
@@ -245,7 +245,7 @@ class AppRoleStore:
         async with self._queues.turn(secret.key):
             await repeated("the secret id", remove)
 
-    @makes_room
+    @frees_space
     async def remove(self, secrets: list[SecretId], state: Version | None = None) -> None:
         """Delete secret IDs and their accessors in one transaction.
 
@@ -286,7 +286,7 @@ class AppRoleStore:
         async for item in self._all(folder):
             if ended(item):
                 batch.append(item)
-                if len(batch) == _AT_ONCE:
+                if len(batch) == _DELETE_BATCH_SIZE:
                     await flush()
         if batch:
             await flush()

@@ -13,7 +13,9 @@ from typing import Any
 ALPHABET = string.ascii_letters + string.digits
 WRAPPING = "response-wrapping"  # The only policy of a wrapping token.
 _FORMAT = 2  # The format version of stored entries (docs/decisions/0014).
-_BOUND = 3  # The format of entries with bound CIDRs. A version that would not enforce them rejects the token instead.
+_BOUND_CIDRS_FORMAT = (
+    3  # The format of entries with bound CIDRs. A version that would not enforce them rejects the token instead.
+)
 _OPTIONAL = ("bound_cidrs", "internal_meta")
 
 
@@ -54,7 +56,7 @@ class TokenEntry:
     def to_bytes(self) -> bytes:
         """Serialise the entry as JSON for storage."""
         stored = {name: value for name, value in asdict(self).items() if value or name not in _OPTIONAL}
-        number = _BOUND if self.bound_cidrs else _FORMAT
+        number = _BOUND_CIDRS_FORMAT if self.bound_cidrs else _FORMAT
         return json.dumps({"format": number, **stored.pop("more"), **stored}, separators=(",", ":")).encode()
 
     @classmethod
@@ -65,7 +67,7 @@ class TokenEntry:
             # Format 1 predates the first release. It is the same, but allows no unknown fields.
             number = stored.pop("format", 1)
             more = {name: stored.pop(name) for name in stored.keys() - _FIELDS}
-            if number > _BOUND or (more and number < _FORMAT):
+            if number > _BOUND_CIDRS_FORMAT or (more and number < _FORMAT):
                 raise ValueError("a token entry of another format")
             return cls(**stored, more=more)
         except (TypeError, AttributeError, LookupError):

@@ -7,12 +7,12 @@ import heapq
 import time
 
 from holdfast.eventloop import clock
-from holdfast.eventloop.time_slice import free_in_turns
+from holdfast.eventloop.time_slice import free_in_slices
 
-JUMP = 60.0  # Seconds that the wall clock may jump ahead of the monotonic clock and still be trusted.
-DOUBT = 900.0  # Seconds after which a larger jump is accepted as correct.
-_SPARE = 1000  # Number of stale heap entries that are tolerated without a clean-up.
-_MOVED = 8  # Number of heap entries that one call cleans up.
+MAX_CLOCK_JUMP_S = 60.0  # Seconds that the wall clock may jump ahead of the monotonic clock and still be trusted.
+CLOCK_DISTRUST_S = 900.0  # Seconds after which a larger jump is accepted as correct.
+_MAX_STALE_ENTRIES = 1000  # Number of stale heap entries that are tolerated without a clean-up.
+_CLEANUP_STEP = 8  # Number of heap entries that one call cleans up.
 
 
 class ExpiryQueue:
@@ -45,9 +45,9 @@ class ExpiryQueue:
     def drop(self, salted: str) -> None:
         """Remove a token from the schedule, and clean up a few stale entries."""
         self._due.pop(salted, None)
-        if not self._old and len(self._heap) > 2 * len(self._due) + _SPARE:
+        if not self._old and len(self._heap) > 2 * len(self._due) + _MAX_STALE_ENTRIES:
             self._old, self._heap = self._heap, []
-        for _ in range(min(_MOVED, len(self._old))):
+        for _ in range(min(_CLEANUP_STEP, len(self._old))):
             due, other = self._old.pop()  # Removing the last element keeps the heap valid.
             if self._due.get(other) == due:
                 heapq.heappush(self._heap, (due, other))
@@ -55,7 +55,7 @@ class ExpiryQueue:
     def clear(self) -> None:
         """Remove all tokens from the schedule."""
         for items in (self._due, self._heap, self._old):
-            free_in_turns(items)
+            free_in_slices(items)
         self._due, self._heap, self._old = {}, [], []
 
     def first(self) -> float | None:
@@ -87,13 +87,13 @@ class WallClock:
     def steady(self) -> bool:
         """Return whether the wall clock can be trusted.
 
-        After a jump it is not, until it is corrected or `DOUBT` seconds pass.
+        After a jump it is not, until it is corrected or `CLOCK_DISTRUST_S` seconds pass.
         """
         now = clock.now()
         offset = time.time() - now
-        if offset - self._offset > JUMP:
+        if offset - self._offset > MAX_CLOCK_JUMP_S:
             self._doubted = now if self._doubted is None else self._doubted
-            if now - self._doubted < DOUBT:
+            if now - self._doubted < CLOCK_DISTRUST_S:
                 return False
         # Accept gradual adjustments, backward steps, and a jump that has persisted.
         self._offset, self._doubted = offset, None

@@ -20,7 +20,7 @@ from holdfast.logical.response import ApiError, Response, wrapped
 from holdfast.logical.ttl import TtlLimits, time_to_live
 
 _MOUNT = "auth/token/"
-_OF_INIT = _MOUNT + "root"  # The path of the initial root token, which has no lease.
+_ROOT_TOKEN_PATH = _MOUNT + "root"  # The path of the initial root token, which has no lease.
 _TOKEN = Parameter("token", help="The token.")
 _UNUSED = Parameter("token", help="Ignored.")
 _ACCESSOR = Parameter("accessor", help="The accessor of the token.")
@@ -95,7 +95,7 @@ class TokenPaths(BackendType):
         token = fields.string(data, "id")
         if token and not sudo:
             raise ApiError(400, "root or sudo privileges required to specify token id")
-        _check_chosen(token)
+        _check_custom_id(token)
         no_parent = fields.boolean(data, "no_parent")
         if no_parent and not sudo:
             raise ApiError(400, "root or sudo privileges required to create orphan token")
@@ -185,7 +185,7 @@ class TokenPaths(BackendType):
         known = await self._tokens.find(salted)
         if known is None:
             raise ApiError(403, "bad token")
-        if known.path == _OF_INIT:
+        if known.path == _ROOT_TOKEN_PATH:
             raise ApiError(400, "invalid lease ID")
         if not known.renewable:
             raise ApiError(400, "lease is not renewable")
@@ -285,7 +285,7 @@ def _caller(request: AuthRequest) -> Client:
     return request.client
 
 
-def _check_chosen(token: str) -> None:
+def _check_custom_id(token: str) -> None:
     """Raise ApiError 400 if a custom token ID is invalid. The rules and messages follow OpenBao."""
     for prefix in ("hvs.", "s."):
         if token.startswith(prefix):
@@ -371,7 +371,7 @@ def _about(token: str, entry: TokenEntry) -> dict[str, Any]:
         "ttl": entry.remaining(),
         "type": "service",
     }
-    if entry.path != _OF_INIT:
+    if entry.path != _ROOT_TOKEN_PATH:
         data["issue_time"] = fields.format_time(entry.creation_time)
         data["renewable"] = entry.renewable
     if entry.last_renewal is not None:

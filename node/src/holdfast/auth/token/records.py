@@ -14,9 +14,9 @@ from collections import OrderedDict
 from holdfast.auth.token.entry import ALPHABET, TokenEntry
 from holdfast.barrier.barrier import Barrier
 from holdfast.barrier.memory import Buffer, Key
-from holdfast.eventloop.time_slice import free_in_turns
+from holdfast.eventloop.time_slice import free_in_slices
 from holdfast.logical.response import ApiError
-from holdfast.storage.space_freeing import makes_room
+from holdfast.storage.space_freeing import frees_space
 from holdfast.storage.types import Item, Version
 
 ID_PREFIX = "sys/token/id/"
@@ -80,7 +80,7 @@ class TokenRecords:
     def forget(self, salt: Key | None) -> None:
         """Clear the cache and switch to `salt`."""
         self.salt = salt
-        free_in_turns(self._cache)
+        free_in_slices(self._cache)
         self._cache = OrderedDict()
 
     def salted(self, text: str) -> str:
@@ -117,7 +117,7 @@ class TokenRecords:
         """Remove a deleted token from the cache."""
         self._cache.pop(salted, None)
 
-    @makes_room
+    @frees_space
     async def store(self, *changed: tuple[str, TokenEntry, Version]) -> None:
         """Replace entries in one transaction. Raises PreconditionFailed unless each has the given version."""
         await self.barrier.transaction(

@@ -17,14 +17,14 @@ from typing import NamedTuple, Protocol
 from holdfast.auth.token.entry import TokenEntry
 from holdfast.auth.token.expiry import ExpiryQueue, WallClock
 from holdfast.auth.token.records import ACCESSOR_PREFIX, ID_PREFIX, RELEASING, REVOKED, TokenRecords, link, parsed
-from holdfast.eventloop.time_slice import TimeSlicer, free_in_turns
+from holdfast.eventloop.time_slice import TimeSlicer, free_in_slices
 from holdfast.storage.batches import MAX_KEYS, batches
-from holdfast.storage.space_freeing import makes_room
+from holdfast.storage.space_freeing import frees_space
 from holdfast.storage.types import EntryTooLarge, PreconditionFailed, StorageError, Version
 
 _BATCH = 200  # Number of tokens handled in one transaction.
-_LOOK = 3600.0  # Maximum seconds that the sweep sleeps before it checks the clock again.
-_AGAIN = 60.0  # Seconds that it sleeps while the wall clock is not trusted.
+_MAX_SLEEP_S = 3600.0  # Maximum seconds that the sweep sleeps before it checks the clock again.
+_CLOCK_RECHECK_S = 60.0  # Seconds that it sleeps while the wall clock is not trusted.
 
 
 class Mounts(Protocol):
@@ -153,9 +153,9 @@ class Revocations:
     async def _wait(self) -> None:
         """Sleep until the next token may be due."""
         due = self._expiries.first()
-        wait = _LOOK if due is None else min(_LOOK, due - time.time())
+        wait = _MAX_SLEEP_S if due is None else min(_MAX_SLEEP_S, due - time.time())
         if wait <= 0 and not self._wall_clock.steady():
-            wait = _AGAIN
+            wait = _CLOCK_RECHECK_S
         if wait > 0:
             self._due.clear()
             with contextlib.suppress(TimeoutError):
@@ -273,7 +273,7 @@ class Revocations:
                             await flush()
                 if children and not waiting:
                     await flush()
-        free_in_turns(seen)
+        free_in_slices(seen)
         while links:
             await self._delete(links[: -MAX_KEYS - 1 : -1])
             del links[-MAX_KEYS:]
@@ -320,7 +320,7 @@ class Revocations:
             if await self._mounts.wrote_lately(token.entry.cubbyhole_id):
                 await self._delete(await self._cubbyhole_keys(token.entry))
 
-    @makes_room
+    @frees_space
     async def _delete(self, keys: list[str], expected: Mapping[str, Version] | None = None) -> None:
         """Delete keys in order, in batches.
 

@@ -17,13 +17,13 @@ from holdfast.auth.token.revocation import Mounts, Revocations
 from holdfast.barrier.barrier import Barrier
 from holdfast.barrier.memory import Key
 from holdfast.eventloop.keyed_lock import KeyedLock
-from holdfast.eventloop.time_slice import TimeSlicer, free_in_turns, sorted_in_turns
+from holdfast.eventloop.time_slice import TimeSlicer, free_in_slices, sorted_in_slices
 from holdfast.logical.response import ApiError
 from holdfast.storage.types import ABSENT, PreconditionFailed, Version
 from holdfast.telemetry.redact import remember
 
 _ATTEMPTS = 5
-_ANCESTORS = 200  # Number of ancestors that are checked before yielding to the event loop.
+_ANCESTORS_PER_STEP = 200  # Number of ancestors that are checked before yielding to the event loop.
 
 
 class TokenStore:
@@ -48,7 +48,7 @@ class TokenStore:
         `salt` is the value at SALT_KEY. Without it, no token can be used.
         """
         self._records.forget(salt)
-        free_in_turns(self._known)
+        free_in_slices(self._known)
         self._known = OrderedDict()
         self.revocations.forget()
 
@@ -75,7 +75,7 @@ class TokenStore:
             if parent.num_uses < 0 or parent.expired():
                 return False
             salted, entry, depth = entry.parent, parent, depth + 1
-            if not depth % _ANCESTORS:
+            if not depth % _ANCESTORS_PER_STEP:
                 await asyncio.sleep(0)
         accessor = entry.internal_meta.get("mount_accessor") if entry.internal_meta else None
         return accessor is None or await self._mounts.exists(accessor)
@@ -119,7 +119,7 @@ class TokenStore:
                         found.append(json.loads(item.value)["accessor_id"])
                         if len(found) == limit:
                             return found
-        return found if after or limit else await sorted_in_turns(found)
+        return found if after or limit else await sorted_in_slices(found)
 
     async def use(self, token: str, address: str = "", *, count: bool = True) -> Client | None:
         """Authenticate a token, and return the caller, or None if the token is invalid or not allowed from `address`.

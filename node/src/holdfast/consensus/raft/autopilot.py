@@ -14,7 +14,7 @@ from itertools import combinations
 
 from holdfast.consensus.types import Configuration, Role
 
-_MANY = 15  # above this many voters, failure combinations are not enumerated
+_MAX_ENUMERATED_VOTERS = 15  # above this many voters, failure combinations are not enumerated
 
 
 @dataclass(frozen=True, slots=True)
@@ -91,7 +91,7 @@ def failure_tolerance(
     def can_lead(left: frozenset[str]) -> bool:
         return any(sum(other == one or linked(one, other) for other in left) >= majority for one in left)
 
-    if all(linked(one, other) for one, other in combinations(sorted(alive), 2)) or len(alive) > _MANY:
+    if all(linked(one, other) for one, other in combinations(sorted(alive), 2)) or len(alive) > _MAX_ENUMERATED_VOTERS:
         return max(0, len(alive) - majority) if can_lead(alive) else 0
     tolerance = 0
     while all(can_lead(alive - set(failed)) for failed in combinations(sorted(alive), tolerance + 1)):

@@ -12,7 +12,7 @@ from __future__ import annotations
 
 from holdfast.consensus.interfaces import Random
 
-_ROUNDS = 3  # pre-vote rounds until the backoff reaches a full election timeout
+_BACKOFF_ROUNDS = 3  # pre-vote rounds until the backoff reaches a full election timeout
 
 
 class Election:
@@ -39,8 +39,8 @@ class Election:
         The first retry is early, because a server that heard from the leader slightly later refuses now but agrees a
         moment later. Later retries leave more time for distant servers.
         """
-        self._rounds = min(self._rounds + 1, _ROUNDS)  # capped, because a server may be isolated for months
-        self.deadline = now + 2.0 ** (self._rounds - _ROUNDS) * self.timeout * (1.0 + self._random.random())
+        self._rounds = min(self._rounds + 1, _BACKOFF_ROUNDS)  # capped, because a server may be isolated for months
+        self.deadline = now + 2.0 ** (self._rounds - _BACKOFF_ROUNDS) * self.timeout * (1.0 + self._random.random())
 
     def soon(self, now: float) -> None:
         """Bring the election forward, because the leader is probably gone.

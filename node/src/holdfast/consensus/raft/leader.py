@@ -30,7 +30,9 @@ from holdfast.consensus.types import (
 if TYPE_CHECKING:
     from holdfast.consensus.raft.state import RaftState
 
-_APPENDS = 4  # per follower and step, to keep the event loop responsive; the responses trigger the next step
+_MAX_APPENDS_PER_STEP = (
+    4  # per follower and step, to keep the event loop responsive; the responses trigger the next step
+)
 
 
 class Leadership:
@@ -232,7 +234,7 @@ class Leadership:
     def _send_entries(self, peer: str, progress: Progress, now: float) -> None:
         raft = self.raft
         log = raft.log
-        for _ in range(_APPENDS):
+        for _ in range(_MAX_APPENDS_PER_STEP):
             if not progress.due(log.last, now, raft.timing):
                 break
             if progress.next <= log.first:

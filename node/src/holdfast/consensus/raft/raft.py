@@ -26,8 +26,8 @@ from holdfast.consensus.types import Configuration, Message, NotLeaderError
 from holdfast.consensus.wal.writer import ENTRY_EXTRA
 
 MAX_TERM_JUMP = 1 << 32  # elections never advance this far; accepting such a jump could exhaust the term numbers
-_APPLIED = 4 * 1024 * 1024  # bytes of entries applied per step, so that the event loop stays responsive
-_ENTRY = 4096  # bytes charged per entry in addition to its size
+_APPLY_BYTES_PER_STEP = 4 * 1024 * 1024  # bytes of entries applied per step, so that the event loop stays responsive
+_ENTRY_COST_BYTES = 4096  # bytes charged per entry in addition to its size
 
 
 class Raft(StateFiles):
@@ -336,10 +336,10 @@ class Raft(StateFiles):
         return bool(self.applied < self.commit) and not self._replacing
 
     def _apply(self) -> None:
-        left = _APPLIED
+        left = _APPLY_BYTES_PER_STEP
         while self.unapplied() and left > 0:
             entry = self.log.get(self.applied + 1)
-            left -= len(entry.command) + _ENTRY
+            left -= len(entry.command) + _ENTRY_COST_BYTES
             kind, result = entry.command[0], None
             if kind == t.REGULAR:
                 try:

@@ -15,7 +15,7 @@ from holdfast.consensus.interfaces import Disk
 from holdfast.consensus.types import Chunk, ChunkAck, Timing
 from holdfast.consensus.wal.resource_errors import is_shortage
 
-_REREAD = 4 * 1024 * 1024  # bytes of an existing partial file to hash per step
+_REHASH_BYTES = 4 * 1024 * 1024  # bytes of an existing partial file to hash per step
 
 
 class Sender:
@@ -127,7 +127,7 @@ class Receiver:
 
     def resume(self, disk: Disk) -> None:
         """Hash the next piece of the existing partial file."""
-        data = disk.read(self.part, self.offset, min(self._left, _REREAD))
+        data = disk.read(self.part, self.offset, min(self._left, _REHASH_BYTES))
         if not data:  # the file is shorter than expected
             self._left = 0
             return

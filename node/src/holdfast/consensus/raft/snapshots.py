@@ -21,9 +21,11 @@ from holdfast.consensus.wal.resource_errors import is_shortage
 
 logger = logging.getLogger("holdfast.raft")
 
-_UNCLAIMED = 600.0  # how long to keep a restore file that no entry refers to; the leader may be about to log one
+_UNCLAIMED_RESTORE_TTL_S = (
+    600.0  # how long to keep a restore file that no entry refers to; the leader may be about to log one
+)
 _STATE_SHARE = 8  # the log may grow to the state's size divided by this before the next snapshot
-_RETRY = 10.0  # delay before retrying a failed snapshot
+_RETRY_DELAY_S = 10.0  # delay before retrying a failed snapshot
 _FILE = re.compile(r"(snap|restore)-[0-9a-z-]{1,100}\.state")
 
 
@@ -51,7 +53,7 @@ class StateFiles(Voting):
         """
         self.saving = False
         if snapshot is None:
-            self._snapshot_after = self.clock() + _RETRY
+            self._snapshot_after = self.clock() + _RETRY_DELAY_S
             return
         if snapshot.index < self.log.first or (self.snapshot and snapshot.index <= self.snapshot.index):
             self._drop_file(snapshot.file)
@@ -81,7 +83,9 @@ class StateFiles(Voting):
         for name in self._names():
             if not name.startswith("restore-") or name in pending or name == distributing:
                 self._unclaimed.pop(name, None)
-            elif name in self._restored_files or self._unclaimed.setdefault(name, now) <= now - _UNCLAIMED:
+            elif (
+                name in self._restored_files or self._unclaimed.setdefault(name, now) <= now - _UNCLAIMED_RESTORE_TTL_S
+            ):
                 self._restored_files.discard(name)
                 self._drop_file(name)
         self._drop_parts(self._receiver.part if self._receiver else "")

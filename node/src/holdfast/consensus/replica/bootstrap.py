@@ -8,7 +8,7 @@ from pathlib import Path
 from cryptography import x509
 
 from holdfast.consensus import types as t
-from holdfast.consensus.transport.hello import mark_of
+from holdfast.consensus.transport.hello import certificate_key_fingerprint
 from holdfast.consensus.types import Configuration, Member, Role
 from holdfast.consensus.wal import writer
 from holdfast.consensus.wal.disk import FileDisk
@@ -31,6 +31,6 @@ def create(path: Path, node_id: str, cluster_id: str, configuration: Configurati
 
 def new_configuration(cluster_id: str, node_id: str, address: str, ca_pem: str, cert_pem: str) -> Configuration:
     """Return the configuration of a new cluster with one voter, in the newest data format."""
-    key = mark_of(x509.load_pem_x509_certificate(cert_pem.encode()))
+    key = certificate_key_fingerprint(x509.load_pem_x509_certificate(cert_pem.encode()))
     first = Member(node_id, address, Role.VOTER, t.FORMAT, key=key, since=1)
     return Configuration(cluster_id, (first,), (ca_pem,), format=t.FORMAT)

@@ -27,9 +27,9 @@ TICK = 0.01  # seconds
 _COMMIT_IDLE = 0.05  # delay before the commit index is flushed alone, if there is nothing else to flush
 
 # Messages that are handled completely on arrival, so they need not trigger a step.
-_ANSWERED = (Heartbeat, HeartbeatAck, ReadIndex, ReadIndexReply)
-_QUIET = 1.0  # idle time before the tail marker is updated
-_AGAIN = 0.1  # delay before retrying a batch after a resource shortage
+_NEEDS_NO_STEP = (Heartbeat, HeartbeatAck, ReadIndex, ReadIndexReply)
+_IDLE_INTERVAL_S = 1.0  # idle time before the tail marker is updated
+_RETRY_DELAY_S = 0.1  # delay before retrying a batch after a resource shortage
 
 log = logging.getLogger("holdfast.raft")
 
@@ -65,7 +65,7 @@ class Driver:
         except ValueError as error:
             log.warning("message dropped", extra={"fields": {"peer": peer, "error": str(error)}})
             return
-        if type(message) not in _ANSWERED or self.raft.unapplied():
+        if type(message) not in _NEEDS_NO_STEP or self.raft.unapplied():
             self.post()
 
     def post(self) -> None:
@@ -127,11 +127,11 @@ class Driver:
     def _write(self) -> None:
         journal, error, kept = self.raft.log.wal, "", time.monotonic()
         while True:
-            if not error and time.monotonic() - kept >= _QUIET:
+            if not error and time.monotonic() - kept >= _IDLE_INTERVAL_S:
                 journal.keep_reserve()
                 kept = time.monotonic()
             try:
-                batch = self._queue.get(timeout=_QUIET)
+                batch = self._queue.get(timeout=_IDLE_INTERVAL_S)
             except queue.Empty:
                 if not error and (error := _failure(journal.note_end)):
                     self._tell(0, error)
@@ -153,7 +153,7 @@ class Driver:
             if not self._waits:
                 self._waits = True
                 log.error("the Raft journal waits", extra={"fields": {"reason": journal.lacking}})
-            if self._ending.wait(_AGAIN):
+            if self._ending.wait(_RETRY_DELAY_S):
                 return
         if self._waits:
             self._waits = False
@@ -185,7 +185,7 @@ class Driver:
         if not self.raft.stopped:
             flushing = asyncio.ensure_future(self.flushed())
             while not flushing.done() and not self._waits:
-                await asyncio.wait((flushing,), timeout=_AGAIN)
+                await asyncio.wait((flushing,), timeout=_RETRY_DELAY_S)
             flushing.cancel()
         self._stopped = True
         self._ending.set()

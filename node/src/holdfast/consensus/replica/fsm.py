@@ -24,7 +24,7 @@ from typing import Any
 
 from holdfast.consensus.types import Configuration, RestoreFile, Snapshot
 from holdfast.consensus.wal.disk import FileDisk
-from holdfast.consensus.wal.resource_errors import is_shortage, lacks_room
+from holdfast.consensus.wal.resource_errors import is_disk_full, is_shortage
 from holdfast.state import files
 from holdfast.state.leaves import DiscardedError, Frozen, Value
 from holdfast.state.machine import ReplacingError, State
@@ -33,8 +33,10 @@ from holdfast.state.records import decode_entries
 
 log = logging.getLogger("holdfast.raft")
 
-_PATIENCE = 1.0  # how long a request waits while the state is replaced; a small state loads within this time
-_WITHOUT = 60.0  # how long a load is retried during a resource shortage, since the old state is already gone
+_REPLACE_WAIT_S = 1.0  # how long a request waits while the state is replaced; a small state loads within this time
+_LOAD_RETRY_TIMEOUT_S = (
+    60.0  # how long a load is retried during a resource shortage, since the old state is already gone
+)
 _M_ARENA_MAX = -8
 _Load = Callable[[Callable[[], None]], Iterator[tuple[str, Value]]]
 
@@ -95,7 +97,7 @@ class StateMachine:
     async def whole(self) -> None:
         """Wait briefly for a replacement of the state to finish. Raises ReplacingError on timeout."""
         try:
-            async with asyncio.timeout(_PATIENCE):
+            async with asyncio.timeout(_REPLACE_WAIT_S):
                 await self._whole.wait()
         except TimeoutError:
             raise ReplacingError from None
@@ -142,7 +144,7 @@ class StateMachine:
                 level = logging.INFO if isinstance(error, DiscardedError) else logging.ERROR
                 text = str(error) or type(error).__name__
                 log.log(level, "snapshot not written, the log is kept", extra={"fields": {"error": text}})
-                if isinstance(error, OSError) and lacks_room(error):
+                if isinstance(error, OSError) and is_disk_full(error):
                     self.outgrown = True
                     self.raft.request_snapshot()
                 self.raft.snapshot_saved(None)
@@ -170,7 +172,7 @@ class StateMachine:
 
     async def _replace(self, load: _Load, done: Callable[[], None], name: str) -> None:
         self._whole.clear()
-        self._loop.call_later(_PATIENCE, self._refuse_reads)
+        self._loop.call_later(_REPLACE_WAIT_S, self._refuse_reads)
         self.state, old = self.state.end(self._kept)
         views = [old, *self._views]  # a running snapshot or download would keep the old state in memory
         started = time.monotonic()
@@ -183,7 +185,7 @@ class StateMachine:
                 try:
                     return State.load(load(pace), self._kept)
                 except OSError as error:
-                    if not is_shortage(error) or time.monotonic() - started > _WITHOUT:
+                    if not is_shortage(error) or time.monotonic() - started > _LOAD_RETRY_TIMEOUT_S:
                         raise
                 time.sleep(0.1)
 

@@ -10,8 +10,8 @@ import os
 from collections.abc import Iterator
 from pathlib import Path, PurePosixPath
 
-_ENTRY = 400  # approximate bytes per entry in addition to its key and value
-_REST = 160 * 1024 * 1024  # bytes for the program, the log since the last snapshot, and requests
+_ENTRY_OVERHEAD_BYTES = 400  # approximate bytes per entry in addition to its key and value
+_HEADROOM_BYTES = 160 * 1024 * 1024  # bytes for the program, the log since the last snapshot, and requests
 _GROUPS = Path("/proc/self/cgroup")
 _TREE = Path("/sys/fs/cgroup")
 
@@ -19,7 +19,7 @@ _TREE = Path("/sys/fs/cgroup")
 def fits(size: int, entries: int) -> bool:
     """Return whether a state of `size` bytes and `entries` keys leaves enough memory for the rest of the process."""
     most = limit()
-    return size + _ENTRY * entries < max(most // 4, most * 4 // 5 - _REST)
+    return size + _ENTRY_OVERHEAD_BYTES * entries < max(most // 4, most * 4 // 5 - _HEADROOM_BYTES)
 
 
 def limit() -> int:

@@ -22,7 +22,7 @@ from holdfast.state import machine as state_machine
 WRITE_TIMEOUT = 10.0
 _BATCH_BYTES = 1024 * 1024  # maximum size of the proposals in one entry
 _BATCH_COUNT = 2000
-_RETRY = 0.02  # delay before retrying a configuration change while another is in progress
+_RETRY_DELAY_S = 0.02  # delay before retrying a configuration change while another is in progress
 
 
 class Proposals:
@@ -100,7 +100,7 @@ class Proposals:
             except t.RefusedError as error:  # raised immediately, or when the change was about to be logged
                 if not error.passing or time.monotonic() >= deadline:
                     raise
-            await asyncio.sleep(_RETRY)
+            await asyncio.sleep(_RETRY_DELAY_S)
 
 
 def _outcome() -> tuple[asyncio.Future[Any], Callable[[Any, int], None]]:

@@ -41,7 +41,7 @@ from holdfast.consensus.types import Configuration, Member, NotLeaderError, Role
 from holdfast.consensus.wal import replay
 from holdfast.consensus.wal.disk import FileDisk
 from holdfast.consensus.wal.disk_space import DiskSpace
-from holdfast.consensus.wal.repair_hints import last_configuration, what_to_do
+from holdfast.consensus.wal.repair_hints import last_configuration, repair_hint
 from holdfast.consensus.wal.resource_errors import RESERVE
 from holdfast.eventloop import clock
 from holdfast.state.files import StateFileError
@@ -50,9 +50,9 @@ from holdfast.state.leaves import Frozen
 log = logging.getLogger("holdfast.raft")
 
 _READ_TIMEOUT = 10.0
-_ANSWER_TIMEOUT = 1.0  # time for a follower to get a read index and apply up to it
-_RECORD = 16  # approximate bytes per record in a state file in addition to its key and value
-_WORTH = 4 * 1024 * 1024  # bytes that a snapshot must free to be written early
+_FOLLOWER_READ_TIMEOUT_S = 1.0  # time for a follower to get a read index and apply up to it
+_RECORD_OVERHEAD_BYTES = 16  # approximate bytes per record in a state file in addition to its key and value
+_MIN_RECLAIM_BYTES = 4 * 1024 * 1024  # bytes that a snapshot must free to be written early
 
 
 @dataclass(frozen=True, slots=True)
@@ -90,7 +90,7 @@ class Replica:
         if not (path / "raft").is_dir():
             raise t.WalError(
                 f"{path / 'identity'} says that this server has data, but the directory {path / 'raft'} is missing: restore it; "
-                f"{what_to_do(node_id, None)}"
+                f"{repair_hint(node_id, None)}"
             )
         self.node_id = node_id
         self.disk = FileDisk(path / "raft")
@@ -104,7 +104,7 @@ class Replica:
         self._credentials = transport_credentials.load(self._identity)
         self._changes = self._running = False
         self._reads = Deadlines(_READ_TIMEOUT, _no_quorum)
-        self._questions = Deadlines(_ANSWER_TIMEOUT, _no_answer)
+        self._questions = Deadlines(_FOLLOWER_READ_TIMEOUT_S, _no_answer)
         self._kept = kept
         stat = os.stat(self.disk.path)
         self._directory = (stat.st_dev, stat.st_ino)
@@ -133,7 +133,7 @@ class Replica:
             raise t.WalError(
                 f"there is a Raft journal in {self.disk.path} but no {transport_credentials.NAME} "
                 "in the directory identity beside it: "
-                f"restore it; {what_to_do(self.node_id, None)}"
+                f"restore it; {repair_hint(self.node_id, None)}"
             )
         if credentials.node_id != self.node_id:
             raise t.WalError(
@@ -161,7 +161,7 @@ class Replica:
                 reason = f"{recovered.snapshot.file}: {error.strerror}" if isinstance(error, OSError) else str(error)
                 raise t.WalError(
                     f"the snapshot cannot be loaded: {reason}; "
-                    f"{what_to_do(self.node_id, last_configuration(recovered))}"
+                    f"{repair_hint(self.node_id, last_configuration(recovered))}"
                 ) from None
         hello = Hello(
             self.node_id,
@@ -169,7 +169,7 @@ class Replica:
             self._addresses.advertise,
             self._addresses.api_addr,
             self._addresses.version,
-            life=clone_guard.LIFE,
+            life=clone_guard.INCARNATION,
             answers=1,
             seals=self._addresses.seals,
         )
@@ -264,7 +264,7 @@ class Replica:
 
     def _next_snapshot(self) -> int:
         """Return the estimated size of the next snapshot in bytes, or 0 while one is being written."""
-        return 0 if self.raft.saving else self.machine.state.size + _RECORD * len(self.machine.state)
+        return 0 if self.raft.saving else self.machine.state.size + _RECORD_OVERHEAD_BYTES * len(self.machine.state)
 
     def _state_fits(self) -> bool:
         return memory_limit.fits(self.machine.state.size, len(self.machine.state))
@@ -306,7 +306,7 @@ class Replica:
                 snapshot.size if snapshot is not None else 0
             )
             if there - self._next_snapshot() > max(
-                _WORTH, there // 10
+                _MIN_RECLAIM_BYTES, there // 10
             ):  # much of the data on disk has since been deleted
                 self.raft.request_snapshot()
 

@@ -18,7 +18,7 @@ from holdfast.consensus.replica.driver import Driver
 from holdfast.consensus.replica.proposals import Proposals
 from holdfast.eventloop import clock
 
-STALLED = 30.0  # seconds without progress before copying a restore file is abandoned
+STALL_TIMEOUT_S = 30.0  # seconds without progress before copying a restore file is abandoned
 
 # Called with the current phase, the bytes done and the total bytes.
 Progress = Callable[[str, int, int], None]
@@ -38,7 +38,7 @@ async def restore(raft: Raft, proposals: Proposals, driver: Driver, file: t.Rest
     leading.distribute(file)
     try:
         try:
-            await _copied(raft, driver, leading, file.size, progress)
+            await _wait_until_copied(raft, driver, leading, file.size, progress)
         except BaseException:
             raft.abandon_restore(file.file)
             raise
@@ -53,7 +53,7 @@ async def restore(raft: Raft, proposals: Proposals, driver: Driver, file: t.Rest
             leading.end_restore()
 
 
-async def _copied(raft: Raft, driver: Driver, leading: Leadership, size: int, progress: Progress) -> None:
+async def _wait_until_copied(raft: Raft, driver: Driver, leading: Leadership, size: int, progress: Progress) -> None:
     """Wait until a quorum holds the restore file. Raises like `restore`, in which case nothing was changed."""
     held, since = -1, clock.now()
     while not leading.restore_held():
@@ -66,9 +66,9 @@ async def _copied(raft: Raft, driver: Driver, leading: Leadership, size: int, pr
             )
         if (now := leading.restore_progress()) != held:
             held, since = now, clock.now()
-        elif clock.now() - since > STALLED:
+        elif clock.now() - since > STALL_TIMEOUT_S:
             raise t.RefusedError(
-                f"the servers have received no snapshot data for {STALLED:.0f} s: see that a majority of them can be "
+                f"the servers have received no snapshot data for {STALL_TIMEOUT_S:.0f} s: see that a majority of them can be "
                 "reached and has working disks, and restore it again; nothing was changed"
             )
         progress("copying", held, size)

@@ -19,7 +19,7 @@ from holdfast.consensus.transport.reject_log import refusals
 from holdfast.eventloop.fair_share import FairScheduler
 
 MAX_HANDSHAKES = 256
-PER_ADDRESS = 192  # handshakes per IP address; the remaining slots stay available to other addresses
+MAX_HANDSHAKES_PER_ADDRESS = 192  # handshakes per IP address; the remaining slots stay available to other addresses
 
 
 def listening(host: str, port: int) -> list[socket.socket]:
@@ -61,7 +61,7 @@ class Handshakes:
     def enter(self, new: Any, source: str) -> Any:
         """Register a handshake from address `source`. Return the handshake to evict, or None."""
         count = Counter(self._open.values())
-        gives = source if count[source] >= PER_ADDRESS else ""
+        gives = source if count[source] >= MAX_HANDSHAKES_PER_ADDRESS else ""
         if not gives and len(self._open) >= MAX_HANDSHAKES:
             members = self._members()
             gives = max((a for a in count if a not in members), key=count.__getitem__, default=source)

@@ -17,16 +17,16 @@ from collections.abc import Mapping
 import msgpack
 
 from holdfast.consensus.transport.codec import MAX_NUMBER, WireError
-from holdfast.consensus.transport.peer_map import MAX, unpack
+from holdfast.consensus.transport.peer_map import MAX_PEERS, unpack
 from holdfast.eventloop import clock
 
-LIFE = secrets.randbelow(MAX_NUMBER) + 1  # this process's incarnation; 0 stands for a version that sends none
-SILENT = 2.5  # seconds until a peer's report expires; members send one every second
+INCARNATION = secrets.randbelow(MAX_NUMBER) + 1  # this process's incarnation; 0 stands for a version that sends none
+REPORT_TTL_S = 2.5  # seconds until a peer's report expires; members send one every second
 
-Met = Mapping[str, tuple[int, float]]  # node_id -> (incarnation, seconds connected)
+Incarnations = Mapping[str, tuple[int, float]]  # node_id -> (incarnation, seconds connected)
 
 
-def pack(met: Met) -> bytes:
+def pack(met: Incarnations) -> bytes:
     """Return the payload of a LIVES frame."""
     packed: bytes = msgpack.packb({name: [life, int(age * 1000)] for name, (life, age) in met.items()})
     return packed
@@ -36,12 +36,16 @@ class CloneGuard:
     """The reports from peers about which server incarnations they are connected to."""
 
     def __init__(self) -> None:
-        self._told: dict[str, tuple[float, Met]] = {}
+        self._told: dict[str, tuple[float, Incarnations]] = {}
 
     def heard(self, peer: str, payload: bytes) -> None:
         """Store a peer's report. Raises WireError for a malformed frame."""
         said = unpack(payload)
-        if not isinstance(said, dict) or len(said) > MAX or not all(_is_met(*item) for item in said.items()):
+        if (
+            not isinstance(said, dict)
+            or len(said) > MAX_PEERS
+            or not all(_is_valid_report(*item) for item in said.items())
+        ):
             raise WireError("malformed lives frame")
         self._told[peer] = (clock.now(), {name: (life, age / 1000) for name, (life, age) in said.items()})
 
@@ -57,11 +61,11 @@ class CloneGuard:
         return any(
             name in met and met[name][0] != life and met[name][1] > age
             for at, met in self._told.values()
-            if now - at < SILENT
+            if now - at < REPORT_TTL_S
         )
 
 
-def _is_met(name: object, said: object) -> bool:
+def _is_valid_report(name: object, said: object) -> bool:
     return (
         isinstance(name, str)
         and isinstance(said, list)

@@ -11,7 +11,7 @@ from typing import Any, Protocol
 
 from holdfast.consensus.transport import codec, frames
 from holdfast.consensus.transport.frames import HELLO, RAFT
-from holdfast.consensus.transport.hello import Hello, common_names, shown_mark
+from holdfast.consensus.transport.hello import Hello, common_names, peer_key_fingerprint
 from holdfast.consensus.transport.reject_log import refusals
 from holdfast.consensus.transport.streams import StreamConnection
 from holdfast.consensus.types import Message
@@ -20,8 +20,8 @@ from holdfast.eventloop.watchdog import watched
 HELLO_TIMEOUT = 5.0  # seconds
 MAX_HELLO = 65536  # bytes
 _MAX_KINDS = 20  # unknown frame and message kinds that are logged per connection
-_HALF_FRAME = 10.0  # time allowed to receive the rest of a partial frame
-_FAREWELL = 1.0  # time for a rejected peer to read the reason
+_PARTIAL_FRAME_TIMEOUT_S = 10.0  # time allowed to receive the rest of a partial frame
+_CLOSE_GRACE_S = 1.0  # time for a rejected peer to read the reason
 
 log = logging.getLogger("holdfast.cluster")
 
@@ -63,7 +63,7 @@ class Connection(asyncio.Protocol):
         self.transport = transport
         names = common_names(transport)
         self.peer = names[0] if len(names) == 1 else ""
-        self.key = shown_mark(transport)
+        self.key = peer_key_fingerprint(transport)
         if not self.peer or (self.dialled is not None and self.peer != self.dialled):
             self.refuse(f"certificate names {self.peer or 'nobody'}, expected {self.dialled or 'a node_id'}")
             return
@@ -110,7 +110,7 @@ class Connection(asyncio.Protocol):
 
         A partial frame holds memory and blocks the frames behind it.
         """
-        if self._half_since is not None and now - self._half_since > _HALF_FRAME:
+        if self._half_since is not None and now - self._half_since > _PARTIAL_FRAME_TIMEOUT_S:
             self.refuse("a frame was not finished in time")
         elif self.until is not None and now > self.until:
             self.transport.abort()
@@ -160,7 +160,7 @@ class Connection(asyncio.Protocol):
             self.say_hello()
         self.send(RAFT, codec.encode(message))
         self.transport.close()
-        asyncio.get_running_loop().call_later(_FAREWELL, self.transport.abort)
+        asyncio.get_running_loop().call_later(_CLOSE_GRACE_S, self.transport.abort)
 
     def connection_lost(self, exc: Exception | None) -> None:
         """Notify the owner that the connection is closed."""

@@ -15,7 +15,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from holdfast.consensus.types import WalError
-from holdfast.consensus.wal.repair_hints import what_to_do
+from holdfast.consensus.wal.repair_hints import repair_hint
 
 NAME = "identity.json"
 _NEW = NAME + ".new"
@@ -51,14 +51,16 @@ class Credentials:
             try:
                 path.read_bytes()
             except OSError as error:
-                raise WalError(f"{path} cannot be read: {error.strerror}; restore it; {what_to_do('', None)}") from None
+                raise WalError(
+                    f"{path} cannot be read: {error.strerror}; restore it; {repair_hint('', None)}"
+                ) from None
         try:
             context.load_verify_locations(cadata=self.ca_pem)
             context.load_cert_chain(self.certificate, self.key)
         except (ssl.SSLError, ValueError):
             raise WalError(
                 f"{self.certificate}, {self.key.name} and the CA in {NAME} beside them are damaged or do not belong together: "
-                f"restore them; {what_to_do('', None)}"
+                f"restore them; {repair_hint('', None)}"
             ) from None
         return context
 
@@ -121,7 +123,7 @@ def revoke(folder: Path) -> None:
         _sync(folder)
 
 
-def stands(folder: Path) -> bool | None:
+def is_confirmed(folder: Path) -> bool | None:
     """Return whether the server is marked as having data, or None if there are no identity files."""
     names = {name for name in _names(folder) if not name.endswith(_PART)}
     return None if not names else NAME in names or _NEW not in names
@@ -164,4 +166,4 @@ def load(folder: Path) -> Credentials | None:
         return None
     except (OSError, ValueError, KeyError, TypeError) as error:
         reason = getattr(error, "strerror", None) or str(error) or type(error).__name__
-        raise WalError(f"{path} cannot be used ({reason}): restore it; {what_to_do('', None)}") from None
+        raise WalError(f"{path} cannot be used ({reason}): restore it; {repair_hint('', None)}") from None

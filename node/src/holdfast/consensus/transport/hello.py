@@ -85,22 +85,22 @@ class Hello:
             raise codec.WireError("hello of another cluster")
 
 
-def key_mark(public_key: bytes) -> str:
+def key_fingerprint(public_key: bytes) -> str:
     """Return the fingerprint of a public key, given as a DER-encoded SubjectPublicKeyInfo."""
     return hashlib.sha256(public_key).hexdigest()[:32]
 
 
-def mark_of(certificate: x509.Certificate) -> str:
+def certificate_key_fingerprint(certificate: x509.Certificate) -> str:
     """Return the fingerprint of a certificate's public key."""
     form = serialization.PublicFormat.SubjectPublicKeyInfo
-    return key_mark(certificate.public_key().public_bytes(serialization.Encoding.DER, form))
+    return key_fingerprint(certificate.public_key().public_bytes(serialization.Encoding.DER, form))
 
 
-def shown_mark(transport: Any) -> str:
+def peer_key_fingerprint(transport: Any) -> str:
     """Return the fingerprint of the key that the peer authenticated with, or "" if it sent no certificate."""
     tls = transport.get_extra_info("ssl_object")
     certificate = tls.getpeercert(binary_form=True) if tls is not None else None
-    return mark_of(x509.load_der_x509_certificate(certificate)) if certificate else ""
+    return certificate_key_fingerprint(x509.load_der_x509_certificate(certificate)) if certificate else ""
 
 
 def common_names(transport: Any) -> list[str]:

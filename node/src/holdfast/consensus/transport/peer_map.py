@@ -10,7 +10,7 @@ import msgpack
 
 from holdfast.consensus.transport.codec import WireError
 
-MAX = 1000  # maximum number of servers in a frame
+MAX_PEERS = 1000  # maximum number of servers in a frame
 
 
 class PeerMap:
@@ -30,14 +30,14 @@ class PeerMap:
     def heard(self, peer: str, payload: bytes) -> None:
         """Store the list of servers that `peer` is connected to. Raises WireError unless it is a list of strings."""
         names = unpack(payload)
-        if not isinstance(names, list) or not _texts(names):
+        if not isinstance(names, list) or not _all_strings(names):
             raise WireError("malformed links frame")
         self._links[peer] = frozenset(names)
 
     def heard_addresses(self, peer: str, payload: bytes) -> None:
         """Store the addresses of the servers that `peer` is connected to. Raises WireError unless it is a string map."""
         places = unpack(payload)
-        if not isinstance(places, dict) or not _texts(places) or not _texts(places.values()):
+        if not isinstance(places, dict) or not _all_strings(places) or not _all_strings(places.values()):
             raise WireError("malformed addresses frame")
         self._places[peer] = places
 
@@ -58,8 +58,8 @@ class PeerMap:
         return places[self._tries[peer] % len(places)]
 
 
-def _texts(values: Any) -> bool:
-    return len(values) <= MAX and all(isinstance(value, str) for value in values)
+def _all_strings(values: Any) -> bool:
+    return len(values) <= MAX_PEERS and all(isinstance(value, str) for value in values)
 
 
 def unpack(payload: bytes) -> Any:

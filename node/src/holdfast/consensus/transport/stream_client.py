@@ -22,9 +22,9 @@ from holdfast.consensus.transport.streams import (
     StreamError,
 )
 
-_GREETING = 3.0  # time allowed from the end of the TLS handshake to the peer's hello
-_AT_ONCE = 4  # concurrent dials; on a busy machine, many at once would all time out
-_IDLE = 30.0  # how long an idle connection is kept
+_HELLO_TIMEOUT_S = 3.0  # time allowed from the end of the TLS handshake to the peer's hello
+_MAX_CONCURRENT_DIALS = 4  # concurrent dials; on a busy machine, many at once would all time out
+_IDLE_TIMEOUT_S = 30.0  # how long an idle connection is kept
 
 
 class ResponseBody:
@@ -249,7 +249,7 @@ class Pool:
             raise
 
     def _dial_more(self) -> None:
-        wanted = min(len(self._waiting), PER_PEER - len(self._connections), _AT_ONCE)
+        wanted = min(len(self._waiting), PER_PEER - len(self._connections), _MAX_CONCURRENT_DIALS)
         while len(self._dials) < wanted:
             task = asyncio.create_task(self._connect())
             self._dials.add(task)
@@ -260,7 +260,7 @@ class Pool:
         try:
             await self._dial(connection)
             self._connections.add(connection)
-            async with asyncio.timeout(_GREETING):
+            async with asyncio.timeout(_HELLO_TIMEOUT_S):
                 await connection.ready
         except (OSError, ssl.SSLError, TimeoutError, ValueError, StreamError) as error:
             reason = str(error) or type(error).__name__
@@ -308,7 +308,9 @@ class Pool:
         """Close idle and stalled connections. Call this a few times per second."""
         now = asyncio.get_running_loop().time()
         for connection in list(self._connections):
-            if connection.overdue(now) or (connection.idle_since is not None and now - connection.idle_since > _IDLE):
+            if connection.overdue(now) or (
+                connection.idle_since is not None and now - connection.idle_since > _IDLE_TIMEOUT_S
+            ):
                 connection.transport.abort()
 
     def close(self, why: str) -> None:

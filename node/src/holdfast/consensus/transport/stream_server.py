@@ -24,9 +24,11 @@ from holdfast.consensus.transport.streams import (
 from holdfast.consensus.types import NotLeaderError
 
 Handler = Callable[[bytes, AsyncIterator[bytes]], Awaitable[tuple[bytes, AsyncIterator[bytes]]]]
-_IDLE = 90.0  # idle time before a connection closes; longer than the client's idle timeout
-_LAST = 3600.0  # time for running requests to finish after a renewal; clients switch connections much earlier
-_DRAIN = 10.0  # time for the rest of a request to arrive after its response was sent
+_IDLE_TIMEOUT_S = 90.0  # idle time before a connection closes; longer than the client's idle timeout
+_RENEWAL_GRACE_S = (
+    3600.0  # time for running requests to finish after a renewal; clients switch connections much earlier
+)
+_DRAIN_TIMEOUT_S = 10.0  # time for the rest of a request to arrive after its response was sent
 
 log = logging.getLogger("holdfast.cluster")
 
@@ -77,7 +79,7 @@ class StreamServer:
 
     def renew(self) -> None:
         """Schedule all current connections to close, leaving time for their requests to finish."""
-        until = asyncio.get_running_loop().time() + _LAST
+        until = asyncio.get_running_loop().time() + _RENEWAL_GRACE_S
         for connection in self._connections:
             connection.until = until
 
@@ -119,8 +121,8 @@ class _ServerConnection(StreamConnection):
         return (
             self.overdue(now)
             or now > self.until
-            or (self.idle_since is not None and now - self.idle_since > _IDLE)
-            or (self._answered is not None and now - self._answered > _DRAIN)
+            or (self.idle_since is not None and now - self.idle_since > _IDLE_TIMEOUT_S)
+            or (self._answered is not None and now - self._answered > _DRAIN_TIMEOUT_S)
         )
 
     def on_frame(self, kind: int, payload: bytes) -> None:

@@ -32,9 +32,9 @@ MAX_HEAD = 128 * 1024  # maximum size of a head in bytes
 LIMIT = MAX_HEAD + 64  # maximum size of a frame in bytes
 PER_PEER = 64  # connections from one server to another; further requests wait for a free one
 NOT_LEADER, BROKEN = 1, 2  # ABORT codes: the request was not executed; or it may have been, and the response is cut off
-_HIGH, _LOW = 128 * 1024, 32 * 1024  # high and low water marks of the buffers, in bytes
+_HIGH_WATER_BYTES, _LOW_WATER_BYTES = 128 * 1024, 32 * 1024  # high and low water marks of the buffers, in bytes
 _MAX_REASON = 1000  # characters
-_HALF_FRAME = 30.0  # time allowed to receive the rest of a partial frame
+_PARTIAL_FRAME_TIMEOUT_S = 30.0  # time allowed to receive the rest of a partial frame
 _KEEPALIVE = (("TCP_KEEPIDLE", 5), ("TCP_KEEPINTVL", 2), ("TCP_KEEPCNT", 3))  # seconds, seconds, times
 
 
@@ -73,7 +73,7 @@ class IncomingBody:
             return
         self._pieces.append(piece)
         self._size += len(piece)
-        if self._size >= _HIGH:
+        if self._size >= _HIGH_WATER_BYTES:
             self._flow(True)
         self._wake()
 
@@ -119,7 +119,7 @@ class IncomingBody:
                 self._waiter = None
         piece = self._pieces.popleft()
         before, self._size = self._size, self._size - len(piece)
-        if self._size <= _LOW < before:
+        if self._size <= _LOW_WATER_BYTES < before:
             self._flow(False)
         return piece
 
@@ -177,9 +177,9 @@ class StreamConnection(asyncio.BufferedProtocol, abc.ABC):
     def connection_made(self, transport: Any) -> None:
         """Set the connection's limits."""
         self.transport = transport
-        transport.set_write_buffer_limits(_HIGH)
+        transport.set_write_buffer_limits(_HIGH_WATER_BYTES)
         if hasattr(transport, "set_read_buffer_limits"):
-            transport.set_read_buffer_limits(_HIGH)
+            transport.set_read_buffer_limits(_HIGH_WATER_BYTES)
         raw = transport.get_extra_info("socket")
         if raw is not None:
             with contextlib.suppress(OSError):
@@ -239,7 +239,11 @@ class StreamConnection(asyncio.BufferedProtocol, abc.ABC):
 
     def overdue(self, now: float) -> bool:
         """Return whether a partial frame has timed out. `now` is the event loop's time."""
-        return self._half_since is not None and not self._reading_paused and now - self._half_since > _HALF_FRAME
+        return (
+            self._half_since is not None
+            and not self._reading_paused
+            and now - self._half_since > _PARTIAL_FRAME_TIMEOUT_S
+        )
 
     # --- sending ---
 
@@ -310,7 +314,7 @@ def pack_abort(code: int, reason: str) -> bytes:
 
 def unpack_abort(payload: bytes) -> tuple[int, str]:
     """Return the code and reason from an ABORT payload. Raises WireError if it is malformed."""
-    code, reason = _two(payload, "abort")
+    code, reason = _unpack_two_fields(payload, "abort")
     if type(code) is not int or type(reason) is not str:
         raise WireError("malformed abort frame")
     return code, reason[:_MAX_REASON]
@@ -324,13 +328,13 @@ def pack_request(head: bytes, time_left: float | None) -> bytes:
 
 def unpack_request(payload: bytes) -> tuple[bytes, float | None]:
     """Return the head and timeout from a request's HEAD payload. Raises WireError if it is malformed."""
-    head, left = _two(payload, "head")
+    head, left = _unpack_two_fields(payload, "head")
     if type(head) is not bytes or not (left is None or (type(left) is float and 0 <= left < 1e9)):
         raise WireError("malformed head frame")
     return head, left
 
 
-def _two(payload: bytes, what: str) -> tuple[Any, Any]:
+def _unpack_two_fields(payload: bytes, what: str) -> tuple[Any, Any]:
     try:
         fields = msgpack.unpackb(payload)
     except (ValueError, TypeError, msgpack.UnpackException):

@@ -27,23 +27,23 @@ from holdfast.consensus.transport import clone_guard, codec
 from holdfast.consensus.transport.accept import Acceptor
 from holdfast.consensus.transport.connection import HELLO_TIMEOUT, Connection
 from holdfast.consensus.transport.frames import ADDRESSES, FORWARD, HELLO, LINKS, LIVES, RAFT, REPLY, REQUEST
-from holdfast.consensus.transport.hello import Hello, common_names, shown_mark
+from holdfast.consensus.transport.hello import Hello, common_names, peer_key_fingerprint
 from holdfast.consensus.transport.peer_map import PeerMap
 from holdfast.consensus.transport.stream_client import Pool
 from holdfast.consensus.transport.stream_server import StreamServer
 from holdfast.consensus.transport.streams import PER_PEER, StreamConnection
 from holdfast.consensus.types import Message
 
-_DIAL_EVERY = 0.2  # between attempts to dial disconnected servers
+_DIAL_INTERVAL_S = 0.2  # between attempts to dial disconnected servers
 _DIAL_TIMEOUT = 3.0
-_LINKS_EVERY = 1.0  # between the frames that report this server's connections
-_UNREACHED = 5.0  # time without a connection before a peer is logged as unreachable
-_BACKLOG = 32 * 1024 * 1024  # bytes queued per peer; further Raft messages are dropped, and Raft resends them
+_LINK_REPORT_INTERVAL_S = 1.0  # between the frames that report this server's connections
+_UNREACHABLE_AFTER_S = 5.0  # time without a connection before a peer is logged as unreachable
+_MAX_BACKLOG_BYTES = 32 * 1024 * 1024  # bytes queued per peer; further Raft messages are dropped, and Raft resends them
 REQUEST_TIMEOUT = 90.0
 _MAX_REQUEST = 65536  # bytes
-_MAX_GREETING = 2 * PER_PEER  # connections per peer that have not sent a hello yet
-_SETTLED = 10.0  # time for all servers to switch to certificates from the same CA
-_TURNED_AWAY = 1.0  # delay before redialling a server that closed the connection without a hello
+_MAX_PENDING_HELLOS = 2 * PER_PEER  # connections per peer that have not sent a hello yet
+_RENEWAL_DELAY_S = 10.0  # time for all servers to switch to certificates from the same CA
+_REDIAL_DELAY_S = 1.0  # delay before redialling a server that closed the connection without a hello
 
 Refusal = tuple[str, Message | None]  # the reason to reject a peer, and the message to send to it
 
@@ -117,9 +117,9 @@ class Transport:
 
         The old connections close once no request can still be in flight on them.
         """
-        self._renewal = asyncio.get_running_loop().time() + _SETTLED
+        self._renewal = asyncio.get_running_loop().time() + _RENEWAL_DELAY_S
         for connection in [c for many in self._connections.values() for c in many]:
-            connection.until = self._renewal + REQUEST_TIMEOUT + _SETTLED
+            connection.until = self._renewal + REQUEST_TIMEOUT + _RENEWAL_DELAY_S
         for pool in self._pools:
             pool.renew()
         if self.streams is not None:
@@ -153,7 +153,7 @@ class Transport:
         said = float("-inf")
         while True:
             now = asyncio.get_running_loop().time()
-            if now - said >= _LINKS_EVERY:
+            if now - said >= _LINK_REPORT_INTERVAL_S:
                 said = now
                 self._say_links()
                 self._log_unreachable(now)
@@ -165,7 +165,7 @@ class Transport:
                     task = asyncio.create_task(self._dial(peer, self._links.where(peer, address)))
                     self._dialling[peer] = task
                     task.add_done_callback(lambda _task, peer=peer: self._dialling.pop(peer, None))  # type: ignore[misc]
-            await asyncio.sleep(_DIAL_EVERY)
+            await asyncio.sleep(_DIAL_INTERVAL_S)
 
     def _wanted(self, peer: str, now: float) -> bool:
         there = self._connections.get(peer, ())
@@ -176,7 +176,7 @@ class Transport:
             await self._connect(lambda: Connection(self, peer), address)
         except (OSError, ssl.SSLError, TimeoutError, ValueError) as error:
             log.debug("dial failed", extra={"fields": {"peer": peer, "address": address, "error": str(error)}})
-            await asyncio.sleep(_DIAL_EVERY * 2)
+            await asyncio.sleep(_DIAL_INTERVAL_S * 2)
 
     async def _connect(self, factory: Callable[[], asyncio.BaseProtocol], address: str) -> asyncio.BaseTransport:
         host, _, port = address.rpartition(":")
@@ -197,7 +197,7 @@ class Transport:
             transport = await self._connect(asyncio.Protocol, address)
         except (OSError, ssl.SSLError, TimeoutError, ValueError) as error:
             return str(error) or type(error).__name__
-        names, key = common_names(transport), shown_mark(transport)
+        names, key = common_names(transport), peer_key_fingerprint(transport)
         transport.close()
         if names != [peer]:
             return f"a different server ({', '.join(names) or 'unnamed'}) is at that address"
@@ -241,7 +241,7 @@ class Transport:
             }
         )
         for connections in self._connections.values():
-            if connections[0].backlog < _BACKLOG:
+            if connections[0].backlog < _MAX_BACKLOG_BYTES:
                 connections[0].send(LINKS, payload)
                 connections[0].send(ADDRESSES, places)
                 connections[0].send(LIVES, met)
@@ -255,7 +255,7 @@ class Transport:
             if peer in self._connections:
                 if self._unreached.pop(peer, now) == float("inf"):
                     log.info("a server can be reached again", extra={"fields": {"peer": peer}})
-            elif now - self._unreached.setdefault(peer, now) >= _UNREACHED:
+            elif now - self._unreached.setdefault(peer, now) >= _UNREACHABLE_AFTER_S:
                 self._unreached[peer] = float("inf")
                 log.warning(
                     "a server cannot be reached at its cluster address",
@@ -264,7 +264,7 @@ class Transport:
 
     def pending(self, connection: Connection) -> bool:
         """Register a connection that is waiting for its hello. Return False if the peer has too many of them."""
-        if sum(other.peer == connection.peer for other in self._pending) >= _MAX_GREETING:
+        if sum(other.peer == connection.peer for other in self._pending) >= _MAX_PENDING_HELLOS:
             return False
         self._pending.add(connection)
         return True
@@ -329,7 +329,7 @@ class Transport:
     def _heard(self, peer: str) -> bool:
         """Return whether a peer has sent data recently. A hung process must not lock out its replacement."""
         now = asyncio.get_running_loop().time()
-        return any(now - connection.heard < clone_guard.SILENT for connection in self._connections.get(peer, ()))
+        return any(now - connection.heard < clone_guard.REPORT_TTL_S for connection in self._connections.get(peer, ()))
 
     def _reject_clone(self, peer: str, hello: Hello) -> Refusal | None:
         """Return a rejection if another process is already running under this peer's ID, otherwise None."""
@@ -371,7 +371,7 @@ class Transport:
         """Clean up after a closed connection, and fail the requests that were sent on it."""
         self._pending.discard(connection)
         if connection.dialled is not None and connection.hello is None:
-            self._later[connection.dialled] = asyncio.get_running_loop().time() + _TURNED_AWAY
+            self._later[connection.dialled] = asyncio.get_running_loop().time() + _REDIAL_DELAY_S
         many = self._connections.get(connection.peer)
         if many is None or connection not in many:
             return
@@ -422,7 +422,7 @@ class Transport:
     def send(self, peer: str, message: Message) -> None:
         """Send a Raft message, or drop it if the peer is disconnected or its backlog is full."""
         connections = self._connections.get(peer)
-        if connections and connections[0].backlog < _BACKLOG:
+        if connections and connections[0].backlog < _MAX_BACKLOG_BYTES:
             connections[0].send(RAFT, codec.encode(message))
 
     def pool(self, peer: str) -> Pool:
@@ -433,7 +433,7 @@ class Transport:
             if not known:
                 raise OSError(f"the address of {peer} is not known")
             transport = await self._connect(lambda: protocol, known)
-            refused = self._refusal(peer, shown_mark(transport), 0)
+            refused = self._refusal(peer, peer_key_fingerprint(transport), 0)
             if refused:
                 transport.close()
                 raise OSError(f"rejected the peer at {known}: {refused[0]}")

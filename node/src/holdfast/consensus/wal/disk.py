@@ -10,7 +10,7 @@ from pathlib import Path
 
 from holdfast.consensus.wal.resource_errors import is_shortage
 
-_STEP = 32 * 1024 * 1024  # bytes
+_TRUNCATE_STEP_BYTES = 32 * 1024 * 1024  # bytes
 
 
 def _shrink(descriptor: int) -> None:
@@ -19,7 +19,7 @@ def _shrink(descriptor: int) -> None:
     Freeing gigabytes at once would stall the caller and the file system's journal.
     """
     try:
-        for size in range(os.fstat(descriptor).st_size - _STEP, 0, -_STEP):
+        for size in range(os.fstat(descriptor).st_size - _TRUNCATE_STEP_BYTES, 0, -_TRUNCATE_STEP_BYTES):
             os.ftruncate(descriptor, size)
             time.sleep(0.01)
     except OSError:  # closing the file frees the rest
@@ -123,7 +123,7 @@ class FileDisk:
             os.unlink(self.path / name)
             return
         os.unlink(self.path / name)
-        if os.fstat(descriptor).st_size > _STEP:
+        if os.fstat(descriptor).st_size > _TRUNCATE_STEP_BYTES:
             try:
                 threading.Thread(target=_shrink, args=(descriptor,), name="remove", daemon=True).start()
                 return

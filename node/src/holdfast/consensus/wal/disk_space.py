@@ -16,17 +16,19 @@ from holdfast.eventloop import clock
 
 log = logging.getLogger("holdfast.raft")
 
-_ASK = 0.5  # between two checks of the disk
-_ASK_AGAIN = 0.05  # minimum age of the last check before a write that does not fit triggers another
-_RESERVE = 64 * 1024 * 1024  # bytes that stay free, or a twentieth of the disk if that is less
-_OVERHEAD = 256  # bytes per entry in addition to its payload
-KEPT = 2 * 1024 * 1024  # bytes of log kept free for a few thousand deletions
-_SETTLES = 5.0  # how long space for the next snapshot may be missing, because an old one is deleted gradually
+_CHECK_INTERVAL_S = 0.5  # between two checks of the disk
+_RECHECK_INTERVAL_S = 0.05  # minimum age of the last check before a write that does not fit triggers another
+_RESERVE_BYTES = 64 * 1024 * 1024  # bytes that stay free, or a twentieth of the disk if that is less
+_ENTRY_OVERHEAD_BYTES = 256  # bytes per entry in addition to its payload
+DELETION_RESERVE_BYTES = 2 * 1024 * 1024  # bytes of log kept free for a few thousand deletions
+_SNAPSHOT_SPACE_GRACE_S = (
+    5.0  # how long space for the next snapshot may be missing, because an old one is deleted gradually
+)
 
 
 def spare(free: int, total: int) -> int:
     """Return the usable part of `free` bytes after the reserve. The result is negative if the reserve is in use."""
-    return free - min(_RESERVE, total // 20)
+    return free - min(_RESERVE_BYTES, total // 20)
 
 
 class DiskSpace:
@@ -71,26 +73,26 @@ class DiskSpace:
         A size of 0 only checks for space.
         """
         first = not self._granted  # first grant since the last step; later ones join the same batch
-        if clock.now() - self.asked > _ASK or (first and self._open and not self._reserved()):
+        if clock.now() - self.asked > _CHECK_INTERVAL_S or (first and self._open and not self._reserved()):
             self._look()
-        if self._open and self._take(size, KEPT):
+        if self._open and self._take(size, DELETION_RESERVE_BYTES):
             return True
-        if size == 0 or not self._open or clock.now() - self.asked < _ASK_AGAIN:
+        if size == 0 or not self._open or clock.now() - self.asked < _RECHECK_INTERVAL_S:
             return False
         self._look()  # earlier grants may have been written by now, and the next segment may exist
-        return self._open and self._take(size, KEPT)
+        return self._open and self._take(size, DELETION_RESERVE_BYTES)
 
     def last(self, size: int) -> bool:
         """Grant `size` bytes like `__call__`, but also from the space that is kept for deletions."""
-        if clock.now() - self.asked > _ASK:
+        if clock.now() - self.asked > _CHECK_INTERVAL_S:
             self._look()
         return self._take(size, 0)
 
     def roomy(self) -> bool:
         """Return whether this server itself has space for client writes."""
-        if clock.now() - self.asked > _ASK:
+        if clock.now() - self.asked > _CHECK_INTERVAL_S:
             self._look()
-        return self._roomy and self._left > KEPT
+        return self._roomy and self._left > DELETION_RESERVE_BYTES
 
     def stepped(self) -> None:
         """Record a Raft step. Everything granted before the previous step is now in the log."""
@@ -99,7 +101,7 @@ class DiskSpace:
     def _take(self, size: int, kept: int) -> bool:
         if size == 0:
             return self._left > kept
-        size += _OVERHEAD
+        size += _ENTRY_OVERHEAD_BYTES
         if size > self._left - kept:
             return False
         self._left -= size
@@ -117,7 +119,12 @@ class DiskSpace:
             usable, self._left = -1, 0
         if usable >= self._snapshot():
             self._fitted_at = now
-        on_disk = usable >= 0 and now - self._fitted_at <= _SETTLES and self._left > KEPT and self._reserved()
+        on_disk = (
+            usable >= 0
+            and now - self._fitted_at <= _SNAPSHOT_SPACE_GRACE_S
+            and self._left > DELETION_RESERVE_BYTES
+            and self._reserved()
+        )
         self._roomy = on_disk and self._memory()
         self._open = self._roomy and self._majority()
         if self._roomy and not self._open:

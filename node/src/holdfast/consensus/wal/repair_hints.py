@@ -10,7 +10,7 @@ from __future__ import annotations
 from holdfast.consensus.types import MEMBERSHIP, Configuration, Recovered
 
 
-def what_to_do(node_id: str, configuration: Configuration | None) -> str:
+def repair_hint(node_id: str, configuration: Configuration | None) -> str:
     """Return repair advice to append to an error message.
 
     `configuration` is the newest one that is readable on this server, or None. The cluster may have a newer one.

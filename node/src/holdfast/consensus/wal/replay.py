@@ -29,7 +29,7 @@ from holdfast.consensus.types import (
     Snapshot,
     WalError,
 )
-from holdfast.consensus.wal.repair_hints import last_configuration, what_to_do
+from holdfast.consensus.wal.repair_hints import last_configuration, repair_hint
 from holdfast.consensus.wal.resource_errors import ResourceExhaustedError, with_reserve
 from holdfast.consensus.wal.tail_marker import NAME, TailMarker, TailMarkerFile
 from holdfast.consensus.wal.writer import (
@@ -78,7 +78,7 @@ def recover(disk: Disk, segment_size: int, reads: int = FORMAT) -> tuple[Wal, Re
         return _recover(disk, segment_size, scan)
     except CorruptionError as error:
         found = scan.result
-        raise WalError(f"{error}; {what_to_do(found.node_id, last_configuration(found))}") from None
+        raise WalError(f"{error}; {repair_hint(found.node_id, last_configuration(found))}") from None
 
 
 def _recover(disk: Disk, segment_size: int, scan: _Scan) -> tuple[Wal, Recovered]:

@@ -17,25 +17,25 @@ from holdfast.consensus.interfaces import Disk
 T = TypeVar("T")
 
 RESERVE = "reserve"  # name of the reserve file; its content is irrelevant
-_ROOM = frozenset((errno.ENOSPC, errno.EDQUOT, errno.EFBIG))
-_OTHERS = frozenset((errno.EMFILE, errno.ENFILE, errno.ENOMEM))
+_NO_SPACE_ERRNOS = frozenset((errno.ENOSPC, errno.EDQUOT, errno.EFBIG))
+_OTHER_SHORTAGE_ERRNOS = frozenset((errno.EMFILE, errno.ENFILE, errno.ENOMEM))
 
 
 class ResourceExhaustedError(OSError):
     """A temporary resource shortage. Nothing was acknowledged or lost, so the call can be retried."""
 
 
-def lacks_room(error: OSError) -> bool:
+def is_disk_full(error: OSError) -> bool:
     """Return whether the error means that a disk or quota is full.
 
     Do not use this to retry a failed sync, which may have lost data.
     """
-    return error.errno in _ROOM
+    return error.errno in _NO_SPACE_ERRNOS
 
 
 def is_shortage(error: OSError) -> bool:
     """Return whether the failed call may succeed later. Never use this for a failed sync."""
-    return lacks_room(error) or error.errno in _OTHERS
+    return is_disk_full(error) or error.errno in _OTHER_SHORTAGE_ERRNOS
 
 
 def with_reserve(disk: Disk, action: Callable[[], T]) -> T:
@@ -47,7 +47,7 @@ def with_reserve(disk: Disk, action: Callable[[], T]) -> T:
         try:
             return action()
         except OSError as error:
-            if not lacks_room(error) or not disk.exists(RESERVE):
+            if not is_disk_full(error) or not disk.exists(RESERVE):
                 raise
             disk.remove(RESERVE)
             return action()

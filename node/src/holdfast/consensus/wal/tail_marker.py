@@ -20,7 +20,7 @@ from holdfast.consensus.types import CorruptionError
 from holdfast.consensus.wal.resource_errors import with_reserve
 
 NAME = "newest"
-_PLACE = 4096  # bytes between the two slots, so that they never share a sector
+_SLOT_BYTES = 4096  # bytes between the two slots, so that they never share a sector
 _FRAME = struct.Struct("<II")  # length and CRC of what follows
 
 
@@ -54,11 +54,13 @@ class TailMarkerFile:
             ) from None
         except OSError as error:
             raise CorruptionError(f"{NAME} cannot be read: {error.strerror or error}; repair the disk first") from None
-        found = [(newest, place) for place in (0, _PLACE) if (newest := _unpack(data[place : place + _PLACE]))]
+        found = [
+            (newest, place) for place in (0, _SLOT_BYTES) if (newest := _unpack(data[place : place + _SLOT_BYTES]))
+        ]
         if not found:
             raise CorruptionError(f"{NAME} is damaged (this file records where the Raft journal ends): restore it")
         self.said, place = max(found)
-        self._place = _PLACE - place
+        self._place = _SLOT_BYTES - place
         return self.said
 
     def write(self, newest: TailMarker) -> None:
@@ -69,11 +71,11 @@ class TailMarkerFile:
         data = _FRAME.pack(len(packed), zlib.crc32(packed)) + packed
         with_reserve(self._disk, lambda: self._disk.write(NAME, self._place, data))
         self._disk.sync(NAME)
-        self.said, self._place = newest, _PLACE - self._place
+        self.said, self._place = newest, _SLOT_BYTES - self._place
 
     def create(self, newest: TailMarker) -> None:
         """Create the marker file. Its name becomes durable with the next `sync_dir`."""
-        self._disk.create(NAME, 2 * _PLACE)
+        self._disk.create(NAME, 2 * _SLOT_BYTES)
         self.write(newest)
 
 

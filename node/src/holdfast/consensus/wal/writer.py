@@ -32,8 +32,8 @@ from holdfast.consensus.types import BASE, Entry, Snapshot
 from holdfast.consensus.wal.resource_errors import (
     RESERVE,
     ResourceExhaustedError,
+    is_disk_full,
     is_shortage,
-    lacks_room,
     with_reserve,
 )
 from holdfast.consensus.wal.tail_marker import TailMarker, TailMarkerFile
@@ -245,7 +245,7 @@ class Wal:
         try:
             self.write(batch)
         except ResourceExhaustedError as error:
-            self.full, self.lacking = lacks_room(error), error.strerror or str(error)
+            self.full, self.lacking = is_disk_full(error), error.strerror or str(error)
             return False
         self.full, self.lacking = False, ""
         return True
@@ -334,7 +334,7 @@ class Wal:
         try:
             self._disk.create(NEXT, size)
         except OSError as error:
-            if not lacks_room(error) or not self._disk.exists(RESERVE) or self._disk.size(RESERVE) < size:
+            if not is_disk_full(error) or not self._disk.exists(RESERVE) or self._disk.size(RESERVE) < size:
                 raise
             self._disk.rename(RESERVE, NEXT)
         return NEXT

@@ -17,7 +17,7 @@ from holdfast.logical.response import ApiError, Operation
 from holdfast.telemetry.rate_limit import RateLimitedLog
 
 # Prefix for forwarded audited headers, because some header names have a meaning between servers.
-_CARRIED = b"x-holdfast-audited-"
+_FORWARDED_PREFIX = b"x-holdfast-audited-"
 _FAILED = "an audit device failed, and no other device recorded the entry, so {}; the server's log has the cause"
 
 
@@ -65,11 +65,11 @@ class AuditBroker:
 
     def carried(self, request: Request) -> list[tuple[bytes, bytes]]:
         """Return the audited headers that a standby forwards, so that the leader can include them in its entries."""
-        return [(_CARRIED + name.encode(), value) for name, value in self.sent(request).items()]
+        return [(_FORWARDED_PREFIX + name.encode(), value) for name, value in self.sent(request).items()]
 
     def sent(self, request: Request) -> dict[str, bytes]:
         """Return the audited headers that the client sent with this request."""
-        before = _CARRIED if request.forwarded else b""
+        before = _FORWARDED_PREFIX if request.forwarded else b""
         found = ((name, request.headers.get(before + name.encode())) for name in self.headers)
         return {name: value for name, value in found if value is not None}
 

@@ -17,7 +17,7 @@ from holdfast.telemetry.rate_limit import RateLimitedLog
 
 _LOGGER = logging.getLogger("holdfast.audit")
 # Seconds that shutdown waits for a slow device to write entries that another device has already recorded.
-_CLOSING = 1.0
+_DRAIN_TIMEOUT_S = 1.0
 
 
 class EnabledDevice:
@@ -138,7 +138,7 @@ class Devices:
     async def drain(self) -> None:
         """Wait briefly for pending writes to finish."""
         if last := [running.last for running in self.running.values() if running.last is not None]:
-            await asyncio.wait(last, timeout=_CLOSING)
+            await asyncio.wait(last, timeout=_DRAIN_TIMEOUT_S)
 
     async def test(self, device: DeviceConfig) -> None:
         """Check a new device by opening it and writing a test entry. Raises ValueError with the reason if that fails."""

@@ -20,13 +20,18 @@ from holdfast.logical.response import Operation, Response, wrapped
 
 MountOf = Callable[[str], MountEntry | None]
 
-_HERE = b"\0"  # A placeholder for the data. This byte cannot occur in JSON.
+_PLACEHOLDER = b"\0"  # A placeholder for the data. This byte cannot occur in JSON.
 _NAMESPACE = {"id": "root"}
 # The messages of these errors may echo the request. So `error` holds only the category, and the message is hashed as
 # data.
-_KINDS = {400: "invalid request", 403: "permission denied", 404: "unsupported path", 405: "unsupported operation"}
+_ERROR_CATEGORIES = {
+    400: "invalid request",
+    403: "permission denied",
+    404: "unsupported path",
+    405: "unsupported operation",
+}
 # Credentials in responses. A user may have chosen one that looks like a timestamp.
-_ISSUED = ("id", "role_id", "secret_id")
+_CREDENTIAL_FIELDS = ("id", "role_id", "secret_id")
 _NO_CREDENTIALS = ("bool", "duration", "int")  # Parameter types that cannot hold a credential.
 
 
@@ -60,7 +65,11 @@ class EntryFormatter:
         """Return the entry for the response to a request."""
         mount, answer = self._mount_of(request.path), outcome.answer or Response()
         entry = self._entry("response", request, mount, outcome)
-        data = {"error": "; ".join(outcome.errors)} if outcome.errors and outcome.status in _KINDS else answer.data
+        data = (
+            {"error": "; ".join(outcome.errors)}
+            if outcome.errors and outcome.status in _ERROR_CATEGORIES
+            else answer.data
+        )
         if data and self._style.elide_lists and request.operation is Operation.LIST:
             counted = {name: data.get(name) for name in ("keys", "key_info")}
             data = data | {name: len(value) for name, value in counted.items() if isinstance(value, list | dict)}
@@ -70,23 +79,23 @@ class EntryFormatter:
         if request.login is not None and request.login.auth:
             entry["auth"] = self._issued(request.login)
             entry["auth"].pop("num_uses", None)
-        entry["response"] = _filled(
+        entry["response"] = _without_empty(
             auth=answer.auth and self._issued(answer),
             **_mount(mount, "mount_running_plugin_version"),
-            secret=_filled(lease_id=answer.lease_id),
-            data=_place(data),
+            secret=_without_empty(lease_id=answer.lease_id),
+            data=_placeholder(data),
             warnings=[self._hash(text) for text in answer.warnings or ()] if hidden else answer.warnings,
             wrap_info=answer.wrap_info and self._wrapping(answer.wrap_info),
         )
         if outcome.errors or outcome.status >= 500:
             login = request.mount_route is not None and request.mount_route.login
             entry["error"] = _error(outcome) if login else wrapped(_error(outcome))
-        credential = _ISSUED.__contains__ if request.path.startswith(AUTH_PATH) else None
-        return await self._line(entry, sent, _Data(data, _clear(mount, "response"), credential))
+        credential = _CREDENTIAL_FIELDS.__contains__ if request.path.startswith(AUTH_PATH) else None
+        return await self._line(entry, sent, _Data(data, _non_hmac_keys(mount, "response"), credential))
 
     async def _line(self, entry: dict[str, Any], *data: _Data) -> list[bytes]:
         """Encode `entry` as one line, replacing its placeholders with the non-empty items of `data`."""
-        first, *others = encode_line(entry).split(_HERE)
+        first, *others = encode_line(entry).split(_PLACEHOLDER)
         line = [self._style.prefix.encode(), first]
         for item, after in zip((item for item in data if item.value), others, strict=True):
             line += [*await hashed(item.value, self._salt, item.clear, item.credential), after]
@@ -105,7 +114,7 @@ class EntryFormatter:
             )
             allowed = outcome is None or bool(request.audited)
             judged = allowed or (outcome is not None and outcome.status == 403)
-            auth = _filled(
+            auth = _without_empty(
                 client_token=token,
                 accessor=accessor,
                 display_name=caller.display_name,
@@ -118,7 +127,7 @@ class EntryFormatter:
                 token_ttl=int(caller.ttl),
                 token_issue_time=_time(datetime.fromtimestamp(int(caller.creation_time), UTC)),
             )
-        about = _filled(
+        about = _without_empty(
             id=request.request_id,
             client_id=caller and _client_id(caller.policies),
             operation="create" if request.creates else request.operation and request.operation.value,
@@ -127,7 +136,7 @@ class EntryFormatter:
             client_token_accessor=accessor,
             namespace=_NAMESPACE,
             path=request.path,
-            data=_place(request.data),
+            data=_placeholder(request.data),
             remote_address=request.remote_addr,
             wrap_ttl=int(request.wrap_ttl),
             headers=self._point.headers and self._headers(request),
@@ -149,7 +158,7 @@ class EntryFormatter:
             }
         # A mistyped path may have been meant for an auth method, and a mistyped field may hold a credential.
         routed = request.mount_route is not None or (request.route is not None and not request.route.mounted)
-        clear = _clear(mount, "request")
+        clear = _non_hmac_keys(mount, "request")
         if not routed or request.path.startswith(AUTH_PATH):
             return _Data(data, clear, lambda name: kinds.get(name) not in _NO_CREDENTIALS)
         if row is not None and row.any_fields:  # The fields are the data of a secret.
@@ -163,7 +172,7 @@ class EntryFormatter:
     def _issued(self, answer: Response) -> dict[str, Any]:
         """Return the audit fields for the token that a response issues."""
         auth = answer.auth or {}
-        return _filled(
+        return _without_empty(
             client_token=self._hash(auth.get("client_token")),
             accessor=self._accessor(auth.get("accessor")),
             display_name=answer.display_name,
@@ -175,7 +184,7 @@ class EntryFormatter:
         )
 
     def _wrapping(self, info: Mapping[str, Any]) -> dict[str, Any]:
-        return _filled(
+        return _without_empty(
             ttl=info.get("ttl"),
             token=self._hash(info.get("token")),
             accessor=self._accessor(info.get("accessor")),
@@ -206,12 +215,12 @@ def _client_id(policies: list[str]) -> str:
     return base64.b64encode(hashlib.sha256(("\x7f".join(sorted(policies)) + "\0root").encode()).digest()).decode()
 
 
-def _filled(**fields: Any) -> dict[str, Any]:
+def _without_empty(**fields: Any) -> dict[str, Any]:
     return {name: value for name, value in fields.items() if value}
 
 
-def _place(data: Any) -> Encoded | None:
-    return Encoded(_HERE) if data else None
+def _placeholder(data: Any) -> Encoded | None:
+    return Encoded(_PLACEHOLDER) if data else None
 
 
 def _time(moment: datetime) -> str:
@@ -230,9 +239,9 @@ def _mount(mount: MountEntry | None, version: str) -> dict[str, str]:
     }
 
 
-def _clear(mount: MountEntry | None, side: str) -> Container[str]:
+def _non_hmac_keys(mount: MountEntry | None, side: str) -> Container[str]:
     return frozenset(mount.config.get(f"audit_non_hmac_{side}_keys") or ()) if mount is not None else ()
 
 
 def _error(outcome: Outcome) -> str:
-    return outcome.cause or _KINDS.get(outcome.status) or "; ".join(outcome.errors) or "internal error"
+    return outcome.cause or _ERROR_CATEGORIES.get(outcome.status) or "; ".join(outcome.errors) or "internal error"

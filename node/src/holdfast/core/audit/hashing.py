@@ -19,9 +19,9 @@ from holdfast.logical.numbers import Number, decode, encode
 _PREFIX = "hmac-sha256:"
 _TIME = re.compile(r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(?:\.\d{1,9})?(?:Z|[+-]\d\d:\d\d)", re.ASCII)
 _PLAIN = frozenset((type(None), bool, int, float, Number))
-_SLICE = 65_536  # Characters of a string that are hashed or copied in one step.
-_ITEMS = 256  # List items that are processed in one step.
-_WORK = 1024  # Bytes of JSON produced between two checks of the time slice.
+_CHUNK_CHARS = 65_536  # Characters of a string that are hashed or copied in one step.
+_CHUNK_ITEMS = 256  # List items that are processed in one step.
+_BYTES_PER_STEP = 1024  # Bytes of JSON produced between two checks of the time slice.
 
 
 class Salt:
@@ -47,8 +47,8 @@ class Salt:
         Yield b"" where the caller may pause.
         """
         digest = self._keyed.copy()
-        for start in range(0, len(text), _SLICE):
-            digest.update(text[start : start + _SLICE].encode(errors="replace"))
+        for start in range(0, len(text), _CHUNK_CHARS):
+            digest.update(text[start : start + _CHUNK_CHARS].encode(errors="replace"))
             if len(text) > 1024:
                 yield b""
         yield f'"{_PREFIX}{digest.hexdigest()}"'.encode()
@@ -67,7 +67,7 @@ async def hashed(
     with TimeSlicer() as rest:
         for part in _value(data, "", salt, clear, False, credential):
             piece += part
-            if not part or len(piece) > _WORK:
+            if not part or len(piece) > _BYTES_PER_STEP:
                 pieces.append(bytes(piece))
                 piece.clear()
                 await rest()
@@ -101,8 +101,8 @@ def _value(
         yield b"}"
     elif isinstance(value, list | tuple):
         yield b"["
-        for start in range(0, len(value), _ITEMS):
-            items = value[start : start + _ITEMS]
+        for start in range(0, len(value), _CHUNK_ITEMS):
+            items = value[start : start + _CHUNK_ITEMS]
             if start:
                 yield b","
             if not strict and _PLAIN.issuperset(map(type, items)):
@@ -118,12 +118,12 @@ def _value(
 
 
 def _text(text: str) -> Iterator[bytes]:
-    if len(text) <= _SLICE:
+    if len(text) <= _CHUNK_CHARS:
         yield encode(text)
         return
     yield b'"'
-    for start in range(0, len(text), _SLICE):
-        yield encode(text[start : start + _SLICE])[1:-1]
+    for start in range(0, len(text), _CHUNK_CHARS):
+        yield encode(text[start : start + _CHUNK_CHARS])[1:-1]
     yield b'"'
 
 

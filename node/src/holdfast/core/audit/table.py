@@ -25,19 +25,19 @@ from holdfast.core.audit.devices import Devices
 from holdfast.core.audit.hashing import Salt
 from holdfast.core.mounts.entry import MountEntry, whole_table
 from holdfast.core.mounts.table import MountTable
-from holdfast.core.upgrade_guard import SAFEGUARDS, needs_format
+from holdfast.core.upgrade_guard import SAFEGUARDS_FORMAT, require_format
 from holdfast.logical.response import ApiError
-from holdfast.storage.space_freeing import makes_room
+from holdfast.storage.space_freeing import frees_space
 from holdfast.storage.types import ABSENT, RaftMembership, StorageError, Version
 
 TABLE_KEY, LOCAL_KEY = "core/audit", "core/local-audit"
 HEADERS_KEY = "sys/audited-headers-config/audited-headers"
-_MOST_HEADERS = 50  # A standby forwards these headers, and a leader accepts at most 100 headers.
+_MAX_HEADERS = 50  # A standby forwards these headers, and a leader accepts at most 100 headers.
 _BY_API, _DECLARED = "audit", "audit-config"  # Values of an entry's `table` field.
 # The UUID namespace for devices declared in the configuration.
-_NAMES = uuid.UUID("0b1f5c0e-6d57-4a4e-9c59-2f6a7d3e8a41")
+_UUID_NAMESPACE = uuid.UUID("0b1f5c0e-6d57-4a4e-9c59-2f6a7d3e8a41")
 # Seconds between checks for a changed table. Ten times as long if each check is a request to remote storage.
-_LOOK = 1.0
+_POLL_INTERVAL_S = 1.0
 _LOGGER = logging.getLogger("holdfast.audit")
 
 
@@ -53,7 +53,7 @@ class _Stored(NamedTuple):
     headers: dict[str, bool]
 
 
-_NOTHING = _Stored([], {}, ABSENT, {})
+_EMPTY_TABLE = _Stored([], {}, ABSENT, {})
 
 
 def check_format(cluster: RaftMembership | None, settings: AuditSettings) -> None:
@@ -61,7 +61,7 @@ def check_format(cluster: RaftMembership | None, settings: AuditSettings) -> Non
 
     A leader of an earlier version would ignore them. A server without Raft state cannot know the format, so it passes.
     """
-    if settings.declared and cluster is not None and 0 < cluster.format < SAFEGUARDS:
+    if settings.declared and cluster is not None and 0 < cluster.format < SAFEGUARDS_FORMAT:
         raise ApiError(
             400,
             "audit blocks have to wait until the upgrade is finished, since an earlier version would not audit: take them out of "
@@ -86,7 +86,7 @@ class AuditTable:
         self._cluster = cluster
         self._leads = leads
         self._lock = asyncio.Lock()  # Prevents an older read from overwriting a newer one.
-        self._stored = _NOTHING
+        self._stored = _EMPTY_TABLE
         self._settings = devices.settings  # The settings with which the table was loaded.
         self._differing: list[str] = []
         self.lacking = (
@@ -124,7 +124,7 @@ class AuditTable:
             )
         if "prefix" in device.options and not settings.prefixing:
             raise ApiError(400, "audit log prefixing is not allowed")
-        needs_format(self._cluster, SAFEGUARDS, "an audit device")
+        require_format(self._cluster, SAFEGUARDS_FORMAT, "an audit device")
         _check_free(self.entries, device.path)
         try:
             await self._devices.test(device)
@@ -158,8 +158,8 @@ class AuditTable:
             stored = await _read(self._barrier)
             changed = {**stored.headers, name: hashed}
             headers = {key: value for key, value in changed.items() if value is not None}
-            if len(headers) > _MOST_HEADERS and hashed is not None:
-                raise ApiError(400, f"no more than {_MOST_HEADERS} headers can be audited; delete one first")
+            if len(headers) > _MAX_HEADERS and hashed is not None:
+                raise ApiError(400, f"no more than {_MAX_HEADERS} headers can be audited; delete one first")
             await _store(self._barrier, stored._replace(headers=headers), stored.entries)
             await self._load(self._barrier)
 
@@ -169,7 +169,7 @@ class AuditTable:
 
     def close(self) -> None:
         """Drop the salts from memory and close the devices."""
-        self._closed, self._stored = True, _NOTHING
+        self._closed, self._stored = True, _EMPTY_TABLE
         self._watching.cancel()
         self._devices.drop()
 
@@ -215,7 +215,7 @@ class AuditTable:
         barrier = self._barrier
         while True:
             with contextlib.suppress(TimeoutError):
-                async with asyncio.timeout(_LOOK if barrier.steady else 10 * _LOOK):
+                async with asyncio.timeout(_POLL_INTERVAL_S if barrier.steady else 10 * _POLL_INTERVAL_S):
                     await self._wake.wait()
             self._wake.clear()
             # The loader also runs into any persistent error.
@@ -244,7 +244,7 @@ def _as_declared(entries: list[MountEntry], declared: Collection[DeviceConfig]) 
             kept.append(replace(_entry(device, _DECLARED, entry.uuid), accessor=entry.accessor, more=entry.more))
         elif entry.table != _DECLARED:
             kept.append(entry)
-    kept += [_entry(device, _DECLARED, str(uuid.uuid5(_NAMES, path))) for path, device in left.items()]
+    kept += [_entry(device, _DECLARED, str(uuid.uuid5(_UUID_NAMESPACE, path))) for path, device in left.items()]
     return sorted(kept, key=lambda entry: entry.path)
 
 
@@ -280,7 +280,7 @@ async def _read(barrier: Barrier) -> _Stored:
     return _Stored(entries, salts, item.version if item else ABSENT, headers)
 
 
-@makes_room  # May use the disk reserve: a leader that cannot store this serves no requests, not even deletions.
+@frees_space  # May use the disk reserve: a leader that cannot store this serves no requests, not even deletions.
 async def _store(barrier: Barrier, before: _Stored, entries: list[MountEntry], deletes: Collection[str] = ()) -> None:
     puts = {HEADERS_KEY: json.dumps({name: {"hmac": hashed} for name, hashed in before.headers.items()}).encode()}
     for key, local in ((TABLE_KEY, False), (LOCAL_KEY, True)):

@@ -18,7 +18,9 @@ from holdfast.logical.response import ApiError
 from holdfast.storage.types import Backend, StorageError
 
 _NO_LEADER = "unable to fetch leadership entry"
-_SAME = "check that it is the one of the other servers (a directory has to be on a file system that they share)"
+_SHARED_STORAGE_HINT = (
+    "check that it is the one of the other servers (a directory has to be on a file system that they share)"
+)
 _NOT_FORMED = "could not bootstrap clustered storage: error bootstrapping cluster"
 
 
@@ -28,7 +30,7 @@ async def with_leader(opened: UnsealedState | None, params: JoinParams, *, store
     `stored` is whether that storage is initialised. Raises ApiError 500, as OpenBao does, and StorageError.
     """
     if not stored:
-        raise ApiError(500, f"{_NO_LEADER}: the storage is empty; {_SAME}")
+        raise ApiError(500, f"{_NO_LEADER}: the storage is empty; {_SHARED_STORAGE_HINT}")
     if opened is None:
         raise ApiError(500, "node must be unsealed before joining")
     if params.address or params.auto_join:
@@ -37,7 +39,9 @@ async def with_leader(opened: UnsealedState | None, params: JoinParams, *, store
         )
     address = await leader_record.address(opened.barrier)
     if not address:
-        raise ApiError(500, f"{_NO_LEADER}: no server has led on this storage; {_SAME}, and that one of them leads")
+        raise ApiError(
+            500, f"{_NO_LEADER}: no server has led on this storage; {_SHARED_STORAGE_HINT}, and that one of them leads"
+        )
     return replace(params, address=address)
 
 

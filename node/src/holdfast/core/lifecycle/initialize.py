@@ -48,8 +48,8 @@ from holdfast.storage.types import (
     StorageError,
 )
 
-_ELECTION = 10.0  # Seconds that init waits for this server to become the leader.
-_POLL = 0.05
+_ELECTION_TIMEOUT_S = 10.0  # Seconds that init waits for this server to become the leader.
+_POLL_INTERVAL_S = 0.05
 
 
 _UNSEAL = ("secret_shares", "secret_threshold", "pgp_keys")
@@ -235,7 +235,7 @@ def wipe(storage: Backend, then: str) -> str:
     return f"stop the server, wipe {what}, start it and {then}"
 
 
-async def cut_off(storage: Backend) -> ApiError:
+async def interrupted_init_error(storage: Backend) -> ApiError:
     """Return the error for an init that follows an interrupted one, and release that one's reservation of shared
     storage.
     """
@@ -261,11 +261,11 @@ def _failure(storage: Backend, error: StorageError) -> ApiError:
 async def _lead(ha: HighAvailability) -> None:
     """Wait until this server is the leader. Raises StorageError if that does not happen in time."""
     ha.set_eligible(True)
-    end = time.monotonic() + _ELECTION
+    end = time.monotonic() + _ELECTION_TIMEOUT_S
     while not ha.is_leader():
         if time.monotonic() >= end:
             raise StorageError("this server cannot become the active one; see its log")
-        await asyncio.sleep(_POLL)
+        await asyncio.sleep(_POLL_INTERVAL_S)
 
 
 def identity(node_id: str, cluster_id: str, ca: ClusterCa) -> Identity:

@@ -17,9 +17,9 @@ from holdfast.core.lifecycle.unsealed import UnsealedState
 from holdfast.logical.response import ApiError
 from holdfast.storage.types import HighAvailability, StorageError
 
-_PAUSE = 0.1  # Seconds before a failed storage read is retried.
+_RETRY_DELAY_S = 0.1  # Seconds before a failed storage read is retried.
 # Seconds between a standby's checks for new keys. Ten times as long if each check is a request to remote storage.
-_LOOK = 1.0
+_POLL_INTERVAL_S = 1.0
 
 
 class Loader:
@@ -113,7 +113,7 @@ class Loader:
         """
         barrier = self._opened.barrier
         while not self._ended:
-            await asyncio.sleep(_LOOK if barrier.steady else 10 * _LOOK)
+            await asyncio.sleep(_POLL_INTERVAL_S if barrier.steady else 10 * _POLL_INTERVAL_S)
             if self.empty or self._leads():
                 continue
             try:
@@ -143,7 +143,7 @@ class Loader:
             except StorageError as error:
                 self.trouble = str(error)
                 self._wanted = True
-                await asyncio.sleep(_PAUSE)
+                await asyncio.sleep(_RETRY_DELAY_S)
                 continue
             except Exception as error:  # Catch everything: a partly loaded state must never be served.
                 one_state = not self._wanted and revision == self._revision_now()

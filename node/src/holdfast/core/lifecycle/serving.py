@@ -12,8 +12,8 @@ from holdfast.core.lifecycle.unsealed import UnsealedState
 from holdfast.logical.response import ApiError, StandbyError
 from holdfast.storage.types import Backend, StorageError, Unavailable
 
-TAKEOVER = 5.0  # Seconds that a request waits for the stored state to load.
-_BEHIND = 1.0  # Seconds that a standby's wall clock may lag before the standby stops serving reads.
+LOAD_TIMEOUT_S = 5.0  # Seconds that a request waits for the stored state to load.
+_MAX_CLOCK_LAG_S = 1.0  # Seconds that a standby's wall clock may lag before the standby stops serving reads.
 _ATTEMPTS = 3  # Number of times a standby reloads a changing state before it forwards the request to the leader.
 
 
@@ -65,13 +65,15 @@ class ServingState:
             behind = await ha.standby_read_barrier()
         except StorageError:
             raise StandbyError from None
-        if behind > _BEHIND:  # With a slow clock, this server would accept expired tokens and return expired secrets.
+        if (
+            behind > _MAX_CLOCK_LAG_S
+        ):  # With a slow clock, this server would accept expired tokens and return expired secrets.
             raise StandbyError
         for _ in range(_ATTEMPTS):
             state, loader = self.unsealed(), self._loader
             if loader is None or loader.follows():
                 return state
-            if not await loader.follow(TAKEOVER):
+            if not await loader.follow(LOAD_TIMEOUT_S):
                 break
         raise StandbyError
 
@@ -79,7 +81,7 @@ class ServingState:
         """Return a warning for each stored policy that is unreadable. The list is empty while the server is sealed."""
         try:
             if self._loader is not None:
-                await self._loader.wait(TAKEOVER)  # A restore may just have replaced the state.
+                await self._loader.wait(LOAD_TIMEOUT_S)  # A restore may just have replaced the state.
             return await self._unsealed_state.policies.unreadable() if self._unsealed_state is not None else []
         except (BarrierError, StorageError):  # The server was sealed meanwhile, or the storage cannot be read.
             return []
@@ -103,7 +105,7 @@ class ServingState:
         Raises ApiError 503 on timeout, and the same errors as `serving`.
         """
         loop = asyncio.get_running_loop()
-        end = loop.time() + TAKEOVER
+        end = loop.time() + LOAD_TIMEOUT_S
         while (left := end - loop.time()) > 0 and self._loader is not None and await self._loader.wait(left):
             if (state := self.serving()) is not None:
                 return state
@@ -139,7 +141,7 @@ class ServingState:
         if loader is not None:
             if again:
                 loader.demand()
-            if not await loader.wait(TAKEOVER):
+            if not await loader.wait(LOAD_TIMEOUT_S):
                 raise Unavailable("the storage did not answer in time; try again")
         if self._unsealed_state is not state:
             raise sealed()

@@ -65,8 +65,8 @@ from holdfast.storage.types import (
 )
 
 CLUSTER_INFO_KEY = "core/cluster/local/info"
-_AGAIN = 10.0  # Seconds before a background task is retried after a storage error.
-_TEND = 300.0  # Seconds between runs of the mounts' periodic work.
+_RETRY_DELAY_S = 10.0  # Seconds before a background task is retried after a storage error.
+_PERIODIC_INTERVAL_S = 300.0  # Seconds between runs of the mounts' periodic work.
 
 
 @dataclass(frozen=True, slots=True)
@@ -163,16 +163,16 @@ class UnsealedState:
         return TokenPaths(view, limits, self.tokens, self.policies.get, self.logins.renewal)
 
     async def _tend(self) -> None:
-        await asyncio.sleep(_AGAIN)  # Let a new leader do its more urgent work first.
+        await asyncio.sleep(_RETRY_DELAY_S)  # Let a new leader do its more urgent work first.
         while True:
             await self.mounts.periodic()
             await self.logins.periodic()
             await rekey_response.remove_expired(self._storage)
-            await asyncio.sleep(_TEND)
+            await asyncio.sleep(_PERIODIC_INTERVAL_S)
 
     async def _unmount(self) -> None:
         """Complete interrupted unmounts after a delay."""
-        await asyncio.sleep(_AGAIN)
+        await asyncio.sleep(_RETRY_DELAY_S)
         await self.mounts.finish()
 
     async def seal_config(self) -> SealConfig | None:
@@ -360,7 +360,7 @@ class UnsealedState:
                     if str(error) != told:
                         told = str(error)
                         self._logger.warning("background work is interrupted and tried again: %s", error)
-                await asyncio.sleep(_AGAIN)
+                await asyncio.sleep(_RETRY_DELAY_S)
 
         task = asyncio.get_running_loop().create_task(run())
         self._tasks.add(task)

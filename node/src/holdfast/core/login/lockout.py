@@ -19,11 +19,11 @@ from holdfast.barrier.barrier import Barrier
 from holdfast.core.mounts.entry import MountEntry
 from holdfast.eventloop.time_slice import TimeSlicer
 from holdfast.storage.batches import batches
-from holdfast.storage.space_freeing import makes_room
+from holdfast.storage.space_freeing import frees_space
 from holdfast.storage.types import ABSENT, PreconditionFailed
 
 PREFIX = "core/login/lockedUsers/"
-_LONGEST = 256  # Maximum characters of an alias in a storage key.
+_MAX_ALIAS_CHARS = 256  # Maximum characters of an alias in a storage key.
 _LOGGER = logging.getLogger("holdfast.core")
 
 
@@ -70,7 +70,7 @@ class LockedUsers:
         """Reset the failure count of `alias` after a successful login."""
         self._failures.get(entry.accessor, {}).pop(alias, None)
 
-    @makes_room
+    @frees_space
     async def unlock(self, accessor: str, alias: str) -> None:
         """Remove a user's lockout and reset the failure count."""
         if await self._barrier.version(_key(accessor, alias)) != ABSENT:
@@ -89,7 +89,7 @@ class LockedUsers:
         """Return the aliases that are currently locked out of a mount."""
         return [alias async for alias in self._stored(entry.accessor) if await self.locked(entry, alias)]
 
-    @makes_room
+    @frees_space
     async def tidy(self, entry: MountEntry) -> None:
         """Delete the expired lockouts of a mount."""
         async for alias in self._stored(entry.accessor):
@@ -111,7 +111,7 @@ def identifier(alias: str) -> str:
 
     This is the alias, or its SHA-256 hash if the alias is not usable in a storage key or a request path.
     """
-    fits = len(alias) <= _LONGEST and alias.isprintable() and not {"", ".", ".."} & set(alias.split("/"))
+    fits = len(alias) <= _MAX_ALIAS_CHARS and alias.isprintable() and not {"", ".", ".."} & set(alias.split("/"))
     return alias if fits else hashlib.sha256(alias.encode()).hexdigest()
 
 

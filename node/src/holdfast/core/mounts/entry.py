@@ -34,7 +34,7 @@ _PATH = re.compile(r"[^\s/][^/\x00-\x1f\x7f]*(?:/[^/\x00-\x1f\x7f]+)*/")
 _VERSION = "v0+builtin.holdfast"
 # Indexed by the number that OpenBao stores.
 _TOKEN_TYPES = ("default", "service", "batch", "default-service", "default-batch")
-_STORED = frozenset(
+_KNOWN_FIELDS = frozenset(
     (
         "table",
         "path",
@@ -147,7 +147,7 @@ class MountEntry:
                 stored.get("local", False),
                 stored.get("seal_wrap", False),
                 stored.get("table", "mounts"),
-                {name: value for name, value in stored.items() if name not in _STORED},
+                {name: value for name, value in stored.items() if name not in _KNOWN_FIELDS},
             )
         except (ValueError, LookupError, TypeError, AttributeError):
             raise ApiError(500, "a mount table entry has an unknown format") from None
@@ -155,8 +155,8 @@ class MountEntry:
     def info(self) -> dict[str, Any]:
         """Return the entry as sys/mounts and sys/auth show it."""
         config = {"default_lease_ttl": 0, "force_no_cache": False, "max_lease_ttl": 0, **self.config}
-        if lockout.TUNED in config:
-            config[lockout.TUNED] = lockout.shown(config[lockout.TUNED] or {})
+        if lockout.LOCKOUT_CONFIG_FIELD in config:
+            config[lockout.LOCKOUT_CONFIG_FIELD] = lockout.shown(config[lockout.LOCKOUT_CONFIG_FIELD] or {})
         return {
             "accessor": self.accessor,
             "config": config,

@@ -5,7 +5,7 @@ from __future__ import annotations
 
 import asyncio
 
-_LATEST = 10_000  # Number of recent writers to remember.
+_MAX_RECENT_OWNERS = 10_000  # Number of recent writers to remember.
 
 
 class InflightWrites:
@@ -21,7 +21,7 @@ class InflightWrites:
         self._counts[owner] = self._counts.get(owner, 0) + 1
         self._latest.pop(owner, None)  # Move the owner to the most recent position.
         self._latest[owner] = None
-        if len(self._latest) > _LATEST:
+        if len(self._latest) > _MAX_RECENT_OWNERS:
             del self._latest[next(iter(self._latest))]
 
     def end(self, owner: str) -> None:

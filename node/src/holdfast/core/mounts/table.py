@@ -23,7 +23,7 @@ from holdfast.core.mounts.entry import (
     whole_table,
 )
 from holdfast.core.mounts.inflight import InflightWrites
-from holdfast.core.upgrade_guard import MARK, SAFEGUARDS
+from holdfast.core.upgrade_guard import FORMAT_MARKER_KEY, SAFEGUARDS_FORMAT
 from holdfast.engines.registry import ENGINES
 from holdfast.framework.backend import BackendType
 from holdfast.framework.routes import NO_PARAMS, MountRoute
@@ -31,7 +31,7 @@ from holdfast.framework.view import View
 from holdfast.logical.response import ApiError
 from holdfast.logical.ttl import TtlLimits
 from holdfast.storage.batches import batches
-from holdfast.storage.space_freeing import makes_room
+from holdfast.storage.space_freeing import frees_space
 from holdfast.storage.types import ABSENT, NotLeader, PreconditionFailed, StorageError, Version
 
 
@@ -252,7 +252,7 @@ class MountTable:
                 mount.entry = entry
                 self._lease(mount)
 
-    @makes_room
+    @frees_space
     async def disable(self, path: str, *, auth: bool = False) -> None:
         """Disable a secrets engine or auth method, if it exists, and delete its data.
 
@@ -300,10 +300,10 @@ class MountTable:
         """
         if entry.table != "auth":
             return {}
-        version = await self._barrier.version(MARK)
+        version = await self._barrier.version(FORMAT_MARKER_KEY)
         if version == ABSENT:
-            version = await self._barrier.transaction({}, {MARK: b"%d" % SAFEGUARDS})
-        return {MARK: version}
+            version = await self._barrier.transaction({}, {FORMAT_MARKER_KEY: b"%d" % SAFEGUARDS_FORMAT})
+        return {FORMAT_MARKER_KEY: version}
 
     async def _still_current(self, key: str, version: Version) -> bool:
         """Return whether the write at `key` is still current and may be applied to the in-memory table.
@@ -341,7 +341,7 @@ class MountTable:
         except PreconditionFailed:
             return
 
-    @makes_room
+    @frees_space
     async def finish(self) -> None:
         """Convert the table to the current layout and complete interrupted unmounts. A new leader calls this.
 

@@ -11,7 +11,7 @@ import logging
 from holdfast.core.request import Request
 from holdfast.logical.response import ApiError, denied
 from holdfast.telemetry.rate_limit import RateLimitedLog
-from holdfast.telemetry.redact import MASK, SHORTEST
+from holdfast.telemetry.redact import MASK, MIN_TOKEN_CHARS
 
 _LOGGER = logging.getLogger("holdfast.core")
 _TOKEN = "a token was refused"  # noqa: S105
@@ -55,5 +55,5 @@ class DenialLog:
             fields["server_id"] = str(request.data["server_id"])
         if kind not in (_POLICY, _NO_TOKEN):
             fields["reason"] = "; ".join(error.errors)
-        secret = request.token if len(request.token) >= SHORTEST else MASK
+        secret = request.token if len(request.token) >= MIN_TOKEN_CHARS else MASK
         self._lines[kind].line(kind, {name: text.replace(secret, MASK)[:_MAX_TEXT] for name, text in fields.items()})

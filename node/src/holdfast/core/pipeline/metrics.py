@@ -14,12 +14,12 @@ from holdfast.core.request import AuthRequirement, Request, ServedBy
 from holdfast.logical.response import Operation
 from holdfast.telemetry.metrics import INTERVAL, Family, Kind, Tally, add, flat, interval_at
 
-MOST_ROUTES = 5000  # Maximum number of (operation, mount) pairs that get their own summary.
-_LONGEST = 200  # Maximum characters of a mount path in a metric name.
-_IDLE = 86_400.0  # Seconds without a request after which a summary is dropped, since its mount may be gone.
-_LOOKS = (Operation.READ, Operation.HEADER)
+MAX_ROUTES = 5000  # Maximum number of (operation, mount) pairs that get their own summary.
+_MAX_MOUNT_PATH_CHARS = 200  # Maximum characters of a mount path in a metric name.
+_IDLE_TIMEOUT_S = 86_400.0  # Seconds without a request after which a summary is dropped, since its mount may be gone.
+_READ_OPERATIONS = (Operation.READ, Operation.HEADER)
 # Exported from the start, because Prometheus cannot see an increase in a series that has just appeared.
-_USUAL = (200, 204, 400, 403, 404, 500, 503)
+_COMMON_STATUSES = (200, 204, 400, 403, 404, 500, 503)
 
 
 class AuditFailures(Protocol):
@@ -36,7 +36,7 @@ class RequestMetrics:
         self._audit = audit
         self._unaudited = Tally(), Tally()  # For requests and for responses.
         self._requests, self._logins = Tally(), Tally()
-        self._statuses = {status: Tally() for status in _USUAL}
+        self._statuses = {status: Tally() for status in _COMMON_STATUSES}
         # Keyed by the Prometheus metric name, which several mounts may share.
         self._routes: dict[str, tuple[str, Tally]] = {}
         self._known: dict[tuple[Operation | None, str, str], Tally] = {}  # A lookup cache for `_routes`.
@@ -50,7 +50,7 @@ class RequestMetrics:
         """
         route, mount, operation = request.route, request.mount, request.operation
         if route is not None and route.served_by is ServedBy.HERE:
-            if operation in _LOOKS:
+            if operation in _READ_OPERATIONS:
                 return
             began = None  # The duration of init or unseal would distort the latency metrics.
         now = perf_counter()
@@ -77,12 +77,12 @@ class RequestMetrics:
         add((answers, total, own), now, (now - began) * 1000)
 
     def _route(self, operation: Operation | None, table: str, path: str) -> Tally:
-        place = f"{'auth/' if table == 'auth' else ''}{path[:-1][:_LONGEST]}/"
+        place = f"{'auth/' if table == 'auth' else ''}{path[:-1][:_MAX_MOUNT_PATH_CHARS]}/"
         name = f"vault.route.{operation.value if operation else ''}.{place.replace('/', '-')}"
-        if flat(name) not in self._routes and len(self._routes) >= MOST_ROUTES:
+        if flat(name) not in self._routes and len(self._routes) >= MAX_ROUTES:
             return Tally()
         tally = self._routes.setdefault(flat(name), (name, Tally()))[1]
-        if len(self._known) >= 2 * MOST_ROUTES:
+        if len(self._known) >= 2 * MAX_ROUTES:
             self._known.clear()
         self._known[operation, table, path] = tally
         return tally
@@ -104,7 +104,7 @@ class RequestMetrics:
         yield Family("holdfast.responses_total", Kind.COUNTER, "Responses by HTTP status.", statuses)
         yield _summary("vault.core.handle_request", "Milliseconds of requests other than logins.", self._requests)
         yield _summary("vault.core.handle_login_request", "Milliseconds of logins.", self._logins)
-        oldest = interval_at(now) - _IDLE / INTERVAL
+        oldest = interval_at(now) - _IDLE_TIMEOUT_S / INTERVAL
         for key in sorted(self._routes):
             found = self._routes.get(key)
             if found is not None and found[1].last.number >= oldest:

@@ -26,7 +26,7 @@ from holdfast.core.policy.acl import Acl
 from holdfast.core.policy.list_filter import filtered
 from holdfast.core.request import AuthRequirement, BodyFormat, Namespaces, Outcome, Request, ServedBy
 from holdfast.core.router import Route, Router
-from holdfast.core.upgrade_guard import SAFEGUARDS, needs_format
+from holdfast.core.upgrade_guard import SAFEGUARDS_FORMAT, require_format
 from holdfast.logical.ignored import warn
 from holdfast.logical.path_spec import MAX_STRING_CHARS
 from holdfast.logical.response import (
@@ -40,19 +40,21 @@ from holdfast.logical.response import (
 )
 from holdfast.storage.types import NotLeader, StorageError, Unavailable
 
-_ELECTION = 1.0  # How long a request with an unknown token waits for a leader.
-_REPLACED = 5.0  # How long it waits on a standby whose state is being replaced. The leader has finished by then.
-_POLL = 0.05
+_ELECTION_WAIT_S = 1.0  # How long a request with an unknown token waits for a leader.
+_REPLACEMENT_WAIT_S = (
+    5.0  # How long it waits on a standby whose state is being replaced. The leader has finished by then.
+)
+_POLL_INTERVAL_S = 0.05
 _NOT_AUDITED = "no audit device has recorded this response; it is sent anyway, since its keys are valid now"
 _LISTS = (Operation.LIST, Operation.SCAN)
 _READS = (Operation.READ, Operation.LIST, Operation.SCAN, Operation.HEADER, Operation.HELP)
-_STORED = (Operation.READ, *_LISTS)  # reads of stored data
+_STORAGE_READS = (Operation.READ, *_LISTS)  # reads of stored data
 _WRITES = (Operation.UPDATE, Operation.PATCH)
 
 Decode = Callable[[Request], Awaitable[dict[str, Any]]]
 
 
-async def _as_it_is(request: Request) -> dict[str, Any]:
+async def _already_decoded(request: Request) -> dict[str, Any]:
     return request.data
 
 
@@ -109,7 +111,7 @@ class Pipeline:
         assert route.open is not None
         return AuthRequirement.NONE if not self.core.is_active() or route.open(self.core, request) else route.token
 
-    async def run(self, request: Request, decode: Decode = _as_it_is) -> Response | None:
+    async def run(self, request: Request, decode: Decode = _already_decoded) -> Response | None:
         """Run the request, including the head phase if that has not run yet.
 
         None means 204 for a write and 404 for a read.
@@ -228,7 +230,7 @@ class Pipeline:
             if current and not on_standby:
                 await core.storage.read_barrier()
             if request.wrap_ttl:
-                needs_format(core.cluster, SAFEGUARDS, "response wrapping")
+                require_format(core.cluster, SAFEGUARDS_FORMAT, "response wrapping")
             if route.resolve_auth is not None and request.operation in route.handlers:
                 request.auth_requirement = await route.resolve_auth(core, request)
             required = request.auth_requirement
@@ -272,7 +274,7 @@ class Pipeline:
         client = request.client
         return (
             route.standby_readable is not None
-            and request.operation in _STORED
+            and request.operation in _STORAGE_READS
             and not (request.forwarded or request.wrap_ttl)
             and client is not None
             and not client.entry.num_uses
@@ -371,12 +373,12 @@ class Pipeline:
                     await ha.standby_read_barrier()
                 return
             except NotLeader:
-                if time.monotonic() - began >= _ELECTION:
+                if time.monotonic() - began >= _ELECTION_WAIT_S:
                     raise
             except Unavailable:
-                if ha is None or ha.is_leader() or time.monotonic() - began >= _REPLACED:
+                if ha is None or ha.is_leader() or time.monotonic() - began >= _REPLACEMENT_WAIT_S:
                     raise
-            await asyncio.sleep(_POLL)
+            await asyncio.sleep(_POLL_INTERVAL_S)
 
     async def _admit(self, state: UnsealedState, request: Request, route: Route, *, current: bool) -> Client:
         """Check the token's policies, and count a use of the token if the route requires permissions.

@@ -50,10 +50,10 @@ class Permission:
             merged_parameters(self.allowed, other.allowed),
             merged_parameters(self.denied, other.denied),
             [*self.required, *(name for name in other.required if name not in self.required)],
-            _lower(self.page, other.page),
+            _stricter_limit(self.page, other.page),
             self.shown or other.shown,
-            _lower(self.least_wrap, other.least_wrap),
-            _lower(self.most_wrap, other.most_wrap),
+            _stricter_limit(self.least_wrap, other.least_wrap),
+            _stricter_limit(self.most_wrap, other.most_wrap),
         )
 
     def permits_data(self, data: Mapping[str, Any], parameters: Sequence[Parameter] = ()) -> bool:
@@ -67,7 +67,7 @@ class Permission:
         return not (self.allowed or self.denied) or permits(self.allowed, self.denied, data, parameters)
 
 
-def _lower(one: N, two: N) -> N:
+def _stricter_limit(one: N, two: N) -> N:
     """Return the stricter of two limits, where 0 means no limit."""
     return min(one or two, two or one)
 

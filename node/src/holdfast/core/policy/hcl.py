@@ -9,7 +9,7 @@ import json
 from collections import Counter
 from typing import Any
 
-from holdfast.hcl.parser import without_last_commas
+from holdfast.hcl.parser import without_trailing_commas
 from holdfast.hcl.syntax import HclError, Object
 from holdfast.hcl.syntax import parse as parse_items
 
@@ -49,7 +49,7 @@ def parse(text: str) -> tuple[dict[str, Any], list[tuple[str, dict[str, Any]]]]:
 
 def _parse_json(text: str) -> dict[str, Any]:
     try:
-        document = json.loads(without_last_commas(text), object_pairs_hook=_unique)
+        document = json.loads(without_trailing_commas(text), object_pairs_hook=_unique)
     except ValueError as error:
         raise PolicySyntaxError(str(error)) from None
     except RecursionError:
@@ -78,13 +78,13 @@ def _parse_hcl(text: str) -> tuple[dict[str, Any], list[tuple[str, dict[str, Any
         if keys[0] != "path":
             attributes[keys[0]] = value
         elif len(keys) == 2 and isinstance(value, Object):
-            blocks.append((keys[1], _plain(value)))
+            blocks.append((keys[1], _to_dict(value)))
         else:
             raise PolicySyntaxError(f'At {line}:1: "path" must be a block with a path')
     return attributes, blocks
 
 
-def _plain(items: Object) -> dict[str, Any]:
+def _to_dict(items: Object) -> dict[str, Any]:
     """Convert an HCL object to a dictionary.
 
     As in OpenBao, repeated lists and blocks are merged, and otherwise the last value wins.
@@ -93,17 +93,17 @@ def _plain(items: Object) -> dict[str, Any]:
     for keys, value, line in items:
         if len(keys) > 1:
             raise PolicySyntaxError(f'At {line}:1: "{keys[0]}" takes no label')
-        found[keys[0]] = _both(found.get(keys[0]), _plain(value) if isinstance(value, Object) else value)
+        found[keys[0]] = _merge_repeated(found.get(keys[0]), _to_dict(value) if isinstance(value, Object) else value)
     return found
 
 
-def _both(here: Any, value: Any) -> Any:
+def _merge_repeated(here: Any, value: Any) -> Any:
     """Merge two values of a repeated key. `here` is changed in place, because copying would take quadratic time."""
     if isinstance(here, list) and isinstance(value, list):
         here += value
         return here
     if isinstance(here, dict) and isinstance(value, dict):
         for name, item in value.items():
-            here[name] = _both(here.get(name), item)
+            here[name] = _merge_repeated(here.get(name), item)
         return here
     return value

@@ -15,13 +15,13 @@ from holdfast.logical.response import ApiError, Response
 # As in Go templates, "{{- " and " -}}" trim the white space next to the field.
 _SPACE = " \t\r\n"
 _OPEN = re.compile(r"\{\{(-(?=[ \t\r\n]))?[ \t\r\n]*+\.(path|key)")
-_TEXT = r'"([^"\\\n]*+(?:\\["\\][^"\\\n]*+)*)"'  # Go's other escape sequences are not supported.
+_QUOTED_STRING = r'"([^"\\\n]*+(?:\\["\\][^"\\\n]*+)*)"'  # Go's other escape sequences are not supported.
 _FUNCTION = re.compile(
-    rf"[ \t\r\n]*+\|[ \t\r\n]*+(?:(lowercase|uppercase)|replace[ \t\r\n]++{_TEXT}[ \t\r\n]++{_TEXT})"
+    rf"[ \t\r\n]*+\|[ \t\r\n]*+(?:(lowercase|uppercase)|replace[ \t\r\n]++{_QUOTED_STRING}[ \t\r\n]++{_QUOTED_STRING})"
 )
 _CLOSE = re.compile(r"[ \t\r\n]*+((?<=[ \t\r\n])-)?\}\}")
 _ESCAPED = re.compile(r"\\(.)")
-_LONGEST = 65_536  # Maximum characters in a rendered path. Template functions can make a path longer.
+_MAX_PATH_CHARS = 65_536  # Maximum characters in a rendered path. Template functions can make a path longer.
 
 Step = Callable[[str], str]
 
@@ -73,14 +73,14 @@ def _step(case: str | None, old: str, new: str) -> Step:
     old, new = _ESCAPED.sub(r"\1", old), _ESCAPED.sub(r"\1", new)
 
     def replace(value: str) -> str:
-        if value.count(old) * len(new) > _LONGEST:
+        if value.count(old) * len(new) > _MAX_PATH_CHARS:
             raise OverflowError
         return value.replace(old, new)
 
     return replace
 
 
-def keys_path(template: str, path: str, key: str) -> str:
+def render_key_path(template: str, path: str, key: str) -> str:
     """Render the template for one key.
 
     Return "" if the result would be too long. Raises ValueError for an invalid template.
@@ -102,7 +102,7 @@ def keys_path(template: str, path: str, key: str) -> str:
 
 def check_filter(template: str) -> None:
     """Raise ValueError if `template` is invalid or renders the same path for different keys."""
-    if keys_path(template, "a/", "one") == keys_path(template, "a/", "two"):
+    if render_key_path(template, "a/", "one") == render_key_path(template, "a/", "two"):
         raise ValueError("it has no {{ .key }}")
 
 
@@ -134,7 +134,7 @@ async def filtered(answer: Response | None, template: str, path: str, sees: Call
     with TimeSlicer() as rest:
         for key in data["keys"]:
             await rest()  # Yield to the event loop: a policy may have thousands of rules.
-            if sees(keys_path(template, path, key)):
+            if sees(render_key_path(template, path, key)):
                 kept.append(key)
     if not kept and data["keys"]:
         raise ApiError(404)  # The same response as for an empty directory.

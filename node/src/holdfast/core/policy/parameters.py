@@ -18,8 +18,8 @@ Rules = dict[str, list[Any]]
 """The values that a rule lists for each lower-case parameter name. An empty list matches every value."""
 
 # Limit on a value's length times the number of rule values it is compared with. That takes a few milliseconds.
-_COMPARED = 20_000_000
-_PER_ITEM = 1000  # The cost of each additional list item, in the same unit.
+_MAX_COMPARISON_COST = 20_000_000
+_COST_PER_ITEM = 1000  # The cost of each additional list item, in the same unit.
 _READERS: dict[str, Callable[[Mapping[str, Any], str], Any]] = {
     "bool": fields.boolean,
     "int": fields.integer,
@@ -77,7 +77,7 @@ def _matches(value: Any, values: list[Any], parameter: Parameter | None, *, deni
     if not values:
         return True
     _check_size([value], len(values))
-    as_sent = any(_is(value, one, denies) for one in values)
+    as_sent = any(_value_matches(value, one, denies) for one in values)
     if parameter is not None and parameter.kind in ("[]string", "[]int"):
         named = [_items(one, parameter, denies) for one in values]
         return (denies and as_sent) or _matches_items(_items(value, parameter, denies), named, denies)
@@ -92,7 +92,7 @@ def _matches(value: Any, values: list[Any], parameter: Parameter | None, *, deni
         text = _read(value, Parameter(parameter.name, normalize=parameter.normalize))
         return any(
             (read is not _UNREADABLE and read == _read(one, parameter))
-            or (isinstance(one, str) and _is(text, one, denies))
+            or (isinstance(one, str) and _value_matches(text, one, denies))
             for one in values
         )
     if isinstance(value, list) and value:  # This is the data of a secret, so nothing is split or converted.
@@ -106,7 +106,7 @@ def _matches_items(items: list[Any], named: list[list[Any]], denies: bool) -> bo
     texts = {item for item in items if isinstance(item, str)}
 
     def fits(item: Any, one: Any, combination: list[Any]) -> bool:
-        return _is(item, one, denies or (one == "*" and len(combination) > 1))
+        return _value_matches(item, one, denies or (one == "*" and len(combination) > 1))
 
     def present(combination: list[Any]) -> bool:
         return len(items) >= len(combination) and all(
@@ -166,28 +166,28 @@ def _read(value: Any, parameter: Parameter) -> Any:
 
 def _check_size(items: list[Any], count: int) -> None:
     size = sum(len(item) for item in items if isinstance(item, str))
-    if len(items) == 1 and size * count > _COMPARED:
+    if len(items) == 1 and size * count > _MAX_COMPARISON_COST:
         raise ApiError(
             400, f"a string of {size} characters is too long for a policy that compares it with {count} values"
         )
-    if (size + _PER_ITEM * (len(items) - 1)) * count > _COMPARED:
+    if (size + _COST_PER_ITEM * (len(items) - 1)) * count > _MAX_COMPARISON_COST:
         raise ApiError(
             400, f"a list of {len(items)} items is too long for a policy that compares it with {count} values"
         )
 
 
-def _is(value: Any, named: Any, wide: bool) -> bool:
+def _value_matches(value: Any, named: Any, wide: bool) -> bool:
     """Return whether `value` matches the rule value `named`.
 
     As in OpenBao, "*" is a wildcard only at the start or end of a longer string. With `wide`, it is a wildcard
     anywhere.
     """
     if isinstance(named, str) and isinstance(value, str) and "*" in named and (wide or named != "*"):
-        return _fits(value, _pieces(named, wide))
+        return _glob_matches(value, _split_pattern(named, wide))
     return bool(named == value) and isinstance(named, bool) == isinstance(value, bool)
 
 
-def _pieces(pattern: str, wide: bool) -> list[str]:
+def _split_pattern(pattern: str, wide: bool) -> list[str]:
     """Split `pattern` into the literal parts between its wildcards."""
     if wide:
         return pattern.split("*")
@@ -195,7 +195,7 @@ def _pieces(pattern: str, wide: bool) -> list[str]:
     return [""] * before + [pattern[before : len(pattern) - after]] + [""] * after
 
 
-def _fits(value: str, pieces: list[str]) -> bool:
+def _glob_matches(value: str, pieces: list[str]) -> bool:
     """Return whether `value` consists of `pieces` in order, with any characters between them.
 
     A regular expression would be about a hundred times slower.

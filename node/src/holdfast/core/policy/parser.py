@@ -26,7 +26,7 @@ _ATTRIBUTES = {
     "capabilities", "policy", "allowed_parameters", "denied_parameters", "required_parameters", "comment", "expiration",
     "pagination_limit", "list_scan_response_keys_filter_path", "min_wrapping_ttl", "max_wrapping_ttl",
 }  # fmt: skip
-_MISSING = {
+_UNSUPPORTED_ATTRIBUTES = {
     "mfa_methods": "there is no multi-factor authentication",
     "control_group": "there are no control groups",
 }
@@ -61,7 +61,7 @@ def _template_warning(path: str, rule: Rule) -> str:
 
 def _rule(path: str, body: dict[str, Any], paths: Paths) -> Rule:
     where = f'path "{path}"'
-    for name, reason in _MISSING.items():
+    for name, reason in _UNSUPPORTED_ATTRIBUTES.items():
         if name in body:
             raise PolicySyntaxError(f"{where}: {name} is not supported because {reason}; remove it")
     unknown = set(body) - _ATTRIBUTES
@@ -87,8 +87,8 @@ def _rule(path: str, body: dict[str, Any], paths: Paths) -> Rule:
         _parameters(where, body, "allowed_parameters"),
         _parameters(where, body, "denied_parameters"),
         [name.lower() for name in required],
-        _page(where, body),
-        _shown(where, body, capabilities),
+        _pagination_limit(where, body),
+        _list_filter_template(where, body, capabilities),
         _wrapping_ttl(where, body, "min_wrapping_ttl"),
         _wrapping_ttl(where, body, "max_wrapping_ttl"),
     )
@@ -115,7 +115,7 @@ def _balanced(path: str) -> bool:
     return "}}" not in before and all(part.count("}}") == 1 for part in templates)
 
 
-def _page(where: str, body: dict[str, Any]) -> int:
+def _pagination_limit(where: str, body: dict[str, Any]) -> int:
     value = body.get("pagination_limit", 0)
     if isinstance(value, str) and re.fullmatch(r"\d{1,18}", value, re.ASCII):
         value = int(value)
@@ -134,7 +134,7 @@ def _wrapping_ttl(where: str, body: dict[str, Any], name: str) -> float:
     return seconds
 
 
-def _shown(where: str, body: dict[str, Any], capabilities: list[str]) -> str:
+def _list_filter_template(where: str, body: dict[str, Any], capabilities: list[str]) -> str:
     name = "list_scan_response_keys_filter_path"
     value = body.get(name, "")
     if not isinstance(value, str):

@@ -20,10 +20,10 @@ from holdfast.core.paths import Paths
 from holdfast.core.policy.acl import Acl, Rule
 from holdfast.core.policy.hcl import PolicySyntaxError, decode
 from holdfast.core.policy.parser import parse_policy, read_policy
-from holdfast.core.upgrade_guard import SAFEGUARDS, needs_format
+from holdfast.core.upgrade_guard import SAFEGUARDS_FORMAT, require_format
 from holdfast.eventloop.keyed_lock import KeyedLock
 from holdfast.logical.response import ApiError
-from holdfast.storage.space_freeing import makes_room
+from holdfast.storage.space_freeing import frees_space
 from holdfast.storage.types import ABSENT, EntryTooLarge, Item, PreconditionFailed, RaftMembership, Version
 
 PREFIX = "sys/policy/"
@@ -33,7 +33,7 @@ _ATTEMPTS = 5
 _NO_EXPIRATION = ("", "0001-01-01T00:00:00Z")
 # The known fields of a stored policy. A policy with an expiration is unusable here. Writing it again removes the
 # expiration.
-_STORED = frozenset(("DataVersion", "CASRequired", "Raw", "Type", "Templated", "Modified", "Expiration"))
+_KNOWN_FIELDS = frozenset(("DataVersion", "CASRequired", "Raw", "Type", "Templated", "Modified", "Expiration"))
 DEFAULT_POLICY = """
 # Allow tokens to look up their own properties
 path "auth/token/lookup-self" {
@@ -119,13 +119,13 @@ class Policy:
             fields.get("DataVersion", 1),
             fields.get("Modified", ""),
             fields.get("CASRequired", False),
-            {key: value for key, value in fields.items() if key not in _STORED},
+            {key: value for key, value in fields.items() if key not in _KNOWN_FIELDS},
         )
 
 
 _ROOT = Acl((), Paths(), root=True)
-_NOTHING = Acl((), Paths())
-_UNWRAPS = Acl([parse_policy(_WRAPPING_POLICY, Paths())], Paths())
+_DENY_ALL_ACL = Acl((), Paths())
+_WRAPPING_ACL = Acl([parse_policy(_WRAPPING_POLICY, Paths())], Paths())
 _LOGGER = logging.getLogger("holdfast.core")
 
 
@@ -221,7 +221,7 @@ class PolicyStore:
         except PolicySyntaxError as error:
             raise ApiError(400, f"failed to parse policy: {error}") from None
         if any(rule.permission.least_wrap or rule.permission.most_wrap for rule in rules):
-            needs_format(self._cluster, SAFEGUARDS, "a policy that asks for response wrapping")
+            require_format(self._cluster, SAFEGUARDS_FORMAT, "a policy that asks for response wrapping")
         async with self._queues.turn(name):
             for _ in range(_ATTEMPTS):
                 item = await self._barrier.get(PREFIX + name)
@@ -255,7 +255,7 @@ class PolicyStore:
             )
         return text, *read_policy(text, self._paths)
 
-    @makes_room
+    @frees_space
     async def delete(self, name: str) -> None:
         """Delete a policy if it exists. Raises ApiError 400 for a built-in policy."""
         name = name.lower()
@@ -273,7 +273,7 @@ class PolicyStore:
         if "root" in key:
             return _ROOT
         if WRAPPING in key:
-            return _UNWRAPS
+            return _WRAPPING_ACL
         stored = self._barrier.stored
         items = [await stored(PREFIX + name) for name in key]
         versions = [ABSENT if item is None else item.version for item in items]
@@ -293,7 +293,7 @@ class PolicyStore:
             raise ApiError(503, "the policies of the token kept changing while they were being read; try again")
         # An unreadable policy might contain deny rules, so deny everything, regardless of the other policies.
         readable = [policy.rules for policy in compiled if policy.rules is not None]
-        acl = Acl(readable, self._paths) if len(readable) == len(compiled) else _NOTHING
+        acl = Acl(readable, self._paths) if len(readable) == len(compiled) else _DENY_ALL_ACL
         if len(self._acls) > 10_000:
             self._acls.clear()
         self._acls[key] = versions, acl

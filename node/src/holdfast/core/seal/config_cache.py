@@ -12,7 +12,7 @@ from holdfast.seals.registry import SHAMIR
 from holdfast.seals.types import RECOVERY_CONFIG_KEY, SEAL_CONFIG_KEY, SealConfig, SealError
 from holdfast.storage.types import Item, Storage, StorageError
 
-_POLL = 0.1  # Seconds between reads while the state has not arrived yet or the storage is failing.
+_POLL_INTERVAL_S = 0.1  # Seconds between reads while the state has not arrived yet or the storage is failing.
 
 
 class SealConfigCache:
@@ -84,7 +84,7 @@ class SealConfigCache:
                     await self.load()
                     if enough():
                         return
-                await asyncio.sleep(_POLL)
+                await asyncio.sleep(_POLL_INTERVAL_S)
 
         self.stop()
         self._task = asyncio.get_running_loop().create_task(follow())

@@ -16,7 +16,10 @@ from holdfast.seals.registry import SHAMIR
 from holdfast.seals.types import SEAL_CONFIG_KEY, UNSEAL_KEYS_KEY, SealConfig, SealError
 from holdfast.storage.types import Storage, StorageError
 
-_HEALTHY, _FAILING = 30.0, 5.0  # Seconds between checks while the seal is healthy, and while it is failing.
+_HEALTHY_INTERVAL_S, _FAILING_INTERVAL_S = (
+    30.0,
+    5.0,
+)  # Seconds between checks while the seal is healthy, and while it is failing.
 
 
 class SealHealth:
@@ -50,7 +53,7 @@ class SealHealth:
 
     async def _run(self) -> None:
         while True:
-            await asyncio.sleep(_HEALTHY if self._since is None else _FAILING)
+            await asyncio.sleep(_HEALTHY_INTERVAL_S if self._since is None else _FAILING_INTERVAL_S)
             try:
                 await self._test()
             except StorageError:

@@ -21,8 +21,8 @@ from holdfast.seals.types import (
 )
 from holdfast.storage.types import Storage
 
-_WRONG = "these key shares do not combine to this cluster's key; begin again with the first share"
-_NOBODY = "this cluster has no recovery keys, which this operation needs; generate recovery keys first"
+_WRONG_SHARES = "these key shares do not combine to this cluster's key; begin again with the first share"
+_NO_RECOVERY_KEYS = "this cluster has no recovery keys, which this operation needs; generate recovery keys first"
 
 
 class KeyHolders:
@@ -47,7 +47,7 @@ class KeyHolders:
         """
         item = await self._storage.get(SEAL_CONFIG_KEY if await self.unseal() else RECOVERY_CONFIG_KEY)
         if item is None or not (found := _config(item.value)).shares:
-            raise ApiError(400, _NOBODY)
+            raise ApiError(400, _NO_RECOVERY_KEYS)
         return found
 
     async def threshold(self) -> int:
@@ -60,7 +60,7 @@ class KeyHolders:
         Raises ApiError 400 if not, and StorageError.
         """
         if not (await self._proved(key)):
-            raise ApiError(400, _WRONG)
+            raise ApiError(400, _WRONG_SHARES)
 
     async def _proved(self, key: Key) -> bool:
         if not await self.unseal():
@@ -79,7 +79,7 @@ class KeyHolders:
         """
         stored = await self._storage.get(RECOVERY_KEY_KEY)
         if stored is None:
-            raise ApiError(400, _NOBODY)
+            raise ApiError(400, _NO_RECOVERY_KEYS)
         try:
             return Key(await (await self._seal()).unwrap(stored.value))
         except SealUnavailable:

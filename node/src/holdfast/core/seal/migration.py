@@ -18,7 +18,7 @@ from holdfast.barrier.keyring import Keyring
 from holdfast.barrier.memory import Key
 from holdfast.core.seal.configured import ConfiguredSeals
 from holdfast.core.seal.rotation import KeyRotation
-from holdfast.core.upgrade_guard import OTHER_KEYS
+from holdfast.core.upgrade_guard import KEY_ROTATION_FORMAT
 from holdfast.seals.registry import SHAMIR, seal_of_shares
 from holdfast.seals.types import (
     RECOVERY_CONFIG_KEY,
@@ -33,8 +33,8 @@ from holdfast.seals.types import (
 )
 from holdfast.storage.types import ABSENT, Item, PreconditionFailed, RaftMembership, Storage
 
-_PAUSE = 1.0  # Seconds between attempts while the migration is blocked.
-_READ = (SEAL_CONFIG_KEY, UNSEAL_KEYS_KEY, RECOVERY_CONFIG_KEY, RECOVERY_KEY_KEY, SEAL_KEY_KEY)
+_RETRY_DELAY_S = 1.0  # Seconds between attempts while the migration is blocked.
+_SEAL_STORAGE_KEYS = (SEAL_CONFIG_KEY, UNSEAL_KEYS_KEY, RECOVERY_CONFIG_KEY, RECOVERY_KEY_KEY, SEAL_KEY_KEY)
 
 
 class _NotReady(Exception):
@@ -89,10 +89,10 @@ class SealMigration:
                     self._logger.warning("the seal is not changed yet: %s", told)
             except PreconditionFailed:  # A concurrent change, such as a rekey, committed first.
                 continue
-            await asyncio.sleep(_PAUSE)
+            await asyncio.sleep(_RETRY_DELAY_S)
 
     async def _try_migration(self) -> None:
-        stored = {key: item for key in _READ if (item := await self._storage.get(key)) is not None}
+        stored = {key: item for key in _SEAL_STORAGE_KEYS if (item := await self._storage.get(key)) is not None}
         if SEAL_CONFIG_KEY not in stored:
             return
         config, kind = SealConfig.from_bytes(stored[SEAL_CONFIG_KEY].value), self._seals.kind
@@ -109,7 +109,7 @@ class SealMigration:
             return {**puts, **inside, UNSEAL_KEYS_KEY: await seal_root_key(seal, keyring.root_key)}
 
         unused = (RECOVERY_CONFIG_KEY, RECOVERY_KEY_KEY) if kind == SHAMIR else (SEAL_KEY_KEY, RECOVERY_KEY_KEY)
-        before = {key: stored[key].version if key in stored else ABSENT for key in _READ}
+        before = {key: stored[key].version if key in stored else ABSENT for key in _SEAL_STORAGE_KEYS}
         why = "the seal has a new key" if config.type == kind else "the seal was migrated"
         await self._data_keys.change(
             Keyring.renewed, values, before, [key for key in unused if key not in puts], why=why
@@ -135,7 +135,7 @@ class SealMigration:
         """Raise _NotReady if an upgrade is unfinished or some server could not open the new seal."""
         if self._cluster is None:
             return
-        if self._cluster.format < OTHER_KEYS:
+        if self._cluster.format < KEY_ROTATION_FORMAT:
             raise _NotReady("the upgrade has to be finished first (holdfast operator raft finish-upgrade)")
         state = self._cluster.autopilot_state()
         able = {server.node_id for server in state.servers if self._mark() in server.seals} if state else set()

@@ -42,11 +42,11 @@ from holdfast.seals.types import (
 )
 from holdfast.storage.types import OutcomeUnknown, Storage, StorageError
 
-_AGAIN = "begin again with the first share"
+_RESTART_HINT = "begin again with the first share"
 _UNSUPPORTED = "recovery keys not supported"
-_PATIENCE = 10.0  # Seconds to wait for a write with an unknown outcome to appear in storage.
-_POLL = 0.1
-_KEPT = ("shares", "nonce", "fingerprints", "backup", "digest")  # The fields of RekeyResult that are stored.
+_OUTCOME_TIMEOUT_S = 10.0  # Seconds to wait for a write with an unknown outcome to appear in storage.
+_POLL_INTERVAL_S = 0.1
+_STORED_FIELDS = ("shares", "nonce", "fingerprints", "backup", "digest")  # The fields of RekeyResult that are stored.
 
 
 @dataclass(frozen=True, slots=True)
@@ -134,10 +134,10 @@ class RekeyResult:
         )
 
 
-async def made_before(storage: Storage, share: Key, nonce: str) -> RekeyResult | None:
+async def previous_result(storage: Storage, share: Key, nonce: str) -> RekeyResult | None:
     """Return the result of the last rekey if this share and nonce completed it. Raises StorageError."""
     stored: dict[str, Any] | None = await rekey_response.read(storage, share, nonce)
-    return None if stored is None else RekeyResult(*(stored[name] for name in _KEPT))
+    return None if stored is None else RekeyResult(*(stored[name] for name in _STORED_FIELDS))
 
 
 class Rekey:
@@ -239,7 +239,7 @@ class Rekey:
         check_length(share)
         required = await self._keyholders.threshold()
         async with self._one_at_a_time:
-            made = await made_before(self._storage, share, nonce)
+            made = await previous_result(self._storage, share, nonce)
             # Version 0.2.0 can leave a stale response behind.
             if made is not None and made.digest == _digest(await self._current_key()):
                 # The request that completed the attempt was interrupted.
@@ -280,7 +280,7 @@ class Rekey:
                 return False
             if key != attempt.key:
                 attempt.verification = str(uuid.uuid4())
-                raise ApiError(400, f"rotation verification failed; incorrect key shares supplied; {_AGAIN}")
+                raise ApiError(400, f"rotation verification failed; incorrect key shares supplied; {_RESTART_HINT}")
             await self._store(attempt, key)
             return True
 
@@ -359,7 +359,7 @@ class Rekey:
             attempt.key, attempt.verification = key, str(uuid.uuid4())
             return RekeyResult.of(attempt, shares)
         made = RekeyResult.of(attempt, shares, key)
-        fields = {name: getattr(made, name) for name in _KEPT}
+        fields = {name: getattr(made, name) for name in _STORED_FIELDS}
         response = rekey_response.encrypt(fields, last, attempt.nonce) if last is not None else b""
         try:
             await self._store(attempt, key, response, gone)
@@ -414,13 +414,13 @@ class Rekey:
     async def _was_committed(self, name: str, value: bytes) -> bool:
         """Poll the storage, and return whether a write with an unknown outcome was committed."""
         with contextlib.suppress(TimeoutError):
-            async with asyncio.timeout(_PATIENCE):
+            async with asyncio.timeout(_OUTCOME_TIMEOUT_S):
                 while True:
                     with contextlib.suppress(StorageError):
                         item = await self._barrier.stored(name)
                         if item is not None and item.value == value:
                             return True
-                    await asyncio.sleep(_POLL)
+                    await asyncio.sleep(_POLL_INTERVAL_S)
         return False
 
 
@@ -437,7 +437,7 @@ def _collect(shares: ShareCollector, share: Key, required: int, what: str) -> Ke
     try:
         key = shares.add(share, required)
     except SealError as error:
-        raise ApiError(400, f"{error}; {_AGAIN}") from None
+        raise ApiError(400, f"{error}; {_RESTART_HINT}") from None
     if key is None and shares.progress == before:
         raise ApiError(400, f"given key has already been provided during this {what}")
     return key

@@ -18,17 +18,17 @@ from collections.abc import Awaitable, Callable, Collection, Mapping
 
 from holdfast.auth.token.records import SALT_KEY
 from holdfast.barrier.barrier import Barrier
-from holdfast.barrier.key_upgrades import UPGRADES, traces
+from holdfast.barrier.key_upgrades import UPGRADES, upgrade_entries
 from holdfast.barrier.keyring import KEYRING_KEY, BarrierError, Keyring, RotationConfig
-from holdfast.core.upgrade_guard import OTHER_KEYS, needs_format
+from holdfast.core.upgrade_guard import KEY_ROTATION_FORMAT, require_format
 from holdfast.storage.types import PreconditionFailed, RaftMembership, Storage, StorageError, Version
 
-_FIRST, _LARGEST = 1024, 4_194_304  # Smallest and largest block of reserved key uses. The size doubles each time.
-_LOOK = 10.0  # Seconds between checks of the key's age and of the followers' progress.
-_UPGRADING = 1.0  # Seconds between checks while an upgrade is unfinished.
+_MIN_BLOCK, _MAX_BLOCK = 1024, 4_194_304  # Smallest and largest block of reserved key uses. The size doubles each time.
+_POLL_INTERVAL_S = 10.0  # Seconds between checks of the key's age and of the followers' progress.
+_UPGRADE_POLL_INTERVAL_S = 1.0  # Seconds between checks while an upgrade is unfinished.
 # Seconds that all servers must stay in contact after a rotation before its key upgrade record is deleted.
-_GRACE = 120.0
-_LONGEST = 86_400.0  # Seconds after a rotation at which the record is deleted regardless.
+_GRACE_PERIOD_S = 120.0
+_MAX_RECORD_AGE_S = 86_400.0  # Seconds after a rotation at which the record is deleted regardless.
 
 
 class KeyRotation:
@@ -46,7 +46,7 @@ class KeyRotation:
         self._logger = logger
         self._one_at_a_time = asyncio.Lock()
         self._wake = asyncio.Event()
-        self._block = _FIRST
+        self._block = _MIN_BLOCK
         self._went_back = False
         self._rotated_at = 0  # The log index of the last rotation.
         self._behind = 0.0  # When a server was last seen to be unreachable or lagging.
@@ -62,19 +62,19 @@ class KeyRotation:
 
         `what` names the action.
         """
-        needs_format(self._cluster, OTHER_KEYS, what)
+        require_format(self._cluster, KEY_ROTATION_FORMAT, what)
 
     async def run(self) -> None:
         """Reserve key uses and rotate the data key when it is due, for as long as this server is the leader.
 
         Raises StorageError.
         """
-        self._block = _FIRST
+        self._block = _MIN_BLOCK
         self._behind = self._changed = time.monotonic()
         self._rotated_at = self._cluster.commit_index if self._cluster is not None else 0
         while True:
             self._wake.clear()
-            waiting = self._cluster is not None and self._cluster.format < OTHER_KEYS
+            waiting = self._cluster is not None and self._cluster.format < KEY_ROTATION_FORMAT
             if not waiting:
                 # Another leader wrote first, and this server will soon learn that it was replaced.
                 with contextlib.suppress(PreconditionFailed):
@@ -85,7 +85,7 @@ class KeyRotation:
                         await self.change(lambda keyring: keyring)
                     await self._forget_upgrades()
             with contextlib.suppress(TimeoutError):
-                async with asyncio.timeout(_UPGRADING if waiting else _LOOK):
+                async with asyncio.timeout(_UPGRADE_POLL_INTERVAL_S if waiting else _POLL_INTERVAL_S):
                     await self._wake.wait()
 
     async def _catch_up(self) -> None:
@@ -118,7 +118,7 @@ class KeyRotation:
         """
         if self._cluster is None or not self._storage.steady:
             return self._went_back
-        return stored >= _FIRST and self._barrier.opened == await self._barrier.version(SALT_KEY)
+        return stored >= _MIN_BLOCK and self._barrier.opened == await self._barrier.version(SALT_KEY)
 
     async def rotate(self, why: str = "asked for") -> None:
         """Add a new data key and encrypt with it from now on. Raises ApiError 400 during an upgrade, and StorageError."""
@@ -158,8 +158,8 @@ class KeyRotation:
             after = make(before)
             same = after.active_term == before.active_term
             after = after.counted((barrier.encryptions if same else 0) + self._block)
-            self._block = min(2 * self._block, _LARGEST, after.rotation.max_operations // 16)
-            values = {KEYRING_KEY: after.seal(), **traces(before, after)}
+            self._block = min(2 * self._block, _MAX_BLOCK, after.rotation.max_operations // 16)
+            values = {KEYRING_KEY: after.seal(), **upgrade_entries(before, after)}
             if more is not None:
                 values |= await more(after)
             try:
@@ -196,11 +196,15 @@ class KeyRotation:
         now = time.monotonic()
         state = self._cluster.autopilot_state() if self._cluster is not None else None
         for server in state.servers if state is not None else ():
-            if server.last_contact is None or server.last_contact > _LOOK or server.last_index < self._rotated_at:
+            if (
+                server.last_contact is None
+                or server.last_contact > _POLL_INTERVAL_S
+                or server.last_index < self._rotated_at
+            ):
                 self._behind = now
-        taken = state is not None and now - self._behind >= _GRACE
+        taken = state is not None and now - self._behind >= _GRACE_PERIOD_S
         async for page in self._storage.scan(UPGRADES):
-            if due := [name for name in page if taken or self._age(name) >= _LONGEST]:
+            if due := [name for name in page if taken or self._age(name) >= _MAX_RECORD_AGE_S]:
                 await self._storage.transaction({}, {}, due)
 
     def _age(self, name: str) -> float:

@@ -16,7 +16,7 @@ from holdfast.core.seal.config_cache import SealConfigCache
 from holdfast.core.seal.configured import ConfiguredSeals
 from holdfast.core.seal.key_holders import KeyHolders
 from holdfast.core.seal.shares import ShareCollector
-from holdfast.core.upgrade_guard import OTHER_KEYS, needs_format
+from holdfast.core.upgrade_guard import KEY_ROTATION_FORMAT, require_format
 from holdfast.logical.response import ApiError
 from holdfast.seals.registry import SHAMIR, seal_of_shares
 from holdfast.seals.types import UNSEAL_KEYS_KEY, Seal, SealConfig, SealError, SealUnavailable, open_root_key
@@ -24,20 +24,22 @@ from holdfast.storage.types import Backend, HighAvailability, RaftMembership, St
 
 WRONG_SHARES = "unable to retrieve stored keys: invalid key: failed to decrypt keys from storage"
 
-_CHANGING = (
+_MIGRATION_PENDING = (
     "this server is configured with a different seal than the cluster: submit enough keys to sys/unseal with migrate, or wait until "
     "the leader has finished the seal migration"
 )
 _NO_SHARES = "this cluster has no recovery keys: restart this server, and it unseals automatically"
-_NO_CHANGE = (
+_MIGRATION_NEEDS_KEYS = (
     "seal migration needs recovery keys, and this cluster has none: restore the previous seal block, restart "
     "this server, and generate recovery keys first"
 )
-_RETRY = 1.0  # Seconds before an unavailable seal is tried again.
-_SETTLE = 2.0  # Seconds that an unseal request waits for a leader, or for a join, before it responds.
-_CONNECTS = 0.3  # Seconds that it waits for enough peers to hold an election. They may all have just started.
-_STANDS = 10.0  # Seconds without new log entries after which the data of a joined cluster is considered complete.
-POLL = 0.05
+_RETRY_DELAY_S = 1.0  # Seconds before an unavailable seal is tried again.
+_LEADER_TIMEOUT_S = 2.0  # Seconds that an unseal request waits for a leader, or for a join, before it responds.
+_PEER_TIMEOUT_S = 0.3  # Seconds that it waits for enough peers to hold an election. They may all have just started.
+_STALL_TIMEOUT_S = (
+    10.0  # Seconds without new log entries after which the data of a joined cluster is considered complete.
+)
+POLL_INTERVAL_S = 0.05
 
 
 class Unsealer:
@@ -71,8 +73,8 @@ class Unsealer:
         if migrate and not self.changing:
             raise ApiError(400, "no seal migration is in progress; leave migrate out")
         if migrate:
-            needs_format(cluster, OTHER_KEYS, "seal migration")
-        elif self.changing and (cluster is None or cluster.format >= OTHER_KEYS):
+            require_format(cluster, KEY_ROTATION_FORMAT, "seal migration")
+        elif self.changing and (cluster is None or cluster.format >= KEY_ROTATION_FORMAT):
             raise ApiError(
                 400,
                 f"migrate option not provided and seal migration is pending: the seal {self._seals.kind} is to protect this cluster; "
@@ -87,7 +89,7 @@ class Unsealer:
             try:
                 if await attempt():
                     break
-                self.trouble = _CHANGING if self.changing else ""
+                self.trouble = _MIGRATION_PENDING if self.changing else ""
                 reason = self.trouble
             except (
                 SealUnavailable
@@ -98,7 +100,7 @@ class Unsealer:
             if reason not in ("", told):
                 self._logger.warning("the server stays sealed and tries again: %s", reason)
             told = reason
-            await asyncio.sleep(_RETRY)
+            await asyncio.sleep(_RETRY_DELAY_S)
         self.trouble = ""
 
     async def by_itself(self) -> Seal | None:
@@ -119,7 +121,7 @@ class Unsealer:
         shared = config.type == SHAMIR
         holders = config if shared else self._known.holders
         if holders is None or not holders.shares:
-            raise ApiError(400, _NO_CHANGE if self.changing else _NO_SHARES)
+            raise ApiError(400, _MIGRATION_NEEDS_KEYS if self.changing else _NO_SHARES)
         try:
             key = self.shares.add(share, holders.threshold)
         except SealError as error:
@@ -161,7 +163,7 @@ async def open_keyring(storage: Backend, used: Seal) -> Keyring:
         raise ApiError(500, f"the keyring does not open with the stored root key: {error}") from None
 
 
-async def open_arriving(
+async def unseal_after_join(
     storage: Backend, cluster: RaftMembership | None, sealed: Callable[[], bool], unseal: Callable[[], Awaitable[None]]
 ) -> None:
     """Call `unseal` repeatedly on a server that has just joined a cluster and is still receiving its data.
@@ -169,7 +171,7 @@ async def open_arriving(
     Raises the last error if unsealing still fails after the data has stopped arriving.
     """
     while not await _has_keyring(storage):
-        await asyncio.sleep(POLL)
+        await asyncio.sleep(POLL_INTERVAL_S)
     seen, since = -1, time.monotonic()
     while sealed():
         try:
@@ -181,9 +183,9 @@ async def open_arriving(
             applied = cluster.applied_index if cluster is not None else seen
             if applied != seen:
                 seen, since = applied, time.monotonic()
-            elif time.monotonic() - since > _STANDS:
+            elif time.monotonic() - since > _STALL_TIMEOUT_S:
                 raise
-        await asyncio.sleep(POLL)
+        await asyncio.sleep(POLL_INTERVAL_S)
 
 
 async def _has_keyring(storage: Backend) -> bool:
@@ -198,11 +200,11 @@ async def leader_known(ha: HighAvailability, changed: asyncio.Event, unsealed: C
     began = time.monotonic()
     while unsealed():
         waited = time.monotonic() - began
-        if waited >= _SETTLE or (waited >= _CONNECTS and not ha.can_elect()):
+        if waited >= _LEADER_TIMEOUT_S or (waited >= _PEER_TIMEOUT_S and not ha.can_elect()):
             return
         leader = ha.leader()
         if ha.is_leader() or (leader is not None and leader.node_id != ha.node_id):
             return
         changed.clear()
         with contextlib.suppress(TimeoutError):  # No event fires when another server becomes leader, so poll.
-            await asyncio.wait_for(changed.wait(), POLL)
+            await asyncio.wait_for(changed.wait(), POLL_INTERVAL_S)

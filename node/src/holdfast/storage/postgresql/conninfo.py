@@ -11,7 +11,7 @@ from psycopg.conninfo import conninfo_to_dict, make_conninfo
 
 from holdfast.storage.types import StorageError
 
-CONNECT = 5  # connection timeout in seconds
+CONNECT_TIMEOUT_S = 5  # connection timeout in seconds
 _UNREADABLE = (
     "the connection_url of the database cannot be read; it has the form postgres://user:password@host:5432/name, "
     "with %40 for an @ in the password, %2F for a slash and %3A for a colon"
@@ -40,7 +40,7 @@ def conninfo(url: str) -> str:
     if not mode and said("service"):
         raise StorageError("name an sslmode in the connection_url beside the service, or in PGSSLMODE")
     options: dict[str, Any] = {
-        "connect_timeout": CONNECT,
+        "connect_timeout": CONNECT_TIMEOUT_S,
         "application_name": "holdfast",
         "keepalives_idle": 5,
         "keepalives_interval": 2,

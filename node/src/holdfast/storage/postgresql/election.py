@@ -28,11 +28,11 @@ from holdfast.storage.types import Body, Event, ForwardHandler, ForwardingUnsupp
 log = logging.getLogger("holdfast.storage.postgresql")
 
 GROUP = "ha_enabled"  # stored in the fence in place of a Raft cluster's ID
-_LOCK = 4.0  # how long the lock stays valid without renewal
-_LOOK = 0.5  # between checks of the lock
-_ASIDE = 2.0  # time without campaigning after a transfer, so that another server takes the lock
-_HOLD_OFF = 10.0  # time without campaigning after a step-down, as in OpenBao
-_PATIENCE = 3  # timeout for connecting and for each statement; it must be shorter than the lock's validity
+_LOCK_TTL_S = 4.0  # how long the lock stays valid without renewal
+_POLL_INTERVAL_S = 0.5  # between checks of the lock
+_TRANSFER_HOLD_OFF_S = 2.0  # time without campaigning after a transfer, so that another server takes the lock
+_STEP_DOWN_HOLD_OFF_S = 10.0  # time without campaigning after a step-down, as in OpenBao
+_QUERY_TIMEOUT_S = 3  # timeout for connecting and for each statement; it must be shorter than the lock's validity
 
 
 class Election:
@@ -45,9 +45,17 @@ class Election:
         self.term = 0  # the fence's term, as last seen
         self._sql = Statements(settings.table, settings.ha_table).locks
         self._target = make_conninfo(
-            conninfo(settings.connection_url), connect_timeout=_PATIENCE, tcp_user_timeout=_PATIENCE * 1000
+            conninfo(settings.connection_url),
+            connect_timeout=_QUERY_TIMEOUT_S,
+            tcp_user_timeout=_QUERY_TIMEOUT_S * 1000,
         )
-        self._own = {"key": settings.table, "group": GROUP, "identity": self.node_id, "value": api_addr, "time": _LOCK}
+        self._own = {
+            "key": settings.table,
+            "group": GROUP,
+            "identity": self.node_id,
+            "value": api_addr,
+            "time": _LOCK_TTL_S,
+        }
         self._connection: psycopg.AsyncConnection[tuple[Any, ...]] | None = None
         self._listeners: list[Callable[[Event], None]] = []
         self._eligible = self._leads = False
@@ -105,7 +113,7 @@ class Election:
 
     async def transfer_leadership(self, to: str | None = None, timeout: float = 10.0) -> None:
         """Release the lock, so that the next server to poll it takes over. `to` is ignored."""
-        await self._release_for(_ASIDE)
+        await self._release_for(_TRANSFER_HOLD_OFF_S)
 
     def can_elect(self) -> bool:
         """Return True, because any running server can take the lock."""
@@ -113,7 +121,7 @@ class Election:
 
     async def step_down(self) -> None:
         """Give up leadership, by transfer if possible. See `HighAvailability.step_down`."""
-        await self._release_for(_HOLD_OFF)
+        await self._release_for(_STEP_DOWN_HOLD_OFF_S)
 
     async def _release_for(self, rest: float) -> None:
         if self._leads:
@@ -145,7 +153,7 @@ class Election:
             self._wake.clear()
             await self._look()
             with contextlib.suppress(TimeoutError):
-                async with asyncio.timeout(_LOOK):
+                async with asyncio.timeout(_POLL_INTERVAL_S):
                     await self._wake.wait()
 
     async def _look(self) -> None:
@@ -156,7 +164,7 @@ class Election:
                 why = await self._update_lock()
             except psycopg.Error as error:
                 why = reason(error)
-                if time.monotonic() - self._seen > _LOCK:  # another server may hold it by now
+                if time.monotonic() - self._seen > _LOCK_TTL_S:  # another server may hold it by now
                     self._leader = None
                     self._lose()
             if why and why != self._told:
@@ -205,12 +213,12 @@ class Election:
     async def _ask(self, statement: str) -> list[tuple[Any, ...]]:
         """Run a statement and return its rows.
 
-        Raises psycopg.Error, including after `_PATIENCE` seconds, because a database may keep a connection open without
+        Raises psycopg.Error, including after `_QUERY_TIMEOUT_S` seconds, because a database may keep a connection open without
         responding.
         """
         asked = asyncio.ensure_future(self._execute(statement))
         try:
-            done, _ = await asyncio.wait({asked}, timeout=_PATIENCE)
+            done, _ = await asyncio.wait({asked}, timeout=_QUERY_TIMEOUT_S)
         except asyncio.CancelledError:
             await self._give_up(asked)
             raise
@@ -230,6 +238,6 @@ class Election:
     async def _execute(self, statement: str) -> list[tuple[Any, ...]]:
         if self._connection is None or self._connection.closed:
             self._connection = await psycopg.AsyncConnection.connect(self._target, autocommit=True)
-            await self._connection.execute(f"SET statement_timeout = '{_PATIENCE}s'".encode())
+            await self._connection.execute(f"SET statement_timeout = '{_QUERY_TIMEOUT_S}s'".encode())
         cursor = await self._connection.execute(statement.encode(), self._own)
         return await cursor.fetchall() if cursor.description else []

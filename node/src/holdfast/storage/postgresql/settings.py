@@ -6,7 +6,7 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 
 NAME = 63  # maximum length of a PostgreSQL identifier in bytes
-LONGEST = "_fence"  # the longest suffix that is appended to the table's name
+LONGEST_SUFFIX = "_fence"  # the longest suffix that is appended to the table's name
 
 
 @dataclass(frozen=True, slots=True)

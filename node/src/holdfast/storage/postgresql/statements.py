@@ -7,11 +7,11 @@ path "/a/b/" and key "c". Concatenating path and key gives the storage key with 
 
 from __future__ import annotations
 
-from holdfast.storage.postgresql.settings import LONGEST, NAME
+from holdfast.storage.postgresql.settings import LONGEST_SUFFIX, NAME
 
 # suffixes of the tables and indexes made for one table
-_BESIDE = ("", "_fence", "_pkey", "_idx", "_full", "_fence_pkey")
-DIGITS = 12  # length of the counter at the end of the fence holder's name
+_RELATION_SUFFIXES = ("", "_fence", "_pkey", "_idx", "_full", "_fence_pkey")
+COUNTER_DIGITS = 12  # length of the counter at the end of the fence holder's name
 LONGEST_KEY = 2_600  # bytes; an index row is limited to 2,704, including up to 20 of overhead
 
 
@@ -39,16 +39,16 @@ def named(table: str) -> tuple[str, str]:
         raise ValueError(f'"{table}" is not the name of a table')
     if "\0" in table or "%" in table:
         raise ValueError(f'"{table}" contains a character that is not allowed in a table name')
-    if max(len((name + LONGEST).encode()), len(schema.encode())) > NAME:
-        raise ValueError(f'"{table}" is too long: a name has at most {NAME - len(LONGEST)} bytes')
+    if max(len((name + LONGEST_SUFFIX).encode()), len(schema.encode())) > NAME:
+        raise ValueError(f'"{table}" is too long: a name has at most {NAME - len(LONGEST_SUFFIX)} bytes')
     return quoted(schema) + "." if dot else "", name
 
 
-def same_place(table: str, ha_table: str) -> bool:
+def names_collide(table: str, ha_table: str) -> bool:
     """Return whether `ha_table` collides with `table` or one of its companions. Raises ValueError like `named`."""
     (schema, name), (ha_schema, ha_name) = named(table), named(ha_table)
     public = quoted("public") + "."
-    return (schema or public) == (ha_schema or public) and ha_name in {name + suffix for suffix in _BESIDE}
+    return (schema or public) == (ha_schema or public) and ha_name in {name + suffix for suffix in _RELATION_SUFFIXES}
 
 
 class Statements:
@@ -87,7 +87,7 @@ class Statements:
             "RETURNING term"
         )
         self.give_back = f"UPDATE {fence} SET cluster_id = '' WHERE cluster_id = %s RETURNING term"
-        process = f"left({{0}}.node_id, -{DIGITS})"
+        process = f"left({{0}}.node_id, -{COUNTER_DIGITS})"
         # Within one Raft cluster the highest term wins. If no cluster owns the fence (''), any claim wins.
         self.claim_term = (
             f"INSERT INTO {fence} AS f (cluster_id, term, node_id) VALUES (%s, %s, %s) ON CONFLICT (one) DO UPDATE "

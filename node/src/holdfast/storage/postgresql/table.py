@@ -27,11 +27,11 @@ from typing import Any, TypeVar
 import psycopg
 import psycopg_pool
 
-from holdfast.storage.database import WENT_BACK
-from holdfast.storage.postgresql.conninfo import CONNECT, conninfo
+from holdfast.storage.database import STORAGE_REVERTED
+from holdfast.storage.postgresql.conninfo import CONNECT_TIMEOUT_S, conninfo
 from holdfast.storage.postgresql.failures import failure, lost, reason
 from holdfast.storage.postgresql.settings import PostgresSettings
-from holdfast.storage.postgresql.statements import DIGITS, LONGEST_KEY, Statements, row_of
+from holdfast.storage.postgresql.statements import COUNTER_DIGITS, LONGEST_KEY, Statements, row_of
 from holdfast.storage.ranges import end_of
 from holdfast.storage.types import NotLeader, OutcomeUnknown, StorageError, TakenOver, Unavailable
 
@@ -40,14 +40,14 @@ Rows = list[tuple[Any, ...]]
 
 log = logging.getLogger("holdfast.storage.postgresql")
 
-_BRIEF = 0.5  # how long a request waits for a connection while the database is known to be down
-_RECONNECT = 1.0  # between reconnection attempts
-_ANSWER = 20  # statement_timeout
-_LOCK = 5  # lock_timeout
-_SETTLE = 8.0  # how long to try to determine the outcome of a write whose connection was lost
-_PAUSE = 0.1
-_SILENCE = 10.0  # before the same error is logged again
-_AGAIN = 1.5  # between connection attempts at startup
+_OUTAGE_CONNECT_TIMEOUT_S = 0.5  # how long a request waits for a connection while the database is known to be down
+_RECONNECT_INTERVAL_S = 1.0  # between reconnection attempts
+_STATEMENT_TIMEOUT_S = 20  # statement_timeout
+_LOCK_TIMEOUT_S = 5  # lock_timeout
+_OUTCOME_TIMEOUT_S = 8.0  # how long to try to determine the outcome of a write whose connection was lost
+_WRITE_RETRY_DELAY_S = 0.1
+_LOG_REPEAT_INTERVAL_S = 10.0  # before the same error is logged again
+_OPEN_RETRY_DELAY_S = 1.5  # between connection attempts at startup
 _CLUSTERS = (
     "this database belongs to servers with ha_storage or ha_enabled, so a server without it is not unsealed: "
     "configure what the others have (docs/storage.md says how to leave a cluster for good)"
@@ -139,7 +139,7 @@ class PostgresTable:
         settings = self._settings
         for attempt in range(max(1, settings.max_connect_retries)):
             if attempt:
-                await asyncio.sleep(_AGAIN)
+                await asyncio.sleep(_OPEN_RETRY_DELAY_S)
             try:
                 async with await psycopg.AsyncConnection.connect(self._target, autocommit=True) as connection:
                     await self._prepare(connection)
@@ -157,7 +157,7 @@ class PostgresTable:
             min_size=min(settings.max_idle_connections, settings.max_parallel) or 1,
             max_size=settings.max_parallel,
             # The pool's backoff has no upper limit, so make it give up early and start again.
-            reconnect_timeout=_RECONNECT,
+            reconnect_timeout=_RECONNECT_INTERVAL_S,
             reconnect_failed=self._not_connected,
             configure=self._connected,
             open=False,
@@ -228,7 +228,7 @@ class PostgresTable:
         await connection.execute(
             "SELECT set_config('statement_timeout', %s, false), set_config('lock_timeout', %s, false), "
             "set_config('synchronous_commit', 'on', false)",
-            (f"{_ANSWER}s", f"{_LOCK}s"),
+            (f"{_STATEMENT_TIMEOUT_S}s", f"{_LOCK_TIMEOUT_S}s"),
         )
         self._away = False
 
@@ -236,7 +236,7 @@ class PostgresTable:
     async def _connection(self) -> AsyncIterator[psycopg.AsyncConnection[tuple[Any, ...]]]:
         if self._pool is None:
             raise StorageError("the storage is not open")
-        async with self._pool.connection(_BRIEF if self._away else CONNECT) as connection:
+        async with self._pool.connection(_OUTAGE_CONNECT_TIMEOUT_S if self._away else CONNECT_TIMEOUT_S) as connection:
             yield connection
 
     async def _rows(self, statement: str, values: Sequence[Any] | Mapping[str, Any] = ()) -> Rows:
@@ -262,7 +262,7 @@ class PostgresTable:
         why, now = reason(error), time.monotonic()
         if why == self._told[0] and now < self._told[1]:
             return failure(error)
-        self._told = why, now + _SILENCE
+        self._told = why, now + _LOG_REPEAT_INTERVAL_S
         log.warning(
             "the database failed",
             extra={
@@ -305,7 +305,7 @@ class PostgresTable:
                     raise self._on_fence_mismatch(rows, known, epoch)
 
     def _name(self) -> str:
-        return f"{self._process}.{self._names:0{DIGITS}}"
+        return f"{self._process}.{self._names:0{COUNTER_DIGITS}}"
 
     def _next_name(self) -> str:
         """Return a new name under which this process claims the fence. No running SQL statement uses it."""
@@ -356,13 +356,13 @@ class PostgresTable:
         self._term = None  # the fence is claimed again before the next read or write
         log.error(_OLDER)
         self._listener()
-        return Unavailable(WENT_BACK)
+        return Unavailable(STORAGE_REVERTED)
 
     def _ended(self) -> StorageError:
         """Return the error for a call that started in an earlier epoch."""
         if self._leads is not None:
             return NotLeader("this server does not lead")
-        return TakenOver(self._replaced) if self._replaced else Unavailable(WENT_BACK)
+        return TakenOver(self._replaced) if self._replaced else Unavailable(STORAGE_REVERTED)
 
     def _lose(self, rows: Rows) -> StorageError:
         self._epoch += 1
@@ -421,7 +421,7 @@ class PostgresTable:
 
     async def write(self, puts: Mapping[str, bytes], deletes: Collection[str], epoch: int) -> None:
         """Write and delete keys atomically. If the connection is lost, reconnect and try to determine the outcome."""
-        deadline, sent = time.monotonic() + _SETTLE, False
+        deadline, sent = time.monotonic() + _OUTCOME_TIMEOUT_S, False
         while True:
             if epoch != self._epoch:
                 if sent:
@@ -446,7 +446,7 @@ class PostgresTable:
                 sent = sent or not isinstance(error, psycopg_pool.PoolTimeout | psycopg_pool.PoolClosed)
                 if time.monotonic() >= deadline:
                     raise (OutcomeUnknown(str(failed)) if sent else failed) from None
-            await asyncio.sleep(_PAUSE)
+            await asyncio.sleep(_WRITE_RETRY_DELAY_S)
             if self._pool is not None:
                 await _quietly(self._pool.check)
 

@@ -21,9 +21,9 @@ from holdfast.storage.types import AutopilotConfig, AutopilotState, ServerHealth
 
 log = logging.getLogger("holdfast.storage.raft")
 
-_TRY_AGAIN = 5.0  # between attempts to reach a server at its advertised address
-_ALIVE = 2.0  # time without a response before a server is no longer shown as alive
-_LATE = 1.0  # a round that is later than this means that the machine or process was suspended
+_READDRESS_RETRY_S = 5.0  # between attempts to reach a server at its advertised address
+_ALIVE_TIMEOUT_S = 2.0  # time without a response before a server is no longer shown as alive
+_MAX_ROUND_DELAY_S = 1.0  # a round that is later than this means that the machine or process was suspended
 
 
 class Autopilot:
@@ -74,7 +74,7 @@ class Autopilot:
         It could not have received responses then, so that time does not count against the others.
         """
         now = clock.now()
-        awake = self._ended - self._began + min(now - self._ended, self._interval + _LATE)
+        awake = self._ended - self._began + min(now - self._ended, self._interval + _MAX_ROUND_DELAY_S)
         self._silent = {
             peer: min(health.contact_age, awake)
             if health.contact_age < now - self._began
@@ -137,7 +137,7 @@ class Autopilot:
                 continue
             taken = any(other.address == address and other is not member for other in members)
             if (taken or node_id != self._node_id) and (why := await watch.unreachable(node_id, address)):
-                self._unreachable[node_id] = (address, clock.now() + _TRY_AGAIN)
+                self._unreachable[node_id] = (address, clock.now() + _READDRESS_RETRY_S)
                 if before != address:
                     fields = {"peer": node_id, "announced": address, "committed": member.address, "reason": why}
                     log.error(
@@ -152,7 +152,9 @@ class Autopilot:
     def _note_links(self, watch: PeerHealth) -> None:
         """Log the pairs of voters that lost their connection. The transport logs the leader's own connections."""
         apart = (
-            frozenset(self._pairs_apart(watch)) if clock.now() - self._since > _ALIVE else frozenset[tuple[str, str]]()
+            frozenset(self._pairs_apart(watch))
+            if clock.now() - self._since > _ALIVE_TIMEOUT_S
+            else frozenset[tuple[str, str]]()
         )
         for one, other in sorted(apart - self._apart):
             fields = {"server": one, "other": other}
@@ -186,7 +188,7 @@ class Autopilot:
                 ServerHealth(
                     node_id=member.node_id,
                     address=member.address,
-                    alive=health is None or (health.answered and health.contact_age < _ALIVE),
+                    alive=health is None or (health.answered and health.contact_age < _ALIVE_TIMEOUT_S),
                     healthy=well[member.node_id],
                     last_contact=0.0 if health is None else health.contact_age if health.answered else None,
                     last_term=watch.term if health is None else health.last_term,

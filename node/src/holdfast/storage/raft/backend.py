@@ -19,7 +19,7 @@ from holdfast.storage.raft.membership import Membership
 from holdfast.storage.raft.requests import Requests
 from holdfast.storage.raft.settings import RaftSettings
 from holdfast.storage.raft.snapshots import RaftSnapshots
-from holdfast.storage.space_freeing import making_room
+from holdfast.storage.space_freeing import is_freeing_space
 from holdfast.storage.types import (
     ABSENT,
     PAGE,
@@ -145,7 +145,7 @@ class RaftStorage:
         """Atomically store `puts` and remove `deletes` if the preconditions hold. See `Storage.transaction`."""
         running = self._life.need()
         if running.replacing:
-            await _whole(running)
+            await _wait_for_state(running)
         size = 0
         packed: list[Any] = []
         for key, value in puts.items():
@@ -165,7 +165,7 @@ class RaftStorage:
             )
         if running.lacking:
             raise Unavailable(f"the Raft journal waits: {running.lacking}; try again when that resource is available")
-        if not running.has_space(size) and not (making_room() and running.has_space.last(size)):
+        if not running.has_space(size) and not (is_freeing_space() and running.has_space.last(size)):
             raise NoSpace(f"{running.has_space.full} nearly full: writes are refused until there is room")
         expected: list[tuple[str, object]] = []
         if preconditions:
@@ -182,7 +182,7 @@ class RaftStorage:
         """Wait until a read is linearizable (ReadIndex). Raises NotLeader or Unavailable."""
         running = self._life.need()
         if running.replacing:
-            await _whole(running)
+            await _wait_for_state(running)
         try:
             await running.read_barrier()
         except t.NotLeaderError as error:
@@ -191,7 +191,7 @@ class RaftStorage:
             raise NotLeader(str(error)) from None
 
 
-async def _whole(running: Replica) -> None:
+async def _wait_for_state(running: Replica) -> None:
     """Wait briefly for a replacement of the state to finish, or raise Unavailable so that the client retries."""
     try:
         await running.whole()

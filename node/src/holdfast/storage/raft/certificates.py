@@ -27,7 +27,7 @@ _VERB = "certificate"
 _TIMEOUT = 10.0  # for the leader's response
 
 
-def _nobody(_node_id: str, _request: str) -> str:
+def _sign_nothing(_node_id: str, _request: str) -> str:
     return ""
 
 
@@ -42,7 +42,7 @@ class Certificates:
         self._round: asyncio.Task[None] | None = None
         self._told = ""
         self._holdings: dict[str, CertificateFingerprints] = {}
-        self._sign: Callable[[str, str], str] = _nobody
+        self._sign: Callable[[str, str], str] = _sign_nothing
         requests.on(_VERB, self._on_report)
         life.attend(self)
         life.subscribe(self._forget)
@@ -59,7 +59,7 @@ class Certificates:
 
     def sign_with(self, sign: Callable[[str, str], str] | None) -> None:
         """Set the leader's function for signing certificate requests. See `PortCertificates.sign_with`."""
-        self._sign = sign or _nobody
+        self._sign = sign or _sign_nothing
 
     async def trust(self, ca: Sequence[str]) -> None:
         """Make all servers trust exactly these CA certificates (PEM). See `PortCertificates.trust`."""

@@ -26,12 +26,12 @@ from holdfast.storage.raft.requests import Requests
 from holdfast.storage.types import Body, BufferedBody, ForwardHandler, NotLeader, OutcomeUnknown, Unavailable
 
 READ_INDEX, SMALL = "read_index", "forward"
-_SMALL = 32_768  # maximum size of a small request's head and body together
-_LONG = 1_048_576  # maximum size of its response; no write has a larger one
-_MOMENT = 0.1  # time for a previous leader to respond to the requests that it already committed
-_SILENT = 10.0  # the leader cancels a standby's requests after this long without contact
-_BARRIER = 1.0  # seconds
-_POLL = 0.002  # between checks of the applied index
+_MAX_SMALL_REQUEST_BYTES = 32_768  # maximum size of a small request's head and body together
+_MAX_SMALL_RESPONSE_BYTES = 1_048_576  # maximum size of its response; no write has a larger one
+_HANDOVER_GRACE_S = 0.1  # time for a previous leader to respond to the requests that it already committed
+_STANDBY_SILENCE_S = 10.0  # the leader cancels a standby's requests after this long without contact
+_BARRIER_TIMEOUT_S = 1.0  # seconds
+_POLL_INTERVAL_S = 0.002  # between checks of the applied index
 
 log = logging.getLogger("holdfast.storage.raft")
 
@@ -94,7 +94,7 @@ class Forwarding:
         if (
             isinstance(body, BufferedBody)
             and body.piece
-            and len(head) + len(body.piece) <= _SMALL
+            and len(head) + len(body.piece) <= _MAX_SMALL_REQUEST_BYTES
             and replica.leader_answers
         ):
             return await self._forward_small(leader, head, body.piece, time_left)
@@ -146,19 +146,21 @@ class Forwarding:
                 raise NotLeader(str(error)) from None
         # The leader runs an older version without ReadIndex messages.
         try:
-            async with asyncio.timeout(_BARRIER):
-                ok, index = await self._requests.ask(leader, [READ_INDEX], _BARRIER)
+            async with asyncio.timeout(_BARRIER_TIMEOUT_S):
+                ok, index = await self._requests.ask(leader, [READ_INDEX], _BARRIER_TIMEOUT_S)
                 if not ok or type(index) is not int:
                     raise NotLeader(str(index))
                 while replica.applied_index < index or replica.replacing:
-                    await asyncio.sleep(_POLL)
+                    await asyncio.sleep(_POLL_INTERVAL_S)
                 return 0.0
         except TransportError as error:
             raise NotLeader(f"the leader {leader} could not be reached: {error}") from None
         except TimeoutError:
             if replica.replacing:
                 raise Unavailable(str(ReplacingError())) from None
-            raise NotLeader(f"this server did not catch up with the leader {leader} within {_BARRIER:g} s") from None
+            raise NotLeader(
+                f"this server did not catch up with the leader {leader} within {_BARRIER_TIMEOUT_S:g} s"
+            ) from None
 
     def changed(self) -> None:
         """Fail the requests to the previous leader if leadership has moved."""
@@ -171,10 +173,10 @@ class Forwarding:
         self._leader = leader
         if before is not None:
             why = f"leadership moved to {leader}"
-            replica.give_up(before, why, _MOMENT)
+            replica.give_up(before, why, _HANDOVER_GRACE_S)
             pool = self._pools.pop(before, None)
             if pool is not None:
-                asyncio.get_running_loop().call_later(_MOMENT, pool.close, why)
+                asyncio.get_running_loop().call_later(_HANDOVER_GRACE_S, pool.close, why)
 
     def look(self) -> None:
         """Fail the requests to a silent leader, and cancel those from a silent standby.
@@ -194,7 +196,7 @@ class Forwarding:
         asking = self._server.peers()
         if asking and replica.holds_office:
             for peer, health in replica.watch.health().items():
-                if peer in asking and health.contact_age > _SILENT:
+                if peer in asking and health.contact_age > _STANDBY_SILENCE_S:
                     self._server.drop(peer)
 
     def _give_up(self, leader: str, why: str) -> None:
@@ -236,7 +238,7 @@ class Forwarding:
             fields = {"error": type(error).__name__, "reason": str(error)}
             log.error("a request from another server failed", extra={"fields": fields})
             raise OutcomeUnknown("the server failed to handle the request") from None
-        if len(answer) > _LONG:
+        if len(answer) > _MAX_SMALL_RESPONSE_BYTES:
             raise OutcomeUnknown(f"the request was carried out, but its response is too large ({len(answer)} bytes)")
         return [answer_head, bytes(answer)]
 

@@ -17,7 +17,7 @@ from holdfast.storage.types import Body, Event, ForwardHandler, Leader
 
 log = logging.getLogger("holdfast.storage.raft")
 
-_HOLD_OFF = 10.0  # time without campaigning after a step-down (reference/api.md: Status)
+_HOLD_OFF_S = 10.0  # time without campaigning after a step-down (reference/api.md: Status)
 
 
 class Leadership:
@@ -97,7 +97,7 @@ class Leadership:
         except t.ConsensusError:
             running.resign()
         if others:
-            running.hold_off(_HOLD_OFF)
+            running.hold_off(_HOLD_OFF_S)
 
     async def stop(self) -> None:
         """Cancel a leadership transfer that is in progress."""

@@ -19,7 +19,7 @@ from holdfast.consensus.transport import accept
 from holdfast.consensus.transport import credentials as identity_files
 from holdfast.consensus.wal import writer
 from holdfast.consensus.wal.disk import FileDisk
-from holdfast.consensus.wal.resource_errors import lacks_room
+from holdfast.consensus.wal.resource_errors import is_disk_full
 from holdfast.storage.raft.settings import RaftSettings
 from holdfast.storage.types import Event, Identity, NotLeader, Server, StorageError
 
@@ -86,7 +86,7 @@ class RaftLifecycle:
         """Return whether this server has, or should have, a Raft write-ahead log."""
         if self.replica is not None:
             return True
-        stands = identity_files.stands(self.settings.path / "identity")
+        stands = identity_files.is_confirmed(self.settings.path / "identity")
         folder = self.settings.path / "raft"
         return stands or (stands is None and folder.is_dir() and writer.exists(FileDisk(folder)))
 
@@ -199,7 +199,7 @@ class RaftLifecycle:
             raise StorageError(str(error)) from None
         except OSError as error:
             named = f"{error.filename}: " if error.filename else ""
-            remedy = f"; make room in {settings.path} and start the server again" if lacks_room(error) else ""
+            remedy = f"; make room in {settings.path} and start the server again" if is_disk_full(error) else ""
             raise StorageError(f"Raft cannot start: {named}{error.strerror or error}{remedy}") from None
         self.replica = new
         for attendant in self._replica_listeners:

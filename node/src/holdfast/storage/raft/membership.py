@@ -13,7 +13,7 @@ from collections.abc import Awaitable, Callable, Sequence
 
 from holdfast.consensus import types as t
 from holdfast.consensus.replica.replica import Replica
-from holdfast.consensus.transport.hello import key_mark
+from holdfast.consensus.transport.hello import key_fingerprint
 from holdfast.consensus.transport.transport import TransportError
 from holdfast.eventloop import clock
 from holdfast.storage.raft.autopilot import Autopilot
@@ -139,7 +139,7 @@ class Membership:
             role = t.Role.NON_VOTER  # a wiped non-voter comes back as one until it is promoted
         if node_id == self.node_id:
             raise MembershipRefused(f"server {node_id} is the leader of this cluster: choose another node_id")
-        key = key_mark(public_key) if public_key else ""
+        key = key_fingerprint(public_key) if public_key else ""
         await translated(running.add(t.Member(node_id, address, role, max(t.BASE, reads), key)))
 
     async def remove_server(self, node_id: str) -> bool:

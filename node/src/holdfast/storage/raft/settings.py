@@ -6,7 +6,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from pathlib import Path
 
-TRANSACTION = 8 * 1024 * 1024  # bytes
+DEFAULT_MAX_TRANSACTION_BYTES = 8 * 1024 * 1024  # bytes
 
 
 @dataclass(frozen=True, slots=True)
@@ -26,7 +26,7 @@ class RaftSettings:
     version: str
     performance_multiplier: float = 1
     max_entry_size: int = 1048576
-    max_transaction_size: int = TRANSACTION
+    max_transaction_size: int = DEFAULT_MAX_TRANSACTION_BYTES
     autopilot_update_interval: float = 0.2
     lease_reads: bool = False
     kept: tuple[str, ...] = ()

@@ -12,7 +12,7 @@ from pathlib import Path
 from holdfast.consensus.replica import memory_limit
 from holdfast.consensus.replica.fsm import release
 from holdfast.consensus.wal.disk_space import spare
-from holdfast.consensus.wal.resource_errors import lacks_room
+from holdfast.consensus.wal.resource_errors import is_disk_full
 from holdfast.state.leaves import DiscardedError, Frozen
 from holdfast.state.machine import ReplacingError
 from holdfast.storage.raft.failures import translated
@@ -100,6 +100,6 @@ def _adopt(path: Path, folder: Path, sha256: str) -> str:
         finally:
             os.close(descriptor)
     except OSError as error:
-        kind = NoSpace if lacks_room(error) else StorageError
+        kind = NoSpace if is_disk_full(error) else StorageError
         raise kind(f"the snapshot cannot be kept: {error.strerror}; nothing was changed") from None
     return name

@@ -58,10 +58,10 @@ class FileConfig:
 
     def shared(self, raft: RaftStorage) -> FencedTable:
         """Return the table in `path`, which must be on a file system that all servers share."""
-        from holdfast.storage.shared import leads_of
+        from holdfast.storage.shared import leadership_getter
         from holdfast.storage.shared_file import SharedFileTable
 
-        return SharedFileTable(self.path, leads_of(raft), raft.read_barrier)
+        return SharedFileTable(self.path, leadership_getter(raft), raft.read_barrier)
 
 
 def parse(block: Block, _: Mapping[str, str], warnings: list[str]) -> FileConfig:

@@ -15,7 +15,7 @@ from holdfast.hcl.errors import ConfigError
 from holdfast.hcl.read import Reader, scalars, unknown
 from holdfast.storage.member import BackendContext, RetryJoin
 from holdfast.storage.postgresql.settings import PostgresSettings
-from holdfast.storage.postgresql.statements import named, same_place
+from holdfast.storage.postgresql.statements import named, names_collide
 from holdfast.storage.types import Backend, StorageError
 
 if TYPE_CHECKING:
@@ -75,9 +75,9 @@ class PostgresConfig:
 
     def shared(self, raft: RaftStorage) -> FencedTable:
         """Return the shared table, which only the leader of `raft` may write. See `ShareableConfig.shared`."""
-        from holdfast.storage.shared import leads_of
+        from holdfast.storage.shared import leadership_getter
 
-        return self.table(leads_of(raft))
+        return self.table(leadership_getter(raft))
 
     def open(self, surroundings: BackendContext) -> Backend:
         """Return the backend, with leader election if `ha_table` is set. Raises like `table`."""
@@ -105,7 +105,7 @@ def parse(block: Block, environ: Mapping[str, str], warnings: list[str]) -> Post
             named(table)
         except ValueError as error:
             raise ConfigError(f"{block.where(key)}: {key}: {error}") from None
-    if settings.ha_table and same_place(settings.table, settings.ha_table):
+    if settings.ha_table and names_collide(settings.table, settings.ha_table):
         raise ConfigError(
             f"{block.where('ha_table')}: ha_table: {settings.ha_table} is reserved for the table {settings.table} "
             "that holds the data; name another one for the locks"

@@ -18,7 +18,7 @@ from holdfast.hcl.errors import ConfigError
 from holdfast.hcl.read import Reader, scalars, unknown
 from holdfast.storage.directory import DataLock, checked_id, node_id_of
 from holdfast.storage.member import BackendContext, RetryJoin
-from holdfast.storage.raft.settings import TRANSACTION, RaftSettings
+from holdfast.storage.raft.settings import DEFAULT_MAX_TRANSACTION_BYTES, RaftSettings
 from holdfast.storage.types import Backend
 
 if TYPE_CHECKING:
@@ -113,7 +113,7 @@ class RaftConfig:
             elif value is not None:
                 log.warning("configuration", extra={"fields": {"warning": f"{name} has no effect in holdfast"}})
         if self.max_entry_size and self.max_transaction_size is None:  # a transaction must fit one value plus its key
-            options["max_transaction_size"] = max(TRANSACTION, 8 * self.max_entry_size)
+            options["max_transaction_size"] = max(DEFAULT_MAX_TRANSACTION_BYTES, 8 * self.max_entry_size)
         return RaftSettings(
             path=self.path,
             node_id=node_id_of(self.path, self.node_id),

@@ -27,7 +27,7 @@ async def test_a_clock_that_is_ahead_for_a_moment_deletes_no_token(dev: Any, mon
         assert (await dev.call("GET", "auth/token/lookup-self", token=token))[0] == 403
     assert (await dev.call("GET", "auth/token/lookup-self", token=token))[0] == 200
     monkeypatch.setattr(time, "time", lambda: real() + 9 * 3600)
-    monkeypatch.setattr(expiry, "DOUBT", 0.0)  # the new time persists, so it is trusted
+    monkeypatch.setattr(expiry, "CLOCK_DISTRUST_S", 0.0)  # the new time persists, so it is trusted
     dev.core._unsealed_state.tokens.revocations._due.set()
     async with asyncio.timeout(5):
         while len(await keys_of(barrier, tokens.ID_PREFIX)) > 2:

@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 
 from holdfast.auth.token.expiry import ExpiryQueue
-from holdfast.eventloop.time_slice import free_in_turns, sorted_in_turns
+from holdfast.eventloop.time_slice import free_in_slices, sorted_in_slices
 from holdfast.storage.inmem import InmemStorage
 from holdfast.storage.types import Unavailable
 from tests.http_stub import eventually
@@ -234,9 +234,9 @@ async def test_a_page_reads_only_its_own_records(node: Any, monkeypatch: pytest.
 
 async def test_large_containers_are_sorted_and_freed_in_pieces() -> None:
     names = [str(number * 7919 % 5003) for number in range(5003)]
-    assert await sorted_in_turns(names) == sorted(names)
+    assert await sorted_in_slices(names) == sorted(names)
     containers: list[Any] = [set(names), dict.fromkeys(names), names]
     for items in containers:
-        free_in_turns(items)
+        free_in_slices(items)
         assert len(items) > 4000
         await eventually(lambda items=items: len(items) <= 1000)  # type: ignore[misc]

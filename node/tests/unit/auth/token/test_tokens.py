@@ -299,7 +299,7 @@ async def test_revocation_and_sweep_resume_when_disk_space_is_free_again(
     dev: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """Both retry without waiting for a new leader, so the children of a revoked token do not live on."""
-    monkeypatch.setattr("holdfast.core.lifecycle.unsealed._AGAIN", 0.01)
+    monkeypatch.setattr("holdfast.core.lifecycle.unsealed._RETRY_DELAY_S", 0.01)
     await dev.call("PUT", "sys/policies/acl/maker", MAKER)
     token = (await create(dev, {"policies": ["maker"]}))["client_token"]
     child = (await create(dev, {}, token))["client_token"]
@@ -478,7 +478,7 @@ async def test_expiry_on_use_and_by_the_sweep(dev: Any, monkeypatch: pytest.Monk
     token, store = auth["client_token"], dev.core._unsealed_state.tokens
     later = time.time() + 3601
     monkeypatch.setattr(time, "time", lambda: later)
-    monkeypatch.setattr("holdfast.auth.token.expiry.JUMP", 4000.0)
+    monkeypatch.setattr("holdfast.auth.token.expiry.MAX_CLOCK_JUMP_S", 4000.0)
     assert not await alive(dev, token)
     assert await store.by_accessor(auth["accessor"]) is None
     store.revocations._due.set()  # wake the sweep, as a new expiry would; the test has skipped the hour

@@ -11,16 +11,16 @@ from typing import Any
 
 import pytest
 
-from holdfast.consensus.transport.accept import MAX_HANDSHAKES, PER_ADDRESS, Handshakes, hand_over
+from holdfast.consensus.transport.accept import MAX_HANDSHAKES, MAX_HANDSHAKES_PER_ADDRESS, Handshakes, hand_over
 from tests.certificates import issue
 
 
 def test_an_address_with_too_many_pushes_out_its_own_oldest() -> None:
     under_way = Handshakes()
     assert under_way.enter("other", "10.0.0.2") is None
-    gone = [under_way.enter(n, "10.0.0.1") for n in range(PER_ADDRESS + 3)]
-    assert gone == [None] * PER_ADDRESS + [0, 1, 2]
-    assert len(under_way) == PER_ADDRESS + 1
+    gone = [under_way.enter(n, "10.0.0.1") for n in range(MAX_HANDSHAKES_PER_ADDRESS + 3)]
+    assert gone == [None] * MAX_HANDSHAKES_PER_ADDRESS + [0, 1, 2]
+    assert len(under_way) == MAX_HANDSHAKES_PER_ADDRESS + 1
 
 
 def test_when_all_slots_are_taken_the_busiest_address_is_evicted() -> None:

@@ -24,7 +24,7 @@ def test_the_server_connected_for_longer_wins(monkeypatch: pytest.MonkeyPatch) -
     assert not known.other("n2", 2, 61)
     assert not known.other("n2", 1)
     assert not known.other("n5", 2)
-    time.now += clone_guard.SILENT  # the reporting server may be paused, so its report may be stale
+    time.now += clone_guard.REPORT_TTL_S  # the reporting server may be paused, so its report may be stale
     assert not known.other("n2", 2)
     known.heard("n3", clone_guard.pack({"n2": (1, 60.0)}))
     known.forget("n3")

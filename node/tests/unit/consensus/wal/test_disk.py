@@ -14,7 +14,7 @@ from holdfast.consensus.wal.disk import FileDisk
 
 
 def test_a_large_file_is_unlinked_at_once_and_freed_in_steps(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(disk_module, "_STEP", 1000)
+    monkeypatch.setattr(disk_module, "_TRUNCATE_STEP_BYTES", 1000)
     sizes: list[int] = []
     real = os.ftruncate
 

@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 
 from holdfast.consensus.wal import disk_space
-from holdfast.consensus.wal.disk_space import KEPT, DiskSpace
+from holdfast.consensus.wal.disk_space import DELETION_RESERVE_BYTES, DiskSpace
 from tests.sim.node import Node
 from tests.sim.world import World
 
@@ -96,7 +96,7 @@ def now(monkeypatch: pytest.MonkeyPatch) -> SimpleNamespace:
 
 def test_the_last_free_space_is_reserved_for_deletions(now: Any) -> None:
     disk: Any = Disk()
-    space = DiskSpace(disk, lambda spare: KEPT + 10_000)
+    space = DiskSpace(disk, lambda spare: DELETION_RESERVE_BYTES + 10_000)
     assert space(5000)
     assert not space(5000)
     assert space.last(5000)
@@ -104,7 +104,7 @@ def test_the_last_free_space_is_reserved_for_deletions(now: Any) -> None:
     now.now += 1
     assert not space(0)
     assert not space.roomy()
-    assert space.last(KEPT - 10_000)
+    assert space.last(DELETION_RESERVE_BYTES - 10_000)
     assert not space.last(20_000)
 
 
@@ -112,7 +112,7 @@ def test_full_memory_leaves_room_for_deletions(now: Any) -> None:
     """A state that outgrows memory would kill the server, and kill it again on every load."""
     fits = [True, False, True]
     others: Any = Disk()
-    space = DiskSpace(others, lambda spare: 10 * KEPT, memory=lambda: fits[0])
+    space = DiskSpace(others, lambda spare: 10 * DELETION_RESERVE_BYTES, memory=lambda: fits[0])
     assert space(1000)
     fits.pop(0)
     now.now += 1
@@ -130,16 +130,16 @@ def test_logged_bytes_are_not_subtracted_twice(now: Any) -> None:
     """Space for deletions must remain right after the last accepted write."""
     disk: Any = Disk()
     logged = 0
-    space = DiskSpace(disk, lambda spare: 3 * KEPT - logged)
-    assert space(2 * KEPT - 1000)
+    space = DiskSpace(disk, lambda spare: 3 * DELETION_RESERVE_BYTES - logged)
+    assert space(2 * DELETION_RESERVE_BYTES - 1000)
     now.now += 1
-    assert not space.last(2 * KEPT)  # the write is still in flight
-    logged = 2 * KEPT
+    assert not space.last(2 * DELETION_RESERVE_BYTES)  # the write is still in flight
+    logged = 2 * DELETION_RESERVE_BYTES
     space.stepped()
     space.stepped()
     now.now += 1
     assert not space(1000)
-    assert space.last(KEPT - 1000)
+    assert space.last(DELETION_RESERVE_BYTES - 1000)
 
 
 def test_writes_are_refused_while_the_next_snapshot_still_fits(now: Any) -> None:

@@ -6,7 +6,7 @@ from __future__ import annotations
 import pytest
 
 from holdfast.consensus.types import MEMBERSHIP, Configuration, Entry, Member, Recovered, Role, Snapshot
-from holdfast.consensus.wal.repair_hints import last_configuration, what_to_do
+from holdfast.consensus.wal.repair_hints import last_configuration, repair_hint
 
 
 def configuration(voters: str, others: str = "") -> Configuration:
@@ -16,8 +16,8 @@ def configuration(voters: str, others: str = "") -> Configuration:
 
 @pytest.mark.parametrize("found", [configuration("a"), configuration("a", "b")])
 def test_the_only_voter_is_never_to_be_wiped(found: Configuration) -> None:
-    assert "do not wipe it" in what_to_do("a", found)
-    assert "wipe this server" not in what_to_do("a", found)
+    assert "do not wipe it" in repair_hint("a", found)
+    assert "wipe this server" not in repair_hint("a", found)
 
 
 @pytest.mark.parametrize(
@@ -31,7 +31,7 @@ def test_the_only_voter_is_never_to_be_wiped(found: Configuration) -> None:
 def test_wiping_is_advised_only_if_the_cluster_works_without_the_server(
     found: Configuration | None, named: str
 ) -> None:
-    said = what_to_do("a", found)
+    said = repair_hint("a", found)
     assert said.startswith(named)
     assert "if the cluster works without this server, wipe this server" in said
     assert "if not, keep its directory" in said

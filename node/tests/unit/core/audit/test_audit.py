@@ -284,7 +284,7 @@ async def test_blocks_wait_until_the_upgrade_is_finished(node: Any, log: Path, r
 async def test_a_standby_picks_up_a_new_device_by_itself(
     leader: Any, standby: Any, log: Path, monkeypatch: Any
 ) -> None:
-    monkeypatch.setattr(audit_table_module, "_LOOK", 0.01)
+    monkeypatch.setattr(audit_table_module, "_POLL_INTERVAL_S", 0.01)
     leader.core.audit.settings = standby.core.audit.settings = BY_API
     await enable(leader, log)
     while not standby.core.audit.running:

@@ -340,8 +340,8 @@ async def test_restore_of_another_cluster_seals_under_its_shares_at_once(leader:
 async def test_unseal_does_not_wait_for_a_leader_without_quorum(leader: Any, monkeypatch: pytest.MonkeyPatch) -> None:
     """The first server to be unsealed after a full restart has no quorum yet."""
     await leader.call("PUT", "sys/seal")
-    monkeypatch.setattr("holdfast.core.seal.unseal._SETTLE", 1e9)
-    monkeypatch.setattr("holdfast.core.seal.unseal._CONNECTS", 0.0)
+    monkeypatch.setattr("holdfast.core.seal.unseal._LEADER_TIMEOUT_S", 1e9)
+    monkeypatch.setattr("holdfast.core.seal.unseal._PEER_TIMEOUT_S", 0.0)
     monkeypatch.setattr(type(leader.cluster.world), "candidates", lambda _world: [])
     monkeypatch.setattr(type(leader.cluster), "can_elect", lambda _cluster: False)
     async with asyncio.timeout(10):

@@ -83,7 +83,7 @@ async def test_requests_wait_for_a_server_that_was_just_unsealed(dev: Any, monke
 
 
 async def test_a_request_waits_a_bounded_time(leader: Any, gate: Gate, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(serving, "TAKEOVER", 0.05)
+    monkeypatch.setattr(serving, "LOAD_TIMEOUT_S", 0.05)
     await take_over(leader)
     assert await leader.call("GET", "auth/token/lookup-self") == (
         503,

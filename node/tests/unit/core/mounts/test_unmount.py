@@ -113,7 +113,7 @@ async def test_an_interrupted_unmount_is_finished_by_the_next_leader(leader: Any
 
 async def test_an_interrupted_unmount_is_retried(leader: Any, monkeypatch: Any) -> None:
     """The cleanup does not wait for a new leader, which would leave the data and an auth method's tokens in place."""
-    monkeypatch.setattr("holdfast.core.lifecycle.unsealed._AGAIN", 0.01)
+    monkeypatch.setattr("holdfast.core.lifecycle.unsealed._RETRY_DELAY_S", 0.01)
     await filled(leader)
     storage, gone = leader.cluster.world.storage, mount_uuid(leader, "one/")
     real, tried = storage.transaction, []

@@ -195,7 +195,7 @@ async def test_a_standby_waits_for_a_state_that_is_being_replaced(
 
     monkeypatch.setattr(tokens, "use", use)
     monkeypatch.setattr(leader.cluster, "standby_read_barrier", barrier)
-    monkeypatch.setattr(pipeline, "_REPLACED", 0.2 if status == 503 else 60)
+    monkeypatch.setattr(pipeline, "_REPLACEMENT_WAIT_S", 0.2 if status == 503 else 60)
     assert (await leader.call("GET", "secret/data/x"))[0] == status
     if status == 307:
         assert (await leader.call("GET", "secret/data/x", token="s.unknown"))[0] == 403

@@ -9,7 +9,7 @@ from typing import Any
 
 import pytest
 
-from holdfast.core.policy.list_filter import keys_path, parse
+from holdfast.core.policy.list_filter import parse, render_key_path
 
 LISTER = """
 path "secret/metadata/*" {
@@ -34,7 +34,7 @@ path "secret/data/b/" { capabilities = ["list"] }
     ],
 )
 def test_templates(template: str, path: str) -> None:
-    assert keys_path(template, "a/B/", "k") == path
+    assert render_key_path(template, "a/B/", "k") == path
 
 
 @pytest.mark.parametrize(
@@ -62,8 +62,8 @@ def test_invalid_templates_are_refused_quickly(template: str, text: str) -> None
 
 def test_template_functions_cannot_build_unbounded_paths() -> None:
     template = "{{ .key" + ' | replace "a" "aaaaaaaaaa"' * 12 + " }}"
-    assert keys_path(template, "", "b") == "b"
-    assert keys_path(template, "", "a") == ""
+    assert render_key_path(template, "", "b") == "b"
+    assert render_key_path(template, "", "a") == ""
 
 
 async def test_only_readable_keys_are_listed(dev: Any) -> None:

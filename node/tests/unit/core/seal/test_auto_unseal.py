@@ -35,8 +35,8 @@ RECOVERY = {"recovery_shares": 5, "recovery_threshold": 3}
 
 @pytest.fixture(autouse=True)
 def quick(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("holdfast.core.seal.unseal._RETRY", 0.01)
-    monkeypatch.setattr("holdfast.core.seal.migration._PAUSE", 0.01)
+    monkeypatch.setattr("holdfast.core.seal.unseal._RETRY_DELAY_S", 0.01)
+    monkeypatch.setattr("holdfast.core.seal.migration._RETRY_DELAY_S", 0.01)
 
 
 def seals(*keys: bytes, old: bool = False) -> ConfiguredSeals:

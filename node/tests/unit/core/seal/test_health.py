@@ -20,8 +20,8 @@ METRIC = "vault.seal.unreachable.time"
 
 @pytest.fixture
 async def node(pocket: Any, monkeypatch: pytest.MonkeyPatch) -> AsyncIterator[Any]:
-    monkeypatch.setattr(seal_health_module, "_HEALTHY", 0.01)
-    monkeypatch.setattr(seal_health_module, "_FAILING", 0.01)
+    monkeypatch.setattr(seal_health_module, "_HEALTHY_INTERVAL_S", 0.01)
+    monkeypatch.setattr(seal_health_module, "_FAILING_INTERVAL_S", 0.01)
     found = await pocket("raft1")
     found.token = (await found.done("PUT", "sys/init", {}))["root_token"]
     yield found
@@ -64,7 +64,7 @@ async def test_an_unsealed_server_shows_no_stale_unseal_warning(node: Any) -> No
 
 
 async def test_a_server_without_the_new_seal_block_warns(leader: Any, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(seal_health_module, "_HEALTHY", 0.01)
+    monkeypatch.setattr(seal_health_module, "_HEALTHY_INTERVAL_S", 0.01)
     leader.core.seal_health.start()
     await leader.storage.transaction({}, {SEAL_CONFIG_KEY: SealConfig(1, 1, "pocket").to_bytes()})
     await eventually(lambda: "warnings" in health_status(leader.core))

@@ -47,7 +47,7 @@ async def started(new_node: NewNode, name: str, seal: AutoSeal | None = None) ->
 async def test_a_server_with_the_new_seal_type_auto_unseals(
     registered: None, new_node: NewNode, restart: Any, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, caplog: Any
 ) -> None:
-    monkeypatch.setattr("holdfast.core.seal.unseal._RETRY", 0.01)
+    monkeypatch.setattr("holdfast.core.seal.unseal._RETRY_DELAY_S", 0.01)
     seal: Any = configured(tmp_path)
     node = await started(new_node, "raft1", seal)
     assert seal_status(node.core)["type"] == "pocket"

@@ -250,7 +250,7 @@ async def test_new_keys_are_returned_when_the_commit_outcome_is_unknown(
     leader: Any, monkeypatch: pytest.MonkeyPatch, arrives: bool
 ) -> None:
     """Otherwise the new keys could be lost, and the cluster could not be unsealed after its next restart."""
-    monkeypatch.setattr(module, "_PATIENCE", 0.2)
+    monkeypatch.setattr(module, "_OUTCOME_TIMEOUT_S", 0.2)
     attempt = await ask(leader, "POST", f"{ROOT}/init", secret_shares=1, secret_threshold=1)
     await give(leader, f"{ROOT}/update", leader.keys[:2], attempt["nonce"])
     storage = leader.cluster.world.storage

@@ -12,7 +12,7 @@ from typing import Any
 import pysequoia
 import pytest
 
-from holdfast.api.snapshot import _LEFT_OUT
+from holdfast.api.snapshot import _EXCLUDED_PREFIXES
 from holdfast.barrier.keyring import BarrierError, DataKey, Keyring
 from holdfast.core import snapshot_sealer
 from holdfast.core.request import Request
@@ -29,7 +29,12 @@ LAST = "sys/rotate/last-response"
 
 @pytest.fixture(autouse=True)
 def quick(monkeypatch: pytest.MonkeyPatch) -> None:
-    for name in ("seal.unseal._RETRY", "seal.migration._PAUSE", "lifecycle.loader._LOOK", "seal.rotation._LOOK"):
+    for name in (
+        "seal.unseal._RETRY_DELAY_S",
+        "seal.migration._RETRY_DELAY_S",
+        "lifecycle.loader._POLL_INTERVAL_S",
+        "seal.rotation._POLL_INTERVAL_S",
+    ):
         monkeypatch.setattr(f"holdfast.core.{name}", 0.01)
 
 
@@ -90,7 +95,7 @@ async def test_old_keys_decrypt_no_new_data_in_a_snapshot(
             if value != before.get(name) and old.decrypt(name, value):
                 opened.append(name)
     assert opened == ["core/upgrade/1"]
-    assert opened[0].startswith(_LEFT_OUT)
+    assert opened[0].startswith(_EXCLUDED_PREFIXES)
     await node.core.shutdown()
 
 

@@ -158,7 +158,7 @@ async def test_automatic_rotation_after_a_restore(leader: Any) -> None:
 async def test_automatic_rotation_only_after_an_upgrade_is_finished(
     leader: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(module, "_UPGRADING", 0.01)
+    monkeypatch.setattr(module, "_UPGRADE_POLL_INTERVAL_S", 0.01)
     monkeypatch.setattr(type(leader.cluster), "format", 2)
     barrier, storage = leader.core._unsealed_state.barrier, leader.storage
     await storage.transaction({}, {KEYRING_KEY: barrier.keyring.counted(0).seal()})  # as an earlier version leaves it
@@ -192,7 +192,7 @@ async def test_a_standby_reads_values_encrypted_with_the_new_key(leader: Any, st
 
 
 async def test_an_idle_standby_picks_up_new_keys(leader: Any, standby: Any, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(loader_module, "_LOOK", 0.001)
+    monkeypatch.setattr(loader_module, "_POLL_INTERVAL_S", 0.001)
     standby.core._loader._watching.cancel()
     standby.core._loader._watching = asyncio.create_task(standby.core._loader._watch())
     await leader.call("POST", "sys/rotate")
@@ -205,13 +205,13 @@ async def test_a_key_upgrade_record_stays_until_every_server_has_the_key(
     data_keys = leader.core._unsealed_state.data_keys
     await leader.call("POST", "sys/rotate")
     leader.cluster.world.dead.add("raft2")
-    monkeypatch.setattr(module, "_LOOK", 1.0)  # the fake servers were last heard from 1.5 s ago
+    monkeypatch.setattr(module, "_POLL_INTERVAL_S", 1.0)  # the fake servers were last heard from 1.5 s ago
     await asyncio.sleep(0.001)
-    monkeypatch.setattr(module, "_GRACE", 0.5)
+    monkeypatch.setattr(module, "_GRACE_PERIOD_S", 0.5)
     await data_keys._forget_upgrades()
     assert await keys_of(leader.storage, "core/upgrade/") == ["core/upgrade/1"]
-    monkeypatch.setattr(module, "_LOOK", 10.0)
-    monkeypatch.setattr(module, "_GRACE", 0.0)
+    monkeypatch.setattr(module, "_POLL_INTERVAL_S", 10.0)
+    monkeypatch.setattr(module, "_GRACE_PERIOD_S", 0.0)
     await data_keys._forget_upgrades()
     assert await keys_of(leader.storage, "core/upgrade/") == []
 

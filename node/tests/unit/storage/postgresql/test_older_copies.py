@@ -146,7 +146,7 @@ async def test_a_write_after_one_whose_outcome_stayed_unknown(
         return found
 
     with monkeypatch.context() as patched:
-        patched.setattr("holdfast.storage.postgresql.table._SETTLE", 0)
+        patched.setattr("holdfast.storage.postgresql.table._OUTCOME_TIMEOUT_S", 0)
         patched.setattr(table, "_rows", silent)
         with pytest.raises(OutcomeUnknown):
             await storage.transaction({}, {"k": b"2"})

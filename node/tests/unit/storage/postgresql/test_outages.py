@@ -105,8 +105,8 @@ async def test_a_write_whose_answer_is_lost_is_looked_up(
 async def test_a_database_that_stays_away_is_unavailable_and_comes_back(
     own: Postgres, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("holdfast.storage.postgresql.table._SETTLE", 0.2)
-    monkeypatch.setattr("holdfast.storage.postgresql.table.CONNECT", 0.3)
+    monkeypatch.setattr("holdfast.storage.postgresql.table._OUTCOME_TIMEOUT_S", 0.2)
+    monkeypatch.setattr("holdfast.storage.postgresql.table.CONNECT_TIMEOUT_S", 0.3)
     storage = database(PostgresSettings(own.url()))
     await storage.start()
     await storage.transaction({}, {"k": b"1"})

@@ -24,7 +24,7 @@ TLS = {"version": "1", "extras": [], "path": "", "tls": True, "ca": True}
 
 def told(interpreter: t.Sequence[str] = SYSTEM, unit: bool = True, **given: t.Any) -> str:
     wish = options(**{"user": "daemon", **given})
-    return reach.out_of_reach(wish, InstancePaths.of(wish), f"{wish['prefix']}/1-abi", interpreter, unit)
+    return reach.access_error(wish, InstancePaths.of(wish), f"{wish['prefix']}/1-abi", interpreter, unit)
 
 
 @pytest.mark.parametrize(

@@ -73,7 +73,7 @@ def test_a_unit_left_by_an_earlier_attempt_is_reported(
         options["cluster_listen_address"] = None
         (tmp_path / "unit").write_text("ExecStart=/opt/x/bin/holdfast server")
         for unit, told in ((str(tmp_path / "unit"), True), ("", False)):
-            found = neighbours.in_the_way(options, places, 0, unit)
+            found = neighbours.find_conflict(options, places, 0, unit)
             assert found.endswith("systemctl disable --now holdfast") is told
             assert "existing OpenBao and Vault servers" in found
 

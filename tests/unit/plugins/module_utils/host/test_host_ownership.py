@@ -16,18 +16,18 @@ def configuration(url: str, cluster: str) -> str:
 def test_another_clusters_server_stays() -> None:
     text = configuration("http://127.0.0.1:1", 'a "b"').replace('"a "b""', r'"a \"b\""')
     for only in (owner.CLUSTER, owner.LEFT):
-        assert "belongs to the cluster" in owner.why_it_stays(text, only, "other", running=True)
-        assert owner.why_it_stays(text, only, 'a "b"', running=True) == "", "it does not answer"
-    assert owner.why_it_stays(text, owner.ANY, "other", running=True) == ""
-    assert owner.why_it_stays("", owner.LEFT, "other", running=False) == "", "there is no server"
+        assert "belongs to the cluster" in owner.reason_to_keep(text, only, "other", running=True)
+        assert owner.reason_to_keep(text, only, 'a "b"', running=True) == "", "it does not answer"
+    assert owner.reason_to_keep(text, owner.ANY, "other", running=True) == ""
+    assert owner.reason_to_keep("", owner.LEFT, "other", running=False) == "", "there is no server"
 
 
 def test_a_member_stays_until_it_has_left(lab: Lab, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(owner, "PATIENCE", 0.6)
+    monkeypatch.setattr(owner, "REMOVAL_TIMEOUT_S", 0.6)
     cluster = lab.cluster("n1")
     cluster.holdfast = True
     text = configuration(lab.nodes["n1"].url, "one")
-    assert "is a member" in owner.why_it_stays(text, owner.LEFT, "one", running=True)
-    assert owner.why_it_stays(text, owner.CLUSTER, "one", running=True) == ""
+    assert "is a member" in owner.reason_to_keep(text, owner.LEFT, "one", running=True)
+    assert owner.reason_to_keep(text, owner.CLUSTER, "one", running=True) == ""
     lab.nodes["n1"].removed = True
-    assert owner.why_it_stays(text, owner.LEFT, "one", running=True) == ""
+    assert owner.reason_to_keep(text, owner.LEFT, "one", running=True) == ""

@@ -75,4 +75,4 @@ def test_root_in_a_container_reads_the_environment_from_systemd(environment: str
 )
 def test_the_exit_reason_is_found_in_the_log(log: list[str], found: str) -> None:
     """Vault logs more lines after the reason."""
-    assert service.telling("\n".join(log)) == found
+    assert service.failure_lines("\n".join(log)) == found

@@ -223,7 +223,7 @@ def test_keys_stored_in_the_meantime_are_not_overwritten(vault: list[str]) -> No
 
 
 def test_one_run_at_a_time_with_a_command(vault: list[str], monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(key_store, "COMMAND_LOCK_PATIENCE", 0)
+    monkeypatch.setattr(key_store, "COMMAND_LOCK_TIMEOUT_S", 0)
     first, second = CommandKeyStore(vault), CommandKeyStore(vault)
     first.prepare()
     with pytest.raises(KeyStoreError, match="run again when it has ended"):

@@ -7,7 +7,7 @@ import typing as t
 
 import pytest
 
-from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.unmanaged import group_of, refusal, unit_fault
+from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.unmanaged import group_of, unit_error, unmanaged_error
 
 
 @pytest.mark.parametrize(
@@ -40,7 +40,7 @@ def test_the_inventory_group_is_selected(groups: dict[str, list[str]], given: st
     ],
 )
 def test_unsuitable_playbooks_are_refused(group: str, given: str, service: str, installs: bool, text: str) -> None:
-    found = refusal(group, given, service, installs)
+    found = unmanaged_error(group, given, service, installs)
     assert bool(found) == bool(text)
     assert text in found
     assert not found or "nothing was changed" in found
@@ -63,6 +63,6 @@ LOADED = {"LoadState": "loaded", "ActiveState": "active", "UnitFileState": "enab
     ],
 )
 def test_the_systemd_unit_is_validated(seen: dict[str, t.Any], reboot: bool, text: str) -> None:
-    found = unit_fault(seen, "vault", reboot)
+    found = unit_error(seen, "vault", reboot)
     assert bool(found) == bool(text)
     assert text in found

@@ -8,7 +8,13 @@ import typing as t
 
 import pytest
 
-from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.variables import SETTINGS, TAKEN, faults, known, taken
+from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.variables import (
+    ROLE_ONLY,
+    SETTINGS,
+    known,
+    role_only_errors,
+    variable_errors,
+)
 from ansible_collections.holdfast.raft.tests.unit.conftest import ROOT
 
 # Variables that plays export or set internally.
@@ -32,7 +38,7 @@ SOURCES = PLAYBOOKS + "".join(path.read_text() for path in (ROOT / "plugins" / "
     ],
 )
 def test_invalid_variables_are_refused(given: dict[str, t.Any], text: str) -> None:
-    (fault,) = faults(given)
+    (fault,) = variable_errors(given)
     assert text in fault
 
 
@@ -47,20 +53,22 @@ def test_valid_variables_are_accepted() -> None:
         "holdfast_color": "of my own",
         "other_wait_timeout": "soon",
     }
-    assert faults(given) == []
+    assert variable_errors(given) == []
 
 
 def test_role_variables_that_the_playbooks_set_are_refused() -> None:
     """For example, holdfast_node_storage would build on a database that the other playbooks do not know about."""
     texts = "".join(path.read_text() for path in (ROOT / "playbooks").rglob("*.yml"))
-    assert set(re.findall(r"(?m)^\s+(holdfast_(?:node|pki)_[a-z_]+):", texts)) <= set(TAKEN)
-    assert set(TAKEN) <= known()
+    assert set(re.findall(r"(?m)^\s+(holdfast_(?:node|pki)_[a-z_]+):", texts)) <= set(ROLE_ONLY)
+    assert set(ROLE_ONLY) <= known()
     defaults = (ROOT / "roles" / "holdfast_node" / "defaults" / "main.yml").read_text()
     same = dict(re.findall(r"(?m)^(holdfast_node_\w+): \"\{\{ (holdfast_\w+)", defaults))
     # These are only passed through to the servers.
     handed_on = {"holdfast_node_extras", "holdfast_node_retry_join", "holdfast_node_service_environment"}
-    assert {name: other for name, other in same.items() if name not in handed_on}.items() <= TAKEN.items()
-    assert taken(["holdfast_node_storage", "holdfast_node_user"]) == ["holdfast_node_storage is for the role alone, use holdfast_storage"]
+    assert {name: other for name, other in same.items() if name not in handed_on}.items() <= ROLE_ONLY.items()
+    assert role_only_errors(["holdfast_node_storage", "holdfast_node_user"]) == [
+        "holdfast_node_storage is for the role alone, use holdfast_storage"
+    ]
 
 
 def test_empty_variables_count_as_unset() -> None:
@@ -82,7 +90,7 @@ def test_job_results_do_not_affect_later_jobs() -> None:
     for name in HANDED_ON:
         assert name not in known()
         assert name not in inventory
-        assert faults({name: "https://10.0.0.1:8200"}) == []
+        assert variable_errors({name: "https://10.0.0.1:8200"}) == []
     assert set(re.findall(r'given\.\w+\("(holdfast_result_\w+)"', SOURCES)) == {"holdfast_result_snapshot"}
 
 

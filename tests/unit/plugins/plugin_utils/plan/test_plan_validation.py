@@ -8,7 +8,7 @@ import typing as t
 
 import pytest
 
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.validation import RULES, refused
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.validation import RULES, first_error
 from ansible_collections.holdfast.raft.tests.unit.conftest import ROOT
 from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import plan
 
@@ -73,7 +73,7 @@ ROWS: list[tuple[str, dict[str, t.Any], str]] = [
 
 @pytest.mark.parametrize(("playbook", "given", "text"), ROWS)
 def test_invalid_input_is_refused(playbook: str, given: dict[str, t.Any], text: str) -> None:
-    found = refused(plan(playbook, **given))
+    found = first_error(plan(playbook, **given))
     assert text in found
     assert bool(found) == bool(text)
 
@@ -81,14 +81,14 @@ def test_invalid_input_is_refused(playbook: str, given: dict[str, t.Any], text: 
 def test_the_newest_snapshot_is_named(tmp_path: pathlib.Path) -> None:
     for name in ("holdfast-1.snap", "holdfast-2.snap", "other-3.snap"):
         (tmp_path / name).touch()
-    assert refused(plan("restore", holdfast_snapshot_dir=str(tmp_path))).endswith(f"The newest here is {tmp_path}/holdfast-2.snap")
+    assert first_error(plan("restore", holdfast_snapshot_dir=str(tmp_path))).endswith(f"The newest here is {tmp_path}/holdfast-2.snap")
 
 
 def test_an_encrypted_seal_key_is_not_rotated(tmp_path: pathlib.Path) -> None:
     (tmp_path / "seal.key").write_text("00" * 32)
-    assert not refused(plan("rekey", holdfast_secrets_dir=str(tmp_path), **ROTATE))
+    assert not first_error(plan("rekey", holdfast_secrets_dir=str(tmp_path), **ROTATE))
     (tmp_path / "seal.key").write_text("$ANSIBLE_VAULT;1.1;AES256\n00")
-    assert "back encrypted" in refused(plan("rekey", holdfast_secrets_dir=str(tmp_path), **ROTATE))
+    assert "back encrypted" in first_error(plan("rekey", holdfast_secrets_dir=str(tmp_path), **ROTATE))
 
 
 def test_every_playbook_has_its_rules() -> None:

@@ -164,7 +164,7 @@ def test_clean_keeps_keys_that_belong_to_another_cluster(tmp_path: pathlib.Path,
     ask = Servers(raft_info=[members("n1") if known else {}, {"nodes": []}] if noted != "https://n1:8200" else {"nodes": []})
     found = clean.clean(plan("clean", **given), ask, {"everybody": ["n1", "n2", "n3"]})
     assert found["keeps"] == keeps
-    left = clean.forget(plan("clean", **given), ask, found)
+    left = clean.controller_files(plan("clean", **given), ask, found)
     assert (str(shares) in left.get("files", ())) == (not keeps)
     assert ("They were left there" in left.get("kept", "")) == keeps
 
@@ -172,7 +172,7 @@ def test_clean_keeps_keys_that_belong_to_another_cluster(tmp_path: pathlib.Path,
 def test_keys_that_a_server_still_needs_are_kept() -> None:
     needing = Servers(raft_info={"nodes": [{"url": URLS[2], "initialized": True}, {"url": URLS[0], "initialized": False}]})
     with pytest.raises(RaftError, match="https://n3:8200: initialised, and still there"):
-        clean.forget(plan("clean"), needing, {"needing": URLS, "keeps": False, "owners": []})
+        clean.controller_files(plan("clean"), needing, {"needing": URLS, "keeps": False, "owners": []})
 
 
 def test_only_the_playbooks_own_snapshots_are_pruned(tmp_path: pathlib.Path) -> None:
@@ -182,7 +182,7 @@ def test_only_the_playbooks_own_snapshots_are_pruned(tmp_path: pathlib.Path) -> 
     named = plan("snapshot", holdfast_cluster_name="a", holdfast_snapshot_dir=str(tmp_path), holdfast_snapshot_keep="1")
     found = snapshot.snapshot(named, Servers(raft_info={"nodes": [{"cluster_id": "12345678-90ab"}]}), {})
     assert found["snapshot_file"].startswith(f"{tmp_path}/a-12345678-2")
-    assert snapshot.older(named, Servers(), found)["surplus"] == [str(tmp_path / name) for name in names[:2]]
+    assert snapshot.surplus_snapshots(named, Servers(), found)["surplus"] == [str(tmp_path / name) for name in names[:2]]
     silent = snapshot.snapshot(named, Servers(raft_info={"failed": True}), {})
     assert silent["older"]["keep"] == 0, "whose they are is not known"
 

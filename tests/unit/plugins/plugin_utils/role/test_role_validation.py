@@ -58,12 +58,12 @@ WRONG: list[tuple[t.Any, str]] = [
 
 @pytest.mark.parametrize("stanza", FINE)
 def test_valid_stanzas_are_accepted(stanza: dict[str, t.Any]) -> None:
-    assert configuration.retry_join_faults([stanza]) == []
+    assert configuration.retry_join_errors([stanza]) == []
 
 
 @pytest.mark.parametrize(("value", "text"), WRONG)
 def test_invalid_stanzas_are_refused(value: t.Any, text: str) -> None:
-    (fault,) = configuration.retry_join_faults(value)
+    (fault,) = configuration.retry_join_errors(value)
     assert text in fault
     assert "planted" not in fault
 
@@ -108,7 +108,7 @@ def test_the_extras_match_the_server_package() -> None:
     ],
 )
 def test_an_invalid_environment_is_refused(value: t.Any, text: str) -> None:
-    (fault,) = configuration.environment_faults(value)
+    (fault,) = configuration.environment_errors(value)
     assert text in fault
     assert "planted" not in fault
 
@@ -126,13 +126,13 @@ URL = "postgres://u:planted@db.example/name"
     ],
 )
 def test_invalid_storage_settings_are_refused(arguments: t.Any, text: str) -> None:
-    (fault,) = configuration.storage_faults(*arguments)
+    (fault,) = configuration.storage_errors(*arguments)
     assert text in fault
     assert "planted" not in fault
 
 
 def test_valid_storage_settings_are_accepted() -> None:
-    faults = configuration.storage_faults
+    faults = configuration.storage_errors
     assert faults("raft", "", {}, [[{"auto_join": "x"}], ""]) == []
     assert faults("postgresql", URL, {}, [[], ""]) == []
     for name in ("BAO_PG_CONNECTION_URL", "PGHOST"):
@@ -150,7 +150,7 @@ def test_valid_storage_settings_are_accepted() -> None:
     ],
 )
 def test_features_that_openbao_or_vault_lack_are_refused(release: tuple[str, str], storage: str, non_voter: bool, says: str) -> None:
-    found = configuration.release_fault(Release(*release, "x86_64", "0"), storage, non_voter)
+    found = configuration.release_error(Release(*release, "x86_64", "0"), storage, non_voter)
     assert found.startswith(says) if says else not found
 
 
@@ -169,16 +169,16 @@ def test_features_that_openbao_or_vault_lack_are_refused(release: tuple[str, str
     ],
 )
 def test_seals_and_audit_devices_are_validated(seal: t.Any, audit: t.Any, server: str, text: str) -> None:
-    found = configuration.protection_fault(seal, audit, server)
+    found = configuration.seal_or_audit_error(seal, audit, server)
     assert text in found if text else not found
     assert "secret" not in found
 
 
 def test_audit_devices_are_refused_on_versions_without_them() -> None:
     audit = [{"type": "file", "options": {"file_path": "stdout"}}]
-    assert "holdfast 0.1.0 has no audit devices" in configuration.protection_fault({}, audit, "holdfast", "0.1.0")
-    assert not configuration.protection_fault({}, [], "holdfast", "0.1.0")
-    assert not configuration.protection_fault({}, audit, "holdfast", "0.10.0")
+    assert "holdfast 0.1.0 has no audit devices" in configuration.seal_or_audit_error({}, audit, "holdfast", "0.1.0")
+    assert not configuration.seal_or_audit_error({}, [], "holdfast", "0.1.0")
+    assert not configuration.seal_or_audit_error({}, audit, "holdfast", "0.10.0")
 
 
 @pytest.mark.parametrize(
@@ -193,4 +193,4 @@ def test_audit_devices_are_refused_on_versions_without_them() -> None:
     ],
 )
 def test_seals_that_need_a_plugin(server: str, version: str, seal: list[str], settings: list[str], refused: bool) -> None:
-    assert ("only as a plugin" in configuration.seal_plugin_fault(Release(server, version, "x86_64", ""), seal, settings)) == refused
+    assert ("only as a plugin" in configuration.seal_plugin_error(Release(server, version, "x86_64", ""), seal, settings)) == refused
