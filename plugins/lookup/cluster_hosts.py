@@ -79,7 +79,8 @@ def outdated(version: str, needed: str) -> str:
         return ""
     return (
         f"this is ansible-core {version}, and the collection holdfast.raft needs {'.'.join(map(str, oldest))} or later, so nothing was "
-        f"done: install a newer one beside it, with Python 3.10 or later (python3 -m venv {SUGGESTED_VENV} && {SUGGESTED_VENV}/bin/pip install "
+        f"done: install a newer one beside it, with Python 3.10 or later (python3 -m venv {SUGGESTED_VENV} && "
+        f"{SUGGESTED_VENV}/bin/pip install "
         f"ansible-core requests cryptography), and run the same command with {SUGGESTED_VENV}/bin/ansible-playbook"
     )
 

@@ -178,7 +178,8 @@ def check_servers(hosts: t.Sequence[Host], strangers: t.Mapping[str, str], kind:
     if found:
         raise Refused(
             f"{', '.join(found)}, and this playbook installs servers of {kind}; {UNCHANGED}. These playbooks work with existing OpenBao "
-            f"and Vault servers: {UNMANAGED_PLAYBOOKS}; for a restart set holdfast_service to their systemd unit. To install new servers of "
+            f"and Vault servers: {UNMANAGED_PLAYBOOKS}; for a restart set holdfast_service to their systemd unit. To install new "
+            "servers of "
             f"{kind} next to them, use other ports (holdfast_node_api_addr)"
         )
 

@@ -427,7 +427,8 @@ def _raise_if_not_removed(faults: list[str]) -> None:
     if faults:
         more = f" and {len(faults) - MAX_LISTED_PATHS} more" if len(faults) > MAX_LISTED_PATHS else ""
         raise RaftError(
-            f"the node was stopped, but this could not be removed: {', '.join(faults[:MAX_LISTED_PATHS])}{more}. Make it removable, and run again"
+            f"the node was stopped, but this could not be removed: {', '.join(faults[:MAX_LISTED_PATHS])}{more}. Make it "
+            "removable, and run again"
         )
 
 
