@@ -179,8 +179,7 @@ def check_servers(hosts: t.Sequence[Host], strangers: t.Mapping[str, str], kind:
         raise Refused(
             f"{', '.join(found)}, and this playbook installs servers of {kind}; {UNCHANGED}. These playbooks work with existing OpenBao "
             f"and Vault servers: {UNMANAGED_PLAYBOOKS}; for a restart set holdfast_service to their systemd unit. To install new "
-            "servers of "
-            f"{kind} next to them, use other ports (holdfast_node_api_addr)"
+            f"servers of {kind} next to them, use other ports (holdfast_node_api_addr)"
         )
 
 
