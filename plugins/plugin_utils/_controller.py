@@ -70,7 +70,7 @@ def use_controller(action: ActionBase, values: Values) -> Values:
 
 
 def run_module(action: ActionBase, values: Values, module: str, tolerate: bool = False, **options: t.Any) -> Values:
-    """Run a module of this collection and return its result. Call `move` first.
+    """Run a module of this collection and return its result. Call `use_controller` first.
 
     Raise RaftError if the module fails, unless `tolerate` is true.
     """
