@@ -39,7 +39,7 @@ class Rotation:
         if stage == SWITCH:
             return self._switch(trusted)
         if os.path.exists(self._next):
-            raise RaftError("the next CA signs nothing yet: switch to it first, with holdfast_rotate=ca_switch")
+            raise RaftError("the old CA is still in use: switch to the next CA first, with holdfast_rotate=ca_switch")
         if len(trusted) == 1:
             return []
         self._do(lambda: certificate.write(self._ca, certificate.pem_of(trusted[:1]), 0o644))

@@ -29,7 +29,7 @@ REPLICATION_TIMEOUT_S = 5.0  # seconds for the entry to reach every voter
 
 
 def proven(cluster: Cluster, view: ClusterView, urls: t.Mapping[str, str] | None = None, write: bool = True) -> ClusterView:
-    """Return `view` with reachable voters that do not receive the log marked as `behind` and unhealthy.
+    """Write a no-op entry, and return `view` with the reachable voters that did not apply it marked as `behind` and unhealthy.
 
     `urls` overrides the members' API addresses, by node ID. Without `write`, the latest existing entry is used. That also happens, with a
     warning, if the token may not write. Raises Unreachable or ApiError if the write fails.

@@ -46,7 +46,7 @@ def _listed(url: str, name: str) -> str:
             lines = [line.strip() for line in response.read().decode("utf-8-sig", "replace").splitlines() if line.strip()]
     except (OSError, ValueError, http.client.HTTPException, urls.ConnectionError) as exc:
         reason = getattr(exc, "reason", None) or type(exc).__name__
-        raise _error(f"its URL cannot be read ({reason}). Correct it, or give the checksum itself") from None
+        raise _error(f"the checksum file cannot be downloaded ({reason}). Correct the URL, or give the checksum itself") from None
     if len(lines) == 1 and len(lines[0].split()) == 1:
         return str(lines[0])
     for line in lines:

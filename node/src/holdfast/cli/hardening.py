@@ -18,7 +18,7 @@ def protect(disable_mlock: bool | None, logger: logging.Logger) -> str:
 
     Return a log line about the locking.
 
-    With `disable_mlock` True, keys are not locked. If locking fails, None continues without it and False raises
+    With `disable_mlock` True, keys are not locked and the line is empty. If locking fails, None continues without it and False raises
     NodeError.
     """
     resource.setrlimit(resource.RLIMIT_CORE, (0, 0))

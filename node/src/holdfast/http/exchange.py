@@ -89,7 +89,7 @@ class Exchange:
         self._expects_continue = request.headers.get(b"expect", b"").lower() == b"100-continue"
 
     def body(self, piece: bytes) -> None:
-        """Add a chunk of the body. Refuse the request if the body is too large or no memory is left."""
+        """Add a chunk of the body. Refuse the request if the body is too large or the memory budget is used up."""
         if self.refused:
             self._discarded += len(piece)
             if self._discarded > self.drain[0]:

@@ -138,7 +138,7 @@ class SealConfig:
         try:
             return cls.from_dict(json.loads(value), least)
         except ValueError as error:
-            raise SealError(f"the seal configuration cannot be read: {error}") from None
+            raise SealError(f"the cluster's seal record cannot be read: {error}") from None
 
 
 def _is_count(value: Any) -> TypeGuard[int]:

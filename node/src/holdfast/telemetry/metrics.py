@@ -95,7 +95,7 @@ class Tally:
 
 
 def interval_at(now: float) -> float:
-    """Return the number of the interval that contains the time `now`."""
+    """Return the index of the aggregation interval that contains `now`, a `perf_counter` time."""
     return (now - ORIGIN) // INTERVAL
 
 

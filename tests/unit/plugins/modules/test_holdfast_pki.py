@@ -73,7 +73,7 @@ def test_a_ca_is_replaced_while_both_are_trusted(tmp_path: pathlib.Path) -> None
     assert set(run(tmp_path, ca_rotation="begin")["issued"]) == {"ca.pem"}
     first, following = trusted(tmp_path)
     assert first == old
-    with pytest.raises(ModuleFailed, match="signs nothing yet"):
+    with pytest.raises(ModuleFailed, match="switch to the next CA first"):
         run(tmp_path, ca_rotation="finish")
     both = (tmp_path / "ca.pem").read_bytes()  # The bundle that clients have at this point.
     for again in ("begin", None):

@@ -49,7 +49,7 @@ class _Token(NamedTuple):
 class Revocations:
     """The component that deletes tokens with their cubbyholes and descendants.
 
-    Reads are batched too, because each may be a database query.
+    Deletions and reads are batched, because each may be a database query.
     """
 
     def __init__(self, records: TokenRecords, mounts: Mounts) -> None:

@@ -60,7 +60,7 @@ class StreamServer:
         self._connections.discard(connection)
 
     def spawn(self, work: Coroutine[Any, Any, None]) -> asyncio.Task[None]:
-        """Run a handler; `stop` waits for it."""
+        """Start a handler as a task. `stop` cancels it and waits for it to end."""
         task = asyncio.create_task(work)
         self._tasks.add(task)
         task.add_done_callback(self._tasks.discard)

@@ -44,7 +44,7 @@ class Source:
             raise Unavailable(f"the snapshot was aborted: {error}; save it again") from None
 
     def close(self) -> None:
-        """Release the copy."""
+        """Release the frozen view of the state that this snapshot reads."""
         release(self._view)
 
 
