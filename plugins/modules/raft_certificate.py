@@ -112,12 +112,15 @@ import datetime
 from ansible.module_utils.basic import AnsibleModule
 
 from ansible_collections.holdfast.raft.plugins.module_utils import _module
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._pki import certificate, x509
 
 
 def run(module: AnsibleModule) -> dict[str, object]:
     x509.require_library()
     params = module.params
+    if params["usage"] != "ca" and not (params["ca_cert"] and params["ca_key"]):  # required_if accepts null
+        raise RaftError(f"usage={params['usage']} needs both ca_cert and ca_key; nothing was changed")
     place = certificate.CertificatePaths(params["path"], params["privatekey_path"], params["ca_cert"] or "", params["ca_key"] or "")
     wanted = certificate.CertificateSpec(
         usage=params["usage"],

@@ -320,7 +320,7 @@ def test_an_invalid_key_is_never_replaced(server: dict[str, t.Any]) -> None:
     [
         ({"subject_alt_names": ["host"]}, "write DNS:host or IP:address"),
         ({"subject_alt_names": ["IP:host"]}, "not an IP address"),
-        ({"ca_cert": None}, "ca_cert"),
+        ({"ca_cert": None}, "needs both ca_cert and ca_key"),
         ({"ca_key": "/no/such"}, "the key /no/such of the CA .* is missing"),
         ({"ca_cert": "/no/such"}, "make it first"),
         ({"renew_before_days": 365}, "every run would make a new"),
