@@ -353,12 +353,15 @@ async def test_a_namespace_stays_one_part_of_the_path(api: KubeApi, configure: C
         ("\0", "it is not YAML"),
         ("just text", "is not a kubeconfig"),
         ("{}", "names no context to use: choose one with kubectl config use-context"),
-        ("current-context: x\ncontexts: []", "has no context x, which it names"),
-        ("current-context: x\ncontexts: [{name: x, context: {user: u}}]", "has no user u, which it names"),
+        ("current-context: x\ncontexts: []", "refers to the context x, but does not define it"),
+        (
+            "current-context: x\ncontexts: [{name: x, context: {user: u}}]",
+            "refers to the user u, but does not define it",
+        ),
         ("current-context: x\ncontexts: [{name: x, context: {}}]", "names no cluster to use"),
         (
             "current-context: x\ncontexts: [{name: x, context: {cluster: c}}]\nclusters: 5",
-            "has no cluster c, which it names",
+            "refers to the cluster c, but does not define it",
         ),
     ],
 )

@@ -551,7 +551,7 @@ async def test_small_bodies_share_the_connection_of_raft(pair: Pair) -> None:
         return b"", BufferedBody(b"x" * 2 * MIB)
 
     leader.high_availability.on_forward(long)
-    with pytest.raises(OutcomeUnknown, match="carried out, but its answer has 2097152 bytes"):
+    with pytest.raises(OutcomeUnknown, match=r"carried out, but its response is too large .2097152 bytes"):
         await two.high_availability.forward(b"", BufferedBody(b"x"), 10.0)
 
 
