@@ -18,6 +18,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._pki import store
 from ansible_collections.holdfast.raft.plugins.modules import holdfast_node
 
 
+# The wording of each default is part of the released interface, which `make test-released` compares.
 class Setting(t.NamedTuple):
     """One variable. `playbooks` lists those that use it, `default` describes its default, and `least` is the minimum of a number."""
 
@@ -72,7 +73,9 @@ SETTINGS = {
     ),
     # The token
     "holdfast_token": Setting(
-        "str", "A token for the API; BAO_TOKEN or VAULT_TOKEN in the environment also works.", default="the stored root token"
+        "str",
+        "A token for the API; BAO_TOKEN or VAULT_TOKEN in the environment also works. Without one, the stored root token is used.",
+        default="where the unseal shares are",
     ),
     "holdfast_token_file": Setting("path", "A file with the token, alone or as `root_token` in JSON. Overrides holdfast_token."),
     "holdfast_token_command": Setting("list", "A command that prints the token when its last argument is `read`. Overrides the other two."),
@@ -95,16 +98,19 @@ SETTINGS = {
     ),
     # A new cluster
     "holdfast_secret_shares": Setting(
-        "int", "Number of unseal keys or, with holdfast_seal, of recovery keys.", f"{BUILD}, rekey", "5; rekey keeps the current number"
+        "int",
+        "Number of unseal keys or, with holdfast_seal, of recovery keys. If it is not set, rekey keeps the current number.",
+        f"{BUILD}, rekey",
+        "5",
     ),
     "holdfast_secret_threshold": Setting(
-        "int", "Number of keys that are needed together.", f"{BUILD}, rekey", "3; rekey keeps the current number"
+        "int", "Number of keys that are needed together. If it is not set, rekey keeps the current number.", f"{BUILD}, rekey", "3"
     ),
     "holdfast_pgp_keys": Setting(
         "list",
         "Files of public PGP keys, one for each key holder. Implies holdfast_leave_sealed.",
         f"{CHANGE}, rekey",
-        "the keys are not encrypted",
+        "shares are not encrypted",
     ),
     # The servers' software and configuration
     "holdfast_release": Setting(
@@ -112,7 +118,7 @@ SETTINGS = {
         "The release file of OpenBao or Vault to install, as it is published: .tar.gz, .zip or .deb. Keep it set for as long as "
         "the cluster exists.",
         CHANGE,
-        "holdfast is installed",
+        "the servers are of holdfast",
     ),
     "holdfast_release_checksum": Setting(
         "str",
@@ -126,7 +132,7 @@ SETTINGS = {
         "`{transit: {address: …, mount_path: transit, key_name: …, token: …}}`. With `{static: {}}` the playbook generates a key and "
         "stores it as seal.key in holdfast_secrets_dir.",
         CHANGE,
-        "unseal keys",
+        "shares",
     ),
     "holdfast_rotate_seal_key": Setting(
         "bool", "Also replace the static seal key that build made. Every server restarts twice, one at a time.", "rekey", "false"
@@ -148,7 +154,10 @@ SETTINGS = {
     "holdfast_storage": Setting("str", "The storage backend.", default="raft", choices=("raft", "postgresql")),
     "holdfast_postgresql_url": Setting("str", "The database's libpq connection string."),
     "holdfast_postgresql_controller_url": Setting(
-        "str", "The connection string that the controller uses.", "snapshot, restore, clean", "holdfast_postgresql_url"
+        "str",
+        "The connection string for the controller, if it differs from holdfast_postgresql_url.",
+        "snapshot, restore, clean",
+        "the same",
     ),
     "holdfast_postgresql_table": Setting("str", "The table that holds the data.", default="openbao_kv_store"),
     # Restarts
