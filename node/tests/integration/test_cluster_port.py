@@ -281,7 +281,7 @@ def test_a_member_that_is_removed_loses_its_connection(host: Host) -> None:
 
 @pytest.mark.parametrize(
     ("says", "cluster", "words"),
-    [("n9", "cl", "hello of n9 with the certificate of n3"), ("n3", "other", "another cluster")],
+    [("n9", "cl", "calls itself n9, but has the certificate of n3"), ("n3", "other", "another cluster")],
 )
 def test_hello_with_another_name_or_cluster(host: Host, says: str, cluster: str, words: str) -> None:
     with unharmed(host, words=words), host.greet("n3", cluster, says) as connection:

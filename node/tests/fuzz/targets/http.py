@@ -16,7 +16,7 @@ from holdfast.http.context import Context
 from holdfast.http.listener import Listener
 from holdfast.http.protocol import protocol_class
 from tests.fuzz.play import Wire, pieces, play
-from tests.unit.http.conftest import FakeCore, FakePipeline
+from tests.unit.http.conftest import FakeCore, FakePipeline, fake_status
 
 CLIENT = {"peername": ("127.0.0.1", 1), "sockname": ("127.0.0.1", 2)}
 
@@ -40,7 +40,8 @@ async def _asked(parts: Iterable[bytes]) -> list[Any]:
     config = Config(app, http=made, ws="none", lifespan="off", interface="asgi3", log_config=None)
     wire = Wire(CLIENT)
     wire.set_protocol(made(config, ServerState(), {}, asyncio.get_running_loop()))
-    await wire.carry(parts)
+    with fake_status():
+        await wire.carry(parts)
     assert not log.lines, log.lines
     assert not wire.sent or wire.sent.startswith(b"HTTP/1.1 ")
     return [(r.operation, r.path, r.namespace, r.token, repr(r.data)) for r in core.requests]

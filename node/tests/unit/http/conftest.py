@@ -4,8 +4,9 @@
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import json
-from collections.abc import AsyncIterator, Callable
+from collections.abc import AsyncIterator, Callable, Iterator
 from contextlib import asynccontextmanager
 from dataclasses import dataclass, field
 from typing import Any
@@ -24,15 +25,20 @@ from holdfast.http.server import HttpServer
 from holdfast.logical.response import ApiError, Response, denied
 
 
+@contextlib.contextmanager
+def fake_status() -> Iterator[None]:
+    """Replace the bodies of the status paths, which need a real core."""
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr("holdfast.api.seal.seal_status", lambda core: {"sealed": False})
+        patch.setattr("holdfast.api.health.health_status", lambda core: core.health_body)
+        patch.setattr("holdfast.api.system.leader_status", lambda core: {"ha_enabled": False})
+        yield
+
+
 @pytest.fixture(autouse=True)
-def fake_status(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Give a `FakeCore` fixed bodies for the status paths."""
-    for name, fake in (
-        ("seal.seal_status", lambda core: {"sealed": False}),
-        ("health.health_status", lambda core: core.health_body),
-        ("system.leader_status", lambda core: {"ha_enabled": False}),
-    ):
-        monkeypatch.setattr(f"holdfast.api.{name}", fake)
+def fixed_status_bodies() -> Iterator[None]:
+    with fake_status():
+        yield
 
 
 @dataclass
@@ -56,7 +62,7 @@ class FakeCore:
     restorer: Any = None
     ha_only: bool = False
     cluster: Any = None
-    opened: Any = None
+    unsealed_state: Any = None
     audit: Devices = field(default_factory=Devices)
 
     def __post_init__(self) -> None:
