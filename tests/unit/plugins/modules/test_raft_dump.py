@@ -240,7 +240,7 @@ def test_tables_of_another_cluster_are_not_removed(place: Place) -> None:
     before = place.names()
     for shares in (Seal.make(5, 3).shares, []):
         for check in (True, False):
-            with pytest.raises(ModuleFailed, match=r"do not open the data in the table openbao_kv_store: .* nothing was removed"):
+            with pytest.raises(ModuleFailed, match=r"do not open the data in the table openbao_kv_store, .* nothing was removed"):
                 place.run("absent", check=check, shares=shares)
     assert place.names() == before
     assert place.run("absent")["changed"]
