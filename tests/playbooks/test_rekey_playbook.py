@@ -47,8 +47,11 @@ def test_rekey_replaces_the_unseal_keys(cluster: LocalCluster) -> None:
 
 @pytest.mark.gate
 def test_a_snapshot_from_before_the_rekey_opens_with_the_old_keys(cluster: LocalCluster) -> None:
-    (former,) = pathlib.Path(cluster.state).glob("**/before-rekey-*.keys.json")
     wish = ("-e", f"holdfast_snapshot_file={cluster.state}/before.snap")
+    if not (cluster.state / "before.snap").exists():  # The release checks do not run the previous test.
+        cluster.play("snapshot", *wish)
+        cluster.play("rekey")
+    (former,) = pathlib.Path(cluster.state).glob("**/before-rekey-*.keys.json")
     said = " ".join(cluster.play("restore", *wish, fails=True).output.split())
     assert "holdfast_restore_shares_file" in said, said
     cluster.play("restore", *wish, "-e", f"holdfast_restore_shares_file={former}")
