@@ -86,7 +86,7 @@ class Node:
             self.core.metrics.settings = self.config.telemetry
             self.core.metrics.sources += [partial(listener_metrics, self.servers), pipeline.traffic.figures]
             bodies = Budget(max(BODIES_LIMIT, *(2 * listener.max_request_size for listener in self.config.listeners)))
-            strangers, places = Budget(ANONYMOUS_TOTAL_LIMIT), ConnectionSlots()
+            anonymous_bodies, places = Budget(ANONYMOUS_TOTAL_LIMIT), ConnectionSlots()
             for listener in self.config.listeners:
                 app = Application(
                     Context(
@@ -94,7 +94,7 @@ class Node:
                         cluster=storage.high_availability,
                         max_request_size=listener.max_request_size,
                         bodies=bodies,
-                        strangers=strangers,
+                        anonymous_bodies=anonymous_bodies,
                         json_limits=JsonLimits(listener.max_request_json_memory, listener.max_request_json_strings),
                         max_request_duration=listener.max_request_duration,
                         read_timeout=listener.http_read_timeout,

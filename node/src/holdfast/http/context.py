@@ -24,7 +24,7 @@ class Context:
     max_request_size: int = 33_554_432
     bodies: Budget = field(default_factory=Budget)
     # for unauthenticated requests, within `bodies`
-    strangers: Budget = field(default_factory=lambda: Budget(ANONYMOUS_TOTAL_LIMIT))
+    anonymous_bodies: Budget = field(default_factory=lambda: Budget(ANONYMOUS_TOTAL_LIMIT))
     rounds: FairScheduler = field(default_factory=FairScheduler)
     json_limits: JsonLimits = field(default_factory=JsonLimits)
     max_request_duration: float = 90.0

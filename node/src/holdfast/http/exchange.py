@@ -110,7 +110,7 @@ class Exchange:
         context = self._app.context
         if not context.bodies.take(size):
             return False
-        if self._anonymous and not context.strangers.take(size):
+        if self._anonymous and not context.anonymous_bodies.take(size):
             context.bodies.give(size)
             return False
         self._taken += size
@@ -139,7 +139,7 @@ class Exchange:
             self.refuse(too_large())
             return None
         if self.request.auth_requirement is AuthRequirement.NONE:
-            if not self._app.context.strangers.take(self._taken):
+            if not self._app.context.anonymous_bodies.take(self._taken):
                 self.refuse(ApiError(503, _BUSY), (b"retry-after", b"1"))
                 return None
             self._anonymous = True
@@ -159,7 +159,7 @@ class Exchange:
         taken, self._taken = self._taken, 0
         self._app.context.bodies.give(taken)
         if self._anonymous:
-            self._app.context.strangers.give(taken)
+            self._app.context.anonymous_bodies.give(taken)
 
     def abandon(self) -> None:
         """Clean up after the client has disconnected."""

@@ -226,7 +226,7 @@ async def test_the_shared_body_budget_is_enforced_and_released(serve: Any) -> No
 
 async def test_unauthenticated_bodies_have_a_separate_budget(serve: Any) -> None:
     join = b"POST /v1/sys/storage/raft/join HTTP/1.1\r\nhost: a\r\ncontent-length: 90000\r\n\r\n"
-    async with serve(strangers=Budget(100_000)) as running:
+    async with serve(anonymous_bodies=Budget(100_000)) as running:
         first, second, user = [await running.connect() for _ in range(3)]
         await first.send(join + b" " * 60_000)
         await asyncio.sleep(0.05)
@@ -238,7 +238,7 @@ async def test_unauthenticated_bodies_have_a_separate_budget(serve: Any) -> None
         assert (await user.answer()).status == 200
         first.writer.close()
         await asyncio.sleep(0.05)
-        assert running.context.strangers.take(100_000)
+        assert running.context.anonymous_bodies.take(100_000)
         assert running.context.bodies.take(BODIES_LIMIT)
 
 
