@@ -46,6 +46,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.metadata i
 
 # Vault's and OpenBao's error for a snapshot whose sealed checksums this cluster cannot decrypt.
 OTHER_CLUSTER = "could not verify hash file"
+RESTORE_START_TIMEOUT_S = 5.0  # seconds for OpenBao and Vault to start a restore that they have accepted
 KEY_RELOAD_TIMEOUT_S = 5.0  # seconds for a leader to load the keys of the state that it has just restored
 
 
@@ -368,15 +369,20 @@ class Restore:
     def _has_sealed(self, leader: Client) -> bool:
         """Wait for the restore on the leader, and return whether it sealed the leader, and so will seal all other servers.
 
-        Another cluster's snapshot seals them. A snapshot of this cluster from before a rekey does not.
+        Another cluster's snapshot seals them. A snapshot of this cluster from before a rekey does not. OpenBao and Vault restore in the
+        background and serve requests until then, so an unsealed leader counts only after its index has advanced. Other clients' writes
+        advance it too, so a seal that is expected is also given some time.
         """
+        expected = Waiter(0 if self.same_cluster else RESTORE_START_TIMEOUT_S)
 
         def look() -> bool | None:
             client = self._client(leader.url)
             node = try_node(client)
-            if node.reachable and node.sealed:
+            if not node.reachable:
+                return None
+            if node.sealed or self._has_other_id(node):
                 return True
-            return False if node.reachable and routes(client) else None
+            return False if expected.left() <= 0 and self._has_advanced(node) and routes(client) else None
 
         what = f"{leader.url} to have restored the snapshot"
         return bool(self.waiter.until(look, lambda sealed: sealed is not None, what, tolerate=(Unreachable, ApiError)))
@@ -388,15 +394,14 @@ class Restore:
         tolerated only briefly.
         """
         refusals = Waiter(self.waiter.left() if patient else min(KEY_RELOAD_TIMEOUT_S, self.waiter.left()))
-        was = next((node.cluster_id for node in self.before if node.url == url), "")
 
         def attempt() -> bool:
             client = self._client(url)
             node = try_node(client)
             if not node.reachable:
                 return False
-            if not node.sealed:  # if someone else unsealed it, it reports the snapshot's cluster ID
-                return not self.sealing or node.cluster_id != was
+            if not node.sealed:
+                return not self.sealing or self._has_other_id(node)
             had, needed = (f"{found.threshold} of {found.shares}" for found in (node, self.contents))
             if had != needed and not self.holdfast and self.contents.seal_type == "shamir":
                 raise RaftError(
@@ -433,9 +438,15 @@ class Restore:
         All servers must reach this fixed index. A moving target could never be reached while clients keep writing.
         """
         now = try_node(self._client(leader.url))  # `leader` may have been read before the restore finished
-        was = max((node.committed_index or 0 for node in self.before), default=0)
-        moved = self.foreign or (now.applied_index or 0) > was  # a restore always advances the index
-        return (now.committed_index or 0) if now.is_leader and moved else None
+        return (now.committed_index or 0) if now.is_leader and (self.foreign or self._has_advanced(now)) else None
+
+    def _has_advanced(self, node: Node) -> bool:
+        """Return whether the server has applied a log entry since `observe`. A restore always adds one."""
+        return (node.applied_index or 0) > max((earlier.committed_index or 0 for earlier in self.before), default=0)
+
+    def _has_other_id(self, node: Node) -> bool:
+        """Return whether an unsealed server reports a new cluster ID, which means that it was sealed and unsealed with the snapshot."""
+        return node.cluster_id not in ("", *(earlier.cluster_id for earlier in self.before if earlier.url == node.url))
 
     def _behind(self, nodes: t.Sequence[Node]) -> list[Node]:
         return [node for node in nodes if (node.applied_index or 0) < (self.target or 0)]

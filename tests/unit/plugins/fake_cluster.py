@@ -90,6 +90,7 @@ class FakeCluster:
         self.denied: set[str] = set()  # Paths that the token's policies deny.
         self.authorized: list[tuple[str, str]] = []  # Requests that had a valid token.
         self.calls: list[str] = []
+        self.restore_delay = 0.0  # Seconds between the response to a restore and its start. OpenBao and Vault restore in the background.
         self.dr_tokens: list[str] = []  # DR operation tokens that were sent with removals.
 
     def replace_shares(self) -> list[str]:
@@ -455,8 +456,17 @@ class FakeNode:
         if key_id != self.cluster.key_id and not force:
             text = "possibly the snapshot is using a different set of unseal keys; use the snapshot-force API to bypass this check"
             return 400, [f"could not verify hash file, {text}"]
+        if self.cluster.restore_delay:
+            self.cluster.index += 1  # Another client writes in the meantime.
+            threading.Timer(self.cluster.restore_delay, self._restore, (parts["state.bin"], key_id)).start()
+        else:
+            self._restore(parts["state.bin"], key_id)
+        return 204, None
+
+    def _restore(self, state: bytes, key_id: str) -> None:
         cluster = self.cluster
-        cluster.state, cluster.index = parts["state.bin"], cluster.index + 2
+        assert cluster is not None
+        cluster.state, cluster.index = state, cluster.index + 2
         cluster.newer_tokens.clear()
         if key_id in cluster.former:
             cluster.key_id = key_id  # The servers can decrypt the snapshot with their current keys.
@@ -465,7 +475,6 @@ class FakeNode:
             cluster.key_id, cluster.threshold, cluster.token, cluster.cluster_id = key_id, source.threshold, source.token, key_id
             for node in self.lab.nodes.values():
                 node.sealed = node.sealed or node.cluster is cluster
-        return 204, None
 
 
 class Lab:

@@ -223,6 +223,14 @@ def test_another_clusters_snapshot_is_restored_and_unsealed(
     assert before in gzip.decompress(backups(path)[0].read_bytes())
 
 
+def test_a_restore_that_starts_late_is_waited_for(lab: Lab, cluster: FakeCluster, foreign: FakeCluster, path: pathlib.Path) -> None:
+    """The leader still serves requests just after it has accepted the snapshot. That does not mean that it stays unsealed."""
+    cluster.restore_delay = 0.7
+    run(lab.params(cluster, path=str(path), state="restored", force=True, shares=foreign.shares))
+    assert cluster.state == foreign.state
+    assert [node.sealed for node in lab.nodes.values()] == [False] * 4
+
+
 @pytest.mark.parametrize("check", [True, False], ids=["check", "run"])
 @pytest.mark.parametrize(
     ("given", "text"),
