@@ -24,16 +24,10 @@
       when: holdfast_plan.certificates_due
 
     - name: Create the directory for the seal key on the controller
-      holdfast.raft.on_controller:
-        file:
-          path: "{{ holdfast_plan.seal_key | dirname }}"
-          state: directory
-          mode: "0700"
-      register: _hf_secrets
-      run_once: true
-      when:
-        - holdfast_plan.seal_key_due
-        - not (holdfast_plan.seal_key | dirname) is directory
+      ansible.builtin.import_tasks: tasks/create_directories.yml
+      vars:
+        _hf_directories: ["{{ holdfast_plan.seal_key | dirname }}"]
+      when: holdfast_plan.seal_key_due
 
     # The key must be stored before the servers are initialized, because nothing else can unseal them.
     - name: Generate the static seal key on the controller
@@ -47,7 +41,7 @@
       run_once: true
       when:
         - holdfast_plan.seal_key_due
-        - not (ansible_check_mode and _hf_secrets is changed)
+        - not (ansible_check_mode and _hf_created is changed)
 
     - name: Install, configure and start the node
       ansible.builtin.import_role:
@@ -82,21 +76,23 @@
       run_once: true
       when: inventory_hostname not in holdfast_plan.predicted
 
-    - name: Show the next steps for the key holders
-      ansible.builtin.debug:
-        msg: >-
-          The cluster {{ holdfast_plan.name }} is initialised, and {{ holdfast_plan.first }} is sealed: 0 of
-          {{ holdfast_plan.new_cluster.secret_threshold }} shares.
-          {% if _hf_bootstrap.share_files %}Give each key holder their encrypted share: {{ _hf_bootstrap.share_files | join(', ') }}.
-          {% else %}Give each key holder one of the unseal keys in {{ holdfast_plan.shares_place }}, and delete them there.
-          {% endif %}
-          Each of them runs the playbook holdfast.raft.unseal with that share (holdfast_shares_file) and holdfast_partial=true; then run this
-          playbook again, and once more after they have unsealed the servers that join.
+    - name: Hand over to the key holders
       run_once: true
       when:
         - holdfast_plan.leave_sealed
         - not holdfast_plan.initialized
         - not ansible_check_mode
+      block:
+        - name: List the next steps for the key holders
+          holdfast.raft.cluster_plan:
+            playbook: build
+            step: end
+            result: "{{ _hf_bootstrap }}"
+          register: _hf_handover
+
+        - name: Show the next steps for the key holders
+          ansible.builtin.debug:
+            msg: "{{ _hf_handover.said }}"
 
     - name: Unseal and join the servers, if the cluster exists
       # No server can join before the key holders have unsealed the first one. The next run continues from there.
@@ -108,7 +104,7 @@
           holdfast.raft.raft_unseal:
             url: "{{ holdfast_plan.asked }}"
             recovery_keys: "{{ holdfast_plan.leaves_a_seal }}"
-            ignore: "{{ ['uninitialized'] + (['unreachable'] if ansible_check_mode else []) }}"
+            ignore: "{{ holdfast_plan.unseal_ignores }}"
             wait_timeout: "{{ _hf_wait_timeout }}"
           run_once: true
           when: not holdfast_plan.leave_sealed
@@ -126,8 +122,8 @@
             auto_join_port: "{{ holdfast_auto_join_port | default(omit, true) }}"
             log_command: "{{ _holdfast_node_seen.log_command }}"
             cluster_url: "{{ holdfast_plan.api.url }}"
-            shares_file: "{{ '' if holdfast_plan.leave_sealed else holdfast_plan.api.shares_file }}"
-            shares_command: "{{ [] if holdfast_plan.leave_sealed else holdfast_plan.api.shares_command }}"
+            shares_file: "{{ holdfast_plan.join_keys.shares_file }}"
+            shares_command: "{{ holdfast_plan.join_keys.shares_command }}"
             wait_for: member
             wait_timeout: "{{ _hf_wait_timeout }}"
           throttle: 1

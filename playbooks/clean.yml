@@ -79,7 +79,9 @@
             - not ansible_check_mode
           block:
             - name: Create their directory
-              ansible.builtin.import_tasks: tasks/create_old_keys_directory.yml
+              ansible.builtin.import_tasks: tasks/create_directories.yml
+              vars:
+                _hf_directories: ["{{ holdfast_plan.old_keys }}"]
 
             - name: Copy the keys
               holdfast.raft.on_controller:

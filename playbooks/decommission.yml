@@ -33,7 +33,7 @@
         state: checked
         shares_file: "{{ holdfast_plan.api.shares_file }}"
         shares_command: "{{ holdfast_plan.api.shares_command }}"
-        seal_key_file: "{{ holdfast_plan.seal_key if holdfast_plan.seal_key is file else omit }}"
+        seal_key_file: "{{ holdfast_plan.stored_seal_key or omit }}"
       register: _hf_tried
       failed_when: false
       run_once: true
@@ -60,7 +60,9 @@
       run_once: true
 
     - name: Create the directory for the keys
-      ansible.builtin.import_tasks: tasks/create_old_keys_directory.yml
+      ansible.builtin.import_tasks: tasks/create_directories.yml
+      vars:
+        _hf_directories: ["{{ holdfast_plan.old_keys }}"]
       when: _hf_keys.saved | length > 0
 
     - name: Save the keys of the last snapshot

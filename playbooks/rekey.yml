@@ -18,7 +18,9 @@
   vars_files: [vars/plan.yml]
   tasks:
     - name: Create the directory for the old keys
-      ansible.builtin.import_tasks: tasks/create_old_keys_directory.yml
+      ansible.builtin.import_tasks: tasks/create_directories.yml
+      vars:
+        _hf_directories: ["{{ holdfast_plan.old_keys }}"]
 
     - name: Refuse a rekey that would fail after the restarts
       holdfast.raft.raft_rekey: &rekey
@@ -51,31 +53,22 @@
       register: _hf_rekeyed
       run_once: true
 
-    - name: Show where the old and the new keys are
-      ansible.builtin.debug:
-        msg: >-
-          The new shares are in {{ holdfast_plan.shares_place }}. The old ones are in {{ _hf_rekeyed.former_shares_file }}, with the
-          token that is kept beside them: they open the snapshots that were saved until now, so remove the file with the last of those.
-          {% if holdfast_plan.rotating %}
-          The new seal key is in {{ holdfast_plan.seal_key }}: back it up now. Those snapshots also need the old one, which is in the same
-          directory as the old shares.
-          {% endif %}
-          {% if _hf_rekeyed.share_files %}
-          Give each key holder their encrypted share: {{ _hf_rekeyed.share_files | join(', ') }}.
-          {% endif %}
-      run_once: true
+    - name: Report the result
       when: not ansible_check_mode
+      run_once: true
+      block:
+        - name: Prove the new keys
+          holdfast.raft.cluster_plan:
+            playbook: rekey
+            step: end
+            result: "{{ _hf_rekeyed }}"
+          register: _hf_proven
 
-    - name: Prove the new keys
-      holdfast.raft.cluster_plan:
-        playbook: rekey
-        step: end
-      register: _hf_proven
-      run_once: true
-      when: not ansible_check_mode
+        - name: Show where the old and the new keys are
+          ansible.builtin.debug:
+            msg: "{{ _hf_proven.said }}"
 
-    - name: Show the result and the files to back up
-      ansible.builtin.debug:
-        msg: "{{ _hf_proven.said }}"
-      run_once: true
-      when: not ansible_check_mode
+        - name: Fail if the stored keys are not the cluster's
+          ansible.builtin.fail:
+            msg: "{{ _hf_proven.key_fault }}"
+          when: _hf_proven.key_fault | length > 0

@@ -67,7 +67,7 @@
         backup_dir: "{{ holdfast_plan.snapshots }}"
         allow_ephemeral: "{{ _hf_allow_ephemeral }}"
         shares_file: "{{ holdfast_plan.other_shares }}"
-        seal_key_file: "{{ holdfast_plan.seal_key if holdfast_plan.seal_key is file else omit }}"
+        seal_key_file: "{{ holdfast_plan.stored_seal_key or omit }}"
         key_dirs: ["{{ holdfast_plan.old_keys }}", "{{ holdfast_plan.snapshots }}"]
         wait_timeout: "{{ _hf_restore_timeout }}"
       register: _hf_restored
@@ -76,15 +76,15 @@
     - name: Restore both tables of the database
       holdfast.raft.raft_dump:
         url: "{{ holdfast_plan.api.url }}"
-        ca_cert: "{{ holdfast_plan.api.ca_cert if holdfast_plan.api.ca_cert is file else '' }}"
-        shares_file: "{{ holdfast_plan.other_shares or holdfast_plan.api.shares_file }}"
-        shares_command: "{{ [] if holdfast_plan.other_shares else holdfast_plan.api.shares_command }}"
+        ca_cert: "{{ holdfast_plan.dump_api.ca_cert }}"
+        shares_file: "{{ holdfast_plan.dump_api.shares_file }}"
+        shares_command: "{{ holdfast_plan.dump_api.shares_command }}"
         connection_url: "{{ _hf_database_url }}"
         table: "{{ _hf_database_table }}"
         path: "{{ holdfast_plan.restored_file }}"
         state: restored
         force: "{{ holdfast_plan.forced }}"
-        backup_dir: "{{ holdfast_plan.snapshots if holdfast_plan.can_save else omit }}"
+        backup_dir: "{{ holdfast_plan.dump_backup_dir or omit }}"
         allow_ephemeral: "{{ _hf_allow_ephemeral }}"
         wait_timeout: "{{ _hf_restore_timeout }}"
       register: _hf_loaded
@@ -94,6 +94,7 @@
       holdfast.raft.cluster_plan:
         playbook: restore
         step: end
+        result: "{{ _hf_loaded if holdfast_plan.in_database else _hf_restored }}"
       register: _hf_outcome
 
     - name: Show where the state before the restore was saved

@@ -18,6 +18,8 @@
 
     - name: Create the snapshot's directory
       ansible.builtin.import_tasks: tasks/create_directories.yml
+      vars:
+        _hf_directories: "{{ holdfast_plan.directories }}"
 
     - name: Save the snapshot
       holdfast.raft.raft_snapshot:
@@ -41,26 +43,24 @@
         - holdfast_plan.in_database
         - holdfast_plan.can_save
 
-    - name: Show where the snapshot is
-      ansible.builtin.debug:
-        msg: >-
-          {{ holdfast_plan.snapshot_file }}: {{ 'index ' ~ _hf_saved.index ~ ', ' ~ _hf_saved.size ~ ' bytes of state'
-          if _hf_saved.index is defined else _hf_dumped.entries ~ ' entries' }}
-      when: _hf_saved.index is defined or _hf_dumped.entries is defined
-
-    - name: Find the snapshots beyond holdfast_snapshot_keep
+    - name: Read the outcome
       holdfast.raft.cluster_plan:
         playbook: snapshot
         step: end
-      register: _hf_older
-      when: holdfast_plan.older.keep | int > 0
+        result: "{{ _hf_dumped if holdfast_plan.in_database else _hf_saved }}"
+      register: _hf_outcome
 
-    - name: Remove those snapshots
+    - name: Show where the snapshot is
+      ansible.builtin.debug:
+        msg: "{{ _hf_outcome.said }}"
+      when: _hf_outcome.said | length > 0
+
+    - name: Remove the snapshots beyond holdfast_snapshot_keep
       holdfast.raft.on_controller:
         file:
           path: "{{ item }}"
           state: absent
-      loop: "{{ _hf_older.surplus | default([]) }}"
+      loop: "{{ _hf_outcome.surplus | default([]) }}"
 
     # AWX passes this to later jobs as an extra variable, which overrides their surveys. So it must not be called holdfast_snapshot_file.
     - name: Pass the file name to the workflow

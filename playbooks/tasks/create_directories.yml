@@ -1,11 +1,12 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
-# Only missing directories are listed, so the mode of an existing one never changes.
+# Creates the directories in _hf_directories that are missing. The mode of an existing one never changes.
 - name: Create the private directories on the controller
   holdfast.raft.on_controller:
     file:
       path: "{{ item }}"
       state: directory
       mode: "0700"
-  loop: "{{ holdfast_plan.new_directories }}"
+  loop: "{{ _hf_directories | reject('directory') }}"
+  register: _hf_created
   run_once: true

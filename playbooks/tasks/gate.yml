@@ -22,9 +22,9 @@
       - -s
       - "{{ holdfast_plan.members[_hf_leader_host].turn_file }}"
       - "{{ holdfast_plan.turn.holder }}"
-      - "{{ _hf_who }} restarts {{ inventory_hostname }}, since {{ now(utc=true, fmt='%H:%M:%S') }} UTC"
+      - "{{ holdfast_plan.turn.description }} restarts {{ inventory_hostname }}, since {{ now(utc=true, fmt='%H:%M:%S') }} UTC"
       - "{{ holdfast_plan.turn.seconds }}"
-      - "{{ [_hf_wait_timeout | int, holdfast_plan.turn.seconds + 10] | max }}"
+      - "{{ holdfast_plan.turn.timeout }}"
     stdin: "{{ lookup('ansible.builtin.file', 'turn.sh') }}"
   register: _hf_turn
   changed_when: false
@@ -34,9 +34,6 @@
   delegate_to: "{{ _hf_leader_host }}"
   become: "{{ holdfast_plan.members[_hf_leader_host].become }}"
   vars:
-    _hf_who: >-
-      {{ 'job ' ~ awx_job_id ~ ' of AWX' if awx_job_id is defined else
-         'a playbook of ' ~ (lookup('ansible.builtin.env', 'USER') or 'somebody') ~ ' on ' ~ holdfast_plan.turn.machine }}
     _hf_leader_host: "{{ holdfast_plan.host_of[_hf_gate.leader | default('')] | default(inventory_hostname) }}"
   when:
     - not ansible_check_mode

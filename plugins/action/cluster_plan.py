@@ -52,6 +52,7 @@ class ActionModule(ActionBase):  # type: ignore[misc]
             called=values["ansible_play_hosts_all"],
             environment=os.environ,
             check_mode=bool(self._task.check_mode),
+            result=options["result"],
         )
         try:
             if options["step"] in PLANNING_STEPS and earlier.get("playbook") != plan.playbook:

@@ -33,6 +33,11 @@ options:
     type: str
     choices: [read, plan, end, show]
     default: read
+  result:
+    description: With O(step=end), the registered result of the task that made the changes.
+    type: dict
+    default: {}
+    version_added: 0.3.0
 seealso:
   - module: holdfast.raft.raft_preflight
   - module: holdfast.raft.raft_info
@@ -143,6 +148,7 @@ from ansible.module_utils.basic import AnsibleModule
 SPEC = {
     "playbook": {"type": "str"},
     "step": {"type": "str", "choices": ["read", "plan", "end", "show"], "default": "read"},
+    "result": {"type": "dict", "default": {}},
 }
 
 

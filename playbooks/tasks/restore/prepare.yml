@@ -3,6 +3,8 @@
 # Runs before a restore sends anything to the cluster.
 - name: Create the directories for the backup and the keys
   ansible.builtin.import_tasks: ../create_directories.yml
+  vars:
+    _hf_directories: "{{ holdfast_plan.directories }}"
 
 # Keys that cannot be read could not be saved, and would be lost when they are replaced.
 - name: Read the keys that will be replaced

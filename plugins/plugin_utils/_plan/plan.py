@@ -30,7 +30,8 @@ class Plan:
     """The inventory and variables of one playbook run.
 
     `given` holds the play's variables, and `hostvars` those of each host. `here` lists the hosts that are still in the play, which are
-    fewer than the group with --limit. `called` lists the hosts that the play started with.
+    fewer than the group with --limit. `called` lists the hosts that the play started with. In the step `end`, `result` is the result of
+    the task that made the changes.
     """
 
     playbook: str
@@ -41,6 +42,7 @@ class Plan:
     called: t.Sequence[str]
     environment: t.Mapping[str, str]
     check_mode: bool = False
+    result: t.Mapping[str, t.Any] = dataclasses.field(default_factory=dict)
 
     @functools.cached_property
     def group(self) -> str:
@@ -169,6 +171,7 @@ class Plan:
             "ca": self.places.certificates.ca,
             "certificate_dir": self.places.certificates.directory,
             "seal_key": self.seal_key,
+            "stored_seal_key": self.seal_key if os.path.isfile(self.seal_key) else "",
             "previous_seal_key": self.previous_seal_key,
             "leaves_a_seal": bool(self.disabled_seals),
             "old_keys": self.places.old_keys,

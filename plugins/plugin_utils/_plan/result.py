@@ -26,11 +26,12 @@ class MemberEntry(t.TypedDict):
 
 
 class RestartLock(t.TypedDict):
-    """The identity of this run in the restart lock on the leader's host, and how long it holds the lock."""
+    """This run's use of the restart lock on the leader's host."""
 
-    holder: str
-    machine: str
-    seconds: int
+    holder: str  # an ID of the run
+    description: str  # the run as other operators see it, such as `job 7 of AWX`
+    seconds: int  # how long the lock is held
+    timeout: int  # how long to wait for it, in seconds
 
 
 class Retention(t.TypedDict):
@@ -53,6 +54,7 @@ class PlanResult(t.TypedDict, total=False):
     ca: str
     certificate_dir: str
     seal_key: str
+    stored_seal_key: str  # the same path if the file exists, or else empty
     previous_seal_key: str
     leaves_a_seal: bool  # A seal migration is configured.
     old_keys: str
@@ -85,7 +87,8 @@ class PlanResult(t.TypedDict, total=False):
     joining: list[str]
     voters: list[str]  # node IDs
     new_cluster: Options
-    shares_place: str
+    join_keys: Options  # shares_file and shares_command, which are empty if the key holders unseal
+    unseal_ignores: list[str]  # the states of servers that raft_unseal skips
     pki: Options
     certificates_due: bool
     seal_key_due: bool
@@ -113,15 +116,17 @@ class PlanResult(t.TypedDict, total=False):
     # snapshot and restore
     snapshot_file: str
     older: Retention
-    new_directories: list[str]  # directories to create on the controller
+    directories: list[str]  # the directories that the run needs on the controller
     can_save: bool  # False in check mode, if the directory for the snapshot does not exist yet.
     restored_file: str
     restore_token: Options  # token_file and token_command
+    dump_api: Options  # ca_cert, shares_file and shares_command for raft_dump
     other_shares: str  # the key file that belongs to the snapshot
     replaces_keys: bool
     unsealing: bool
     forced: bool
     backup: bool
+    dump_backup_dir: str  # empty if the current state cannot be saved
     has_token: bool
     own_token: bool  # The cluster accepts the token that the operator gave.
     kept_token: bool  # The stored root token is used instead.

@@ -15,6 +15,7 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._steps import build,
 Step = t.Callable[[Plan, RunModule, PlanResult], t.Mapping[str, t.Any]]
 STEPS: dict[tuple[str, str], Step] = {
     **{(playbook, "plan"): build.build for playbook in ("build", "grow", "rotate_certificates")},
+    ("build", "end"): build.key_holder_steps,
     ("rolling_restart", "plan"): build.rolling_restart,
     ("upgrade", "plan"): build.upgrade,
     ("shrink", "read"): shrink.all_hosts,
@@ -23,13 +24,13 @@ STEPS: dict[tuple[str, str], Step] = {
     ("clean", "plan"): clean.clean,
     ("clean", "end"): clean.controller_files,
     ("snapshot", "plan"): snapshot.snapshot,
-    ("snapshot", "end"): snapshot.surplus_snapshots,
+    ("snapshot", "end"): snapshot.outcome,
     ("restore", "plan"): restore.restore,
     ("restore", "end"): restore.outcome,
     ("decommission", "end"): clean.last_snapshot_keys,
     ("rekey", "read"): rekey.hosts,
     ("rekey", "plan"): rekey.rekey,
-    ("rekey", "end"): show.rekeyed,
+    ("rekey", "end"): rekey.outcome,
 }
 
 

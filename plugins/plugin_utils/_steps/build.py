@@ -183,10 +183,18 @@ def _restart_entries(plan: Plan, found: ModuleResult) -> PlanResult:
         "api": plan.api(kept=not found["initialized"]),
         "turn": {
             "holder": holder(plan.places.home),
-            "machine": os.uname().nodename,
+            "description": _describe_run(plan),
             "seconds": seconds,
+            "timeout": max(plan.given.number("holdfast_wait_timeout", 120), seconds + 10),  # Another run's lock expires by then.
         },
     }
+
+
+def _describe_run(plan: Plan) -> str:
+    """Return the name under which other operators see this run when it holds the restart lock."""
+    if job := plan.given.text("awx_job_id"):
+        return f"job {job} of AWX"
+    return f"a playbook of {plan.environment.get('USER') or 'somebody'} on {os.uname().nodename}"
 
 
 def _membership(plan: Plan, found: ModuleResult) -> PlanResult:
@@ -195,7 +203,7 @@ def _membership(plan: Plan, found: ModuleResult) -> PlanResult:
     If the keys are missing, no API work is due. Otherwise raft_preflight would have refused the run.
     """
     here = {host: member for host, member in plan.members.items() if host in plan.here}
-    asked = found["asked"]
+    asked, api = found["asked"], plan.api()
     works = bool(asked) and not found["settled"] and (found["shares"] or plan.leave_sealed or not found["initialized"])
     first = next((member.url for member in here.values() if member.url in asked), "") if works else ""
     reads = found["token"] or not found["initialized"]
@@ -215,5 +223,25 @@ def _membership(plan: Plan, found: ModuleResult) -> PlanResult:
         "joining": joining,
         "voters": [member.node_id for host, member in here.items() if reads and host not in left and not member.non_voter],
         "new_cluster": new_cluster(plan),
-        "shares_place": plan.places.keys.place,
+        "join_keys": {
+            "shares_file": "" if plan.leave_sealed else api["shares_file"],
+            "shares_command": [] if plan.leave_sealed else api["shares_command"],
+        },
+        "unseal_ignores": ["uninitialized", "unreachable"] if plan.check_mode else ["uninitialized"],
+    }
+
+
+def key_holder_steps(plan: Plan, _ask: RunModule, earlier: PlanResult) -> ModuleResult:
+    """Tell the operator how the key holders unseal a cluster that raft_bootstrap has just initialized."""
+    files = ", ".join(plan.result.get("share_files") or ())
+    hand_out = (
+        f"Give each key holder their encrypted share: {files}."
+        if files
+        else f"Give each key holder one of the unseal keys in {plan.places.keys.place}, and delete them there."
+    )
+    return {
+        "said": f"The cluster {plan.name} is initialised, and {earlier['first']} is sealed: 0 of "
+        f"{earlier['new_cluster']['secret_threshold']} shares. {hand_out} Each of them runs the playbook holdfast.raft.unseal with that "
+        "key (holdfast_shares_file) and holdfast_partial=true. Then run this playbook again, and once more after they have unsealed the "
+        "servers that join."
     }

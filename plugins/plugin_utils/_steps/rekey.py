@@ -10,8 +10,9 @@ import time
 
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan, RunModule
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import PlanResult
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import ModuleResult, PlanResult
 from ansible_collections.holdfast.raft.plugins.plugin_utils._steps.build import new_cluster, rolling_restart
+from ansible_collections.holdfast.raft.plugins.plugin_utils._steps.show import report_keys
 from ansible_collections.holdfast.raft.plugins.plugin_utils._steps.shrink import leaving
 
 
@@ -28,7 +29,27 @@ def rekey(plan: Plan, ask: RunModule, earlier: PlanResult) -> PlanResult:
     if wanted["share_dir"]:
         wanted["share_dir"] += time.strftime("/%Y%m%dT%H%M%SZ", time.gmtime())
     rotation: PlanResult = _rotation(plan, ask, earlier) if plan.rotates_seal_key else {"rotating": []}
-    return {"new_cluster": wanted, "shares_place": plan.places.keys.place, "snapshots": plan.places.snapshots, **rotation}
+    return {"new_cluster": wanted, "snapshots": plan.places.snapshots, **rotation}
+
+
+def outcome(plan: Plan, ask: RunModule, earlier: PlanResult) -> ModuleResult:
+    """Say where the old and the new keys are, and prove the new ones. The token may not be allowed to read the membership."""
+    said = [
+        f"The new keys are in {plan.places.keys.place}. The old ones are in {plan.result['former_shares_file']}, with the token that is "
+        "stored beside them. They open the snapshots that were saved until now, so delete the file with the last of those."
+    ]
+    if earlier["rotating"]:
+        said.append(
+            f"The new seal key is in {plan.seal_key}: back it up now. Those snapshots also need the old one, which is in the same "
+            "directory as the old keys."
+        )
+    if plan.result.get("share_files"):
+        said.append(f"Give each key holder their encrypted share: {', '.join(plan.result['share_files'])}.")
+    try:
+        lines, fault = report_keys(plan, ask, ask("raft_info", token="", token_file="", token_command=[]))
+    except RaftError as exc:  # The operator must still learn where the keys are.
+        lines, fault = [], str(exc)
+    return {"said": [*said, *lines], "key_fault": fault}
 
 
 def _rotation(plan: Plan, ask: RunModule, earlier: PlanResult) -> PlanResult:

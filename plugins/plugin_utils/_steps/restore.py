@@ -50,9 +50,15 @@ def restore(plan: Plan, ask: RunModule, earlier: PlanResult) -> PlanResult:
         "restore_token": {"token_file": others, "token_command": []} if resumed else _token_options(api),
         "unsealing": bool(others) and bool(now.get("sealed")) and not leader,
         "forced": bool(others) or given.flag("holdfast_force"),
-        "new_directories": [path for path in dict.fromkeys(directories) if path and not os.path.isdir(path)],
+        "directories": [path for path in dict.fromkeys(directories) if path],
         "can_save": can_save,
         "backup": backup and can_save,
+        "dump_backup_dir": plan.places.snapshots if can_save else "",
+        "dump_api": {
+            "ca_cert": api["ca_cert"] if os.path.isfile(api["ca_cert"]) else "",  # An empty database has no servers, and no CA yet.
+            "shares_file": others or api["shares_file"],
+            "shares_command": [] if others else api["shares_command"],
+        },
     }
 
 
@@ -61,7 +67,7 @@ def outcome(plan: Plan, _ask: RunModule, earlier: PlanResult) -> ModuleResult:
 
     This contacts no server, because nothing may fail between the restore and the storing of the keys that are now valid.
     """
-    result = plan.given.value("_hf_loaded" if plan.in_database else "_hf_restored") or {}
+    result = plan.result
     backup_file = result.get("backup_file") or ""
     # The backup of a resumed restore already holds the snapshot's data, so the replaced keys do not open it.
     named_after_backup = backup_file and not earlier["resumed"]

@@ -14,7 +14,6 @@ import shutil
 
 from ansible import constants
 
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import is_vault_encrypted
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import command_line, key_summary, summary
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan, RunModule
@@ -30,7 +29,7 @@ def show(plan: Plan, ask: RunModule, earlier: PlanResult) -> ModuleResult:
     info = earlier["info"] if earlier.get("settled") else _read(plan, ask)
     shell = _shell(plan, earlier) if plan.playbook in BUILDS and not plan.check_mode else ""
     run = _run_facts(plan, info, earlier, bool(shell) or os.path.isfile(plan.places.environment))
-    keys, key_fault = _keys(plan, ask, info)
+    keys, key_fault = report_keys(plan, ask, info)
     run = dataclasses.replace(run, keys=keys)
     command = functools.partial(
         command_line.command,
@@ -52,15 +51,7 @@ def show(plan: Plan, ask: RunModule, earlier: PlanResult) -> ModuleResult:
     }
 
 
-def rekeyed(plan: Plan, ask: RunModule, _earlier: PlanResult) -> ModuleResult:
-    """Prove the keys after a rekey, whose token may not be allowed to read the membership. Raise RaftError for wrong ones."""
-    lines, fault = _keys(plan, ask, ask("raft_info", token="", token_file="", token_command=[]))
-    if fault:
-        raise RaftError(fault)
-    return {"said": lines}
-
-
-def _keys(plan: Plan, ask: RunModule, info: ModuleResult) -> tuple[list[str], str]:
+def report_keys(plan: Plan, ask: RunModule, info: ModuleResult) -> tuple[list[str], str]:
     """Return the lines about keys, and the error for wrong ones. Playbooks that can change the keys prove them."""
     places = plan.places
     ca_key = f"{places.certificates.directory}/ca.key"

@@ -11,7 +11,7 @@ import re
 import time
 
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan, RunModule
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import ModuleResult, PlanResult
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import ModuleResult, PlanResult, Retention
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.validation import snapshot_given
 
 
@@ -26,22 +26,31 @@ def snapshot(plan: Plan, ask: RunModule, _earlier: PlanResult) -> PlanResult:
     stem = "-".join(filter(None, (f"{plan.places.snapshots}/{plan.name}", identity[:8])))
     ending = "dump" if plan.in_database else "snap"
     path = given or f"{stem}-{time.strftime('%Y%m%dT%H%M%SZ', time.gmtime())}.{ending}"
-    missing = [] if os.path.isdir(os.path.dirname(path)) else [os.path.dirname(path)]
     return {
         "snapshot_file": path,
-        "new_directories": missing,
-        "can_save": not (plan.check_mode and missing),
+        "directories": [os.path.dirname(path)],
+        "can_save": not plan.check_mode or os.path.isdir(os.path.dirname(path)),
         "older": {"stem": stem, "ending": ending, "keep": keep if identity else 0},
     }
 
 
-def surplus_snapshots(_plan: Plan, _ask: RunModule, earlier: PlanResult) -> ModuleResult:
+def outcome(plan: Plan, _ask: RunModule, earlier: PlanResult) -> ModuleResult:
+    """Describe the saved file, and list the snapshots to delete. In check mode no file was saved, so `said` is empty."""
+    saved, said = plan.result, ""
+    if "index" in saved:
+        said = f"{earlier['snapshot_file']}: index {saved['index']}, {saved['size']} bytes of state"
+    elif "entries" in saved:
+        said = f"{earlier['snapshot_file']}: {saved['entries']} entries"
+    return {"said": said, "surplus": _surplus(earlier["older"])}
+
+
+def _surplus(retention: Retention) -> list[str]:
     """List the snapshots beyond holdfast_snapshot_keep.
 
     Only names that this playbook generates for this cluster count, and these sort by time. All other files stay.
     """
-    stem, ending, keep = earlier["older"]["stem"], earlier["older"]["ending"], earlier["older"]["keep"]
+    stem, ending, keep = retention["stem"], retention["ending"], retention["keep"]
     directory, begin = os.path.split(stem)  # The cluster's name may contain a slash.
     ours = re.compile(rf"{re.escape(begin)}-\d{{8}}T\d{{6}}Z\.{ending}")
     found = sorted(name for name in os.listdir(directory) if ours.fullmatch(name)) if os.path.isdir(directory) else []
-    return {"surplus": [f"{directory}/{name}" for name in found[:-keep]]}
+    return [f"{directory}/{name}" for name in found[:-keep]] if keep > 0 else []

@@ -19,7 +19,7 @@ def plan(playbook: str = "build", limit: t.Sequence[str] = (), env: t.Mapping[st
     `hosts` gives other host variables, and `groups` other groups. All remaining arguments act as extra variables (-e).
     """
     hosts, groups = given.pop("hosts", HOSTS), given.pop("groups", {})
-    check_mode = given.pop("check_mode", False)
+    check_mode, result = given.pop("check_mode", False), given.pop("result", {})
     groups = {"holdfast": [host for host in hosts if not any(host in others for others in groups.values())], **groups}
     here = [host for host in groups.get("holdfast") or next(iter(groups.values())) if not limit or host in limit]
     return Plan(
@@ -31,6 +31,7 @@ def plan(playbook: str = "build", limit: t.Sequence[str] = (), env: t.Mapping[st
         called=here,
         environment=env or {},
         check_mode=check_mode,
+        result=result,
     )
 
 

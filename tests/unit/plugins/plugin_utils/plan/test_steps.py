@@ -11,7 +11,7 @@ import pytest
 
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import ModuleResult
-from ansible_collections.holdfast.raft.plugins.plugin_utils._steps import build, clean, restore, shrink, snapshot
+from ansible_collections.holdfast.raft.plugins.plugin_utils._steps import build, clean, rekey, restore, shrink, snapshot
 from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import Servers, plan
 
 URLS = [f"https://n{number}:8200" for number in (1, 2, 3)]
@@ -182,7 +182,7 @@ def test_only_the_playbooks_own_snapshots_are_pruned(tmp_path: pathlib.Path) -> 
     named = plan("snapshot", holdfast_cluster_name="a", holdfast_snapshot_dir=str(tmp_path), holdfast_snapshot_keep="1")
     found = snapshot.snapshot(named, Servers(raft_info={"nodes": [{"cluster_id": "12345678-90ab"}]}), {})
     assert found["snapshot_file"].startswith(f"{tmp_path}/a-12345678-2")
-    assert snapshot.surplus_snapshots(named, Servers(), found)["surplus"] == [str(tmp_path / name) for name in names[:2]]
+    assert snapshot.outcome(named, Servers(), found)["surplus"] == [str(tmp_path / name) for name in names[:2]]
     silent = snapshot.snapshot(named, Servers(raft_info={"failed": True}), {})
     assert silent["older"]["keep"] == 0, "whose they are is not known"
 
@@ -247,7 +247,7 @@ def test_audit_devices_are_enabled_through_the_api_only_where_needed(
     ],
 )
 def test_replaced_keys_are_named_after_the_backup_that_they_open(result: dict[str, t.Any], resumed: bool, name: str) -> None:
-    found = restore.outcome(plan("restore", _hf_restored=result), Servers(), {"resumed": resumed})
+    found = restore.outcome(plan("restore", result=result), Servers(), {"resumed": resumed})
     assert re.fullmatch(rf".*/old-keys/{name}\.keys\.json", found["old_keys_file"])
 
 
@@ -257,14 +257,57 @@ def test_check_mode_saves_no_backup_in_a_directory_that_it_did_not_create(tmp_pa
     def planned(check_mode: bool) -> tuple[list[str], bool]:
         run = plan("restore", holdfast_snapshot_dir=str(directory), check_mode=check_mode)
         found = restore.restore(run, Servers(raft_info=members("n1")), {})
-        return found["new_directories"], found["backup"]
+        return found["directories"], found["backup"]
 
     assert planned(check_mode=False) == ([str(directory)], True)
     assert planned(check_mode=True) == ([str(directory)], False)
     directory.mkdir()
-    assert planned(check_mode=True) == ([], True)
+    assert planned(check_mode=True) == ([str(directory)], True)
 
 
 @pytest.mark.parametrize(("value", "disabled"), [(True, True), ("True", True), (1, True), ("t", True), (False, False), (None, False)])
 def test_the_plan_reads_a_disabled_seal_as_the_servers_do(value: t.Any, disabled: bool) -> None:
     assert plan(holdfast_seal={"transit": {"disabled": value}}).described()["leaves_a_seal"] is disabled
+
+
+@pytest.mark.parametrize(
+    ("result", "said"),
+    [({"index": 7, "size": 90}, "/s/a: index 7, 90 bytes of state"), ({"entries": 4}, "/s/a: 4 entries"), ({"changed": True}, "")],
+    ids=["snapshot", "dump", "check mode"],
+)
+def test_a_saved_file_is_described(result: dict[str, t.Any], said: str) -> None:
+    earlier = {"snapshot_file": "/s/a", "older": {"stem": "/s/prod", "ending": "snap", "keep": 0}}
+    assert snapshot.outcome(plan("snapshot", result=result), Servers(), earlier) == {"said": said, "surplus": []}
+
+
+@pytest.mark.parametrize(
+    ("files", "advice"), [(["/a", "/b"], "their encrypted share: /a, /b."), ([], "one of the unseal keys in /home/ada/prod/secrets/")]
+)
+def test_key_holders_are_told_where_their_keys_are(files: list[str], advice: str) -> None:
+    earlier = {"first": URLS[0], "new_cluster": {"secret_threshold": 3}}
+    said = build.key_holder_steps(plan(result={"share_files": files}), Servers(), earlier)["said"]
+    assert f"{URLS[0]} is sealed: 0 of 3 shares. Give each key holder {advice}" in said
+
+
+def test_a_rekey_says_where_the_keys_are_even_if_it_cannot_prove_them() -> None:
+    def unreachable(*_module: str, **_options: t.Any) -> ModuleResult:
+        raise RaftError("no CA")
+
+    found = rekey.outcome(plan("rekey", result={"former_shares_file": "/old.json"}), unreachable, {"rotating": []})
+    assert "The old ones are in /old.json" in found["said"][0]
+    assert found["key_fault"] == "no CA"
+
+
+@pytest.mark.parametrize(
+    ("given", "description", "timeout"),
+    [({"awx_job_id": 7}, "job 7 of AWX", 120), ({"env": {"USER": "ada"}, "holdfast_wait_timeout": 5}, "a playbook of ada on ", 40)],
+)
+def test_the_restart_lock_names_the_run_and_outlasts_another_run(given: dict[str, t.Any], description: str, timeout: int) -> None:
+    turn = build.build(plan(**given), Servers(raft_preflight=JUDGED), {})["turn"]
+    assert turn["description"].startswith(description)
+    assert turn["timeout"] == timeout
+
+
+@pytest.mark.parametrize(("given", "shares_file"), [({}, "/home/ada/prod/secrets/init.json"), ({"holdfast_leave_sealed": True}, "")])
+def test_joining_servers_get_no_keys_if_the_key_holders_unseal(given: dict[str, t.Any], shares_file: str) -> None:
+    assert build.build(plan(**given), Servers(raft_preflight=JUDGED), {})["join_keys"]["shares_file"] == shares_file
