@@ -26,3 +26,15 @@ _hf_rotates_certificates: "{{ holdfast_rotate | default('certificates', true) ==
 # The controller's connection to the database, for dumps. The default is the connection that the servers use.
 _hf_database_url: "{{ holdfast_postgresql_controller_url | default(holdfast_postgresql_url, true) | default('', true) }}"
 _hf_database_table: "{{ holdfast_postgresql_table | default('openbao_kv_store', true) }}"
+# The option `location` of the modules that work on this host's server.
+_hf_location:
+  service: "{{ _hf_service }}"
+  storage_path: "{{ holdfast_data_dir | default('', true) }}"
+  cluster_name: "{{ holdfast_plan.name }}"
+  instance: "{{ holdfast_node_instance | default('', true) }}"
+  service_manager: "{{ holdfast_node_service_manager | default('', true) }}"
+  prefix: "{{ holdfast_node_prefix | default('', true) }}"
+  config_dir: "{{ holdfast_node_config_dir | default('', true) }}"
+  data_dir: "{{ holdfast_node_data_dir | default('', true) }}"
+  run_dir: "{{ holdfast_node_run_dir | default('', true) }}"
+  log_dir: "{{ holdfast_node_log_dir | default('', true) }}"

@@ -13,7 +13,8 @@ import sys
 import time
 import urllib.request
 
-units, program, verb, name = sys.argv[1:5]
+units, program, verb = sys.argv[1:4]
+name = sys.argv[-1] if sys.argv[4].startswith("-") else sys.argv[4]
 unit = pathlib.Path(units, name.strip("'"))
 configuration = unit / "server.json"
 disabled = unit / "disabled"
@@ -56,12 +57,16 @@ def start() -> None:
 if verb == "show":
     print(f"LoadState={'loaded' if configuration.exists() else 'not-found'}")
     print(f"ActiveState={'active' if running() else 'inactive'}")
+    print(f"MainPID={running()}")
+    print(f"ExecStart={{ path={program} ; argv[]={program} server -config={configuration} ; ignore_errors=no }}")
     print(f"UnitFileState={'disabled' if disabled.exists() else 'enabled'}")
 elif verb == "is-enabled":
     print("disabled" if disabled.exists() else "enabled")
     sys.exit(disabled.exists())
 elif verb == "disable":
     disabled.touch()
+elif verb == "reload":
+    os.kill(running() or sys.exit("it is not running"), signal.SIGHUP)
 elif verb in ("start", "stop", "restart"):
     with (unit / "calls").open("a") as calls:
         calls.write(f"{verb}\n")

@@ -45,6 +45,12 @@ SETTINGS = {
         "The systemd unit of the servers, such as vault, if they were installed without this collection. The playbooks then install "
         "nothing and leave the servers' files unchanged.",
     ),
+    "holdfast_data_dir": Setting(
+        "str",
+        "With holdfast_service, the `path` of the server's Raft storage on its host.",
+        "status, recover_quorum",
+        "read from the server's configuration",
+    ),
     "holdfast_cluster_name": Setting(
         "str", "Name of the cluster. Playbooks that destroy data need it as confirmation.", default="holdfast"
     ),
