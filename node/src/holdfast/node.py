@@ -77,7 +77,7 @@ class Node:
             self.storage = storage = self.config.storage.open(self._backend_context())
             await storage.start()
             self.core = make_core(storage, self.config, self.router.paths, self.seals)
-            await self.core.known.load()
+            await self.core.seal_config_cache.load()
             if self.config.seal is not None and self.config.seal.weakness and not self.core.initialized():
                 raise NodeError(self.config.seal.weakness)
             await self.core.start()
@@ -162,7 +162,7 @@ class Node:
         set_level(config.log_level)
         if hasattr(self, "core"):
             self.core.change_limits(config.default_lease_ttl, config.max_lease_ttl)
-            self._audit.take_up(self.core, config.audit)
+            self._audit.reload(self.core, config.audit)
         waiting = needs_restart(self.config, config)
         if waiting:
             self._logger.warning("changes that need a restart", extra={"fields": {"settings": ", ".join(waiting)}})

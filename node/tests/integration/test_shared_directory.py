@@ -34,7 +34,7 @@ def test_three_servers_on_one_directory(group: Group, tmp_path: Path) -> None:
 
     group.storage = {"file": {"path": str(tmp_path / "elsewhere")}}
     refused = group.server("n4").post("sys/storage/raft/join")
-    text = "unable to fetch leadership entry: the storage is empty; check that it is the one of the other servers"
+    text = "unable to fetch leadership entry: the storage is empty; check that this server uses the same storage"
     assert (refused.status, refused.json["errors"][0][: len(text)]) == (500, text)
     group.servers.pop("n4").kill()
 

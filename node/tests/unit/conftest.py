@@ -117,8 +117,8 @@ class Node:
 
     async def followed(self) -> None:
         """Wait until the core has loaded the stored state or is sealed."""
-        if self.core.known._task is not None:
-            await self.core.known._task
+        if self.core.seal_config_cache._task is not None:
+            await self.core.seal_config_cache._task
         if self.core._loader is not None:
             await self.core._loader.wait(10)
 

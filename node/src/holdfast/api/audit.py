@@ -55,13 +55,13 @@ async def _hash(core: HoldfastCore, request: Request) -> Response:
 
 
 async def _headers(core: HoldfastCore, _: Request) -> Response:
-    listed = {name: {"hmac": hashed} for name, hashed in core.audit.point.headers.items()}
+    listed = {name: {"hmac": hashed} for name, hashed in core.audit.broker.headers.items()}
     return Response({"headers": listed}, top_level=True)
 
 
 async def _read_header(core: HoldfastCore, request: Request) -> Response:
     name = request.params["header"]
-    hashed = core.audit.point.headers.get(name.lower())
+    hashed = core.audit.broker.headers.get(name.lower())
     if hashed is None:
         raise ApiError(400, "Could not find header in config")
     return Response({name: {"hmac": hashed}}, top_level=True)

@@ -52,7 +52,10 @@ def _not_found(request: Request, mount: Mount | None) -> ApiError:
 
 
 def _standby_readable(core: HoldfastCore, request: Request) -> bool:
-    """Return whether a standby may serve this read. Local mounts, such as the cubbyhole, are served only by the leader."""
+    """Return whether a standby may serve a read from the request's mount.
+
+    Local mounts, such as the cubbyhole, are served only by the leader.
+    """
     mount = core.unsealed().mounts.match(request.path)
     return mount is None or not mount.entry.local
 

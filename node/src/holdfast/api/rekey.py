@@ -22,12 +22,12 @@ from holdfast.logical.response import ApiError, Operation, Response
 _READ, _UPDATE, _DELETE = Operation.READ, Operation.UPDATE, Operation.DELETE
 _DISABLE_SETTING = "disable_unauthed_rekey_endpoints"
 _OUTCOME_UNKNOWN_WARNING = (
-    "leadership moved while the new shares were stored, so it is not yet known whether they are valid: keep the old ones "
-    "too until a server has been unsealed with the new ones"
+    "the leader changed while the rekey was being stored, so it is not yet known whether the new keys are valid: keep the "
+    "old keys too until a server has been unsealed with the new ones"
 )
 _REPEAT_HINT = (
-    "if this was the last share, the new shares may be valid: keep the old ones, and repeat this request within a day to get "
-    "the new ones (at sys/rotate/last-response if every server is sealed)"
+    "if this was the last key that the rekey needed, it may have succeeded: keep the old keys, and repeat this request within "
+    "a day to get the new keys (at sys/rotate/last-response if every server is sealed)"
 )
 
 # The legacy endpoints respond without an envelope and always include every field.
@@ -45,7 +45,10 @@ _STATE: dict[str, Any] = {
 
 
 class _RekeyHandlers:
-    """The rekey handlers for either unseal keys or recovery keys. `bare` selects the legacy, unauthenticated endpoints."""
+    """The HTTP handlers for a rekey of the unseal keys or, with `recovery`, of the recovery keys.
+
+    `bare` selects the legacy endpoints, which need no token and respond without an envelope.
+    """
 
     def __init__(self, *, recovery: bool, bare: bool = False) -> None:
         self._recovery = recovery
@@ -77,7 +80,7 @@ class _RekeyHandlers:
                 "started": True,
                 "t": wanted.threshold,
                 "n": wanted.shares,
-                "progress": attempt.given.progress,
+                "progress": attempt.old_shares.progress,
                 "verification_required": wanted.verify,
                 **({"verification_nonce": attempt.verification} if attempt.verification or not self._bare else {}),
                 **({"pgp_fingerprints": attempt.fingerprints, "backup": wanted.backup} if wanted.pgp_keys else {}),
@@ -113,28 +116,33 @@ class _RekeyHandlers:
             fields.boolean(data, "backup"),
             fields.boolean(data, "require_verification"),
         )
-        made = await self._rekey(core).begin(wanted, request.gone, known=not self._bare)
+        made = await self._rekey(core).begin(wanted, request.gone, authenticated=not self._bare)
         return self._made(made) if made is not None else await self._state(core)
 
     async def cancel(self, core: HoldfastCore, _: Request) -> None:
         await self._rekey(core).cancel()
 
-    async def give(self, core: HoldfastCore, request: Request) -> Response:
+    async def submit_key(self, core: HoldfastCore, request: Request) -> Response:
         nonce = self._share(request)
         made = await self._rekey(core).add(parse_share(request.data), nonce, request.gone)
         return self._made(made) if made is not None else await self._state(core)
 
-    async def give_again(self, core: HoldfastCore, request: Request) -> Response:
+    async def last_response(self, core: HoldfastCore, request: Request) -> Response:
         # If any server is unsealed, the request must go there, where it can be authenticated and audited.
         if not core.sealed() or (core.ha is not None and core.ha.leader() is not None):
-            raise ApiError(400, "a server of this cluster is unsealed: repeat the request with the last share there")
+            raise ApiError(
+                400,
+                "a server of this cluster is unsealed, so this endpoint cannot be used: to get the new keys, "
+                "repeat the last request of the rekey on that server",
+            )
         nonce, share = self._share(request), parse_share(request.data)
         check_length(share)
         made = await previous_result(core.storage, share, nonce)
         if made is None:
             raise ApiError(
                 400,
-                "this server is sealed, and knows of no rekey that this share and nonce completed within a day: unseal it first",
+                "this server is sealed, and knows of no rekey that was completed with this key and nonce in the last day: "
+                "unseal it first",
             )
         return self._made(made)
 
@@ -148,17 +156,17 @@ class _RekeyHandlers:
                 "started": attempt.key is not None,
                 "t": attempt.wanted.threshold,
                 "n": attempt.wanted.shares,
-                "progress": attempt.shown.progress,
+                "progress": attempt.new_shares.progress,
             }
         )
 
-    async def show(self, core: HoldfastCore, request: Request) -> Response:
+    async def verify_key(self, core: HoldfastCore, request: Request) -> Response:
         nonce = self._share(request)
         if await self._rekey(core).verify(parse_share(request.data), nonce):
             return Response({"nonce": nonce, "complete": True})
         return await self.read_verification(core, request)
 
-    async def show_again(self, core: HoldfastCore, request: Request) -> Response:
+    async def restart_verification(self, core: HoldfastCore, request: Request) -> Response:
         await self._rekey(core).verify_again()
         return await self.read_verification(core, request)
 
@@ -203,13 +211,13 @@ def _routes(path: str, shares: str, *, recovery: bool, bare: bool) -> list[Route
         (
             "update",
             f"Submit one of the current {shares}. The last one returns the new keys.",
-            {_UPDATE: of.give},
+            {_UPDATE: of.submit_key},
             _SHARE,
         ),
         (
             "verify",
             f"Submit one of the new {shares} for verification, read the progress, or restart verification.",
-            {_READ: of.read_verification, _UPDATE: of.show, _DELETE: of.show_again},
+            {_READ: of.read_verification, _UPDATE: of.verify_key, _DELETE: of.restart_verification},
             _SHARE,
         ),
     )
@@ -264,7 +272,7 @@ ROUTES = (
     *_routes("sys/rekey-recovery-key", "recovery keys", recovery=True, bare=True),
     Route(
         "sys/rotate/last-response",
-        {_UPDATE: _RekeyHandlers(recovery=False, bare=True).give_again},
+        {_UPDATE: _RekeyHandlers(recovery=False, bare=True).last_response},
         "Retrieve the lost final response of a rekey from a sealed server.",
         served_by=ServedBy.HERE,
         token=AuthRequirement.NONE,

@@ -36,7 +36,7 @@ async def _init(core: HoldfastCore, request: Request) -> Response:
 
 
 async def _seal_status(core: HoldfastCore, _: Request) -> Response:
-    await core.known.look()
+    await core.seal_config_cache.refresh()
     return Response(seal_status(core))
 
 

@@ -61,7 +61,7 @@ async def _save(core: HoldfastCore, request: Request) -> Response:
 
 
 class _FilteredSource:
-    """A snapshot source that omits the keys in `_EXCLUDED_PREFIXES`."""
+    """A wrapper around a snapshot source that omits the storage keys that must not be saved (`_EXCLUDED_PREFIXES`)."""
 
     def __init__(self, source: SnapshotSource) -> None:
         self._source = source
@@ -76,9 +76,9 @@ class _FilteredSource:
 
 
 class _Download:
-    """The stream of a snapshot archive.
+    """The response body of a snapshot download, which streams the archive in chunks.
 
-    It calls `saved` once it has been read to the end. Closing it also closes its source.
+    It calls `saved` once the whole archive has been read. Closing the stream also closes the snapshot source.
     """
 
     def __init__(

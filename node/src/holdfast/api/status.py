@@ -26,23 +26,23 @@ def _names(core: HoldfastCore) -> dict[str, Any]:
 
 def seal_status(core: HoldfastCore) -> dict[str, Any]:
     """Return the response body of sys/seal-status and sys/unseal."""
-    config, opener = core.seal_config(), core.opener
-    holders = core.known.holders if core.known.stored else config
-    kind = config.type if config is not None and not opener.changing else core.seals.kind
+    config, unsealer = core.seal_config(), core.unsealer
+    holders = core.seal_config_cache.holders if core.seal_config_cache.stored else config
+    kind = config.type if config is not None and not unsealer.changing else core.seals.kind
     return {
         "type": kind,
         "initialized": core.initialized(),
         "sealed": core.sealed(),
         "t": holders.threshold if holders else 0,
         "n": holders.shares if holders else 0,
-        "progress": opener.shares.progress,
-        "nonce": opener.shares.nonce,
+        "progress": unsealer.shares.progress,
+        "nonce": unsealer.shares.nonce,
         "recovery_seal": kind != SHAMIR,
         **({"recovery_seal_type": SHAMIR} if kind != SHAMIR else {}),
         "version": core.version,
         "commit_date": "",
         "build_date": "",
-        "migration": opener.changing,
+        "migration": unsealer.changing,
         "storage_type": core.storage.storage_type,
         "removed_from_cluster": core.removed(),
         **({"leader_api_addr": core.joining()} if core.joining() else {}),  # The cluster whose unseal keys are needed.
@@ -54,7 +54,7 @@ def seal_status(core: HoldfastCore) -> dict[str, Any]:
 def _warnings(core: HoldfastCore) -> dict[str, Any]:
     """Return a `warnings` field if auto-unseal is failing, or would fail after a restart. It is shown without a token."""
     if core.sealed():
-        trouble = core.opener.trouble
+        trouble = core.unsealer.trouble
         return {"warnings": [f"the server stays sealed and tries again: {trouble}"]} if trouble else {}
     if core.seal_health.failing_for is None:
         return {}

@@ -35,10 +35,10 @@ def _token(request: Request) -> str:
 
 
 async def _unwrap_auth(core: HoldfastCore, request: Request) -> AuthRequirement:
-    """Choose the authentication for an unwrap.
+    """Return the authentication that an unwrap request needs.
 
-    A wrapping token may unwrap itself. If the request uses a different token, that token's policies must allow the
-    unwrap.
+    A request that is sent with the wrapping token itself needs nothing more. If it is sent with a different token, that
+    token's policies must allow the unwrap.
     """
     holder = await core.unsealed().wrapping.holder(token := _token(request))
     if token != request.token:

@@ -111,7 +111,7 @@ class FileTarget:
         return False
 
     def _open_error(self, error: OSError) -> OSError:
-        why = "nobody reads this pipe" if self._lacks_reader(error) else error.strerror
+        why = "no process is reading from this pipe" if self._lacks_reader(error) else error.strerror
         return OSError(f'unable to open "{self._path}" for writing: {why}')
 
 

@@ -21,13 +21,13 @@ class Sink(Protocol):
     """The output of an audit device. Its methods return immediately, and the operations are carried out in order."""
 
     def open(self) -> PendingWrite:
-        """Prepare for writing. A temporary condition, such as a pipe without a reader, is not a failure yet."""
+        """Open the audit device's output. A temporary condition, such as a pipe without a reader, is not a failure yet."""
 
     def write(self, line: Sequence[bytes]) -> PendingWrite:
-        """Append one line, given in chunks, opening the output first if necessary."""
+        """Append one audit log line, given in chunks, opening the output first if necessary."""
 
     def close(self) -> None:
-        """Release the output's resources. A later write reopens it."""
+        """Close the audit device's output. A later write reopens it."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -27,13 +27,13 @@ class Target(Protocol):
     """
 
     def open(self) -> None:
-        """Prepare for writing. See `Sink.open`."""
+        """Open the destination of the audit lines. See `Sink.open`."""
 
     def write(self, lines: bytes) -> None:
-        """Append complete lines, opening the target first if necessary."""
+        """Append complete audit log lines, opening the destination first if necessary."""
 
     def close(self) -> None:
-        """Release the target's resources. A later write reopens it."""
+        """Close the destination of the audit lines. A later write reopens it."""
 
 
 class _Step(Enum):
@@ -46,7 +46,10 @@ _Job = tuple[_Step, Sequence[bytes], PendingWrite]
 
 
 class Writer:
-    """A `Sink` that writes in a daemon thread. The thread runs from the first use until `close`."""
+    """An audit device's output (`Sink`) that queues lines and writes them in a daemon thread.
+
+    The thread runs from the first use until `close`.
+    """
 
     def __init__(self, target: Target) -> None:
         self._target = target
@@ -59,15 +62,15 @@ class Writer:
         self._stuck = ""  # The error message while a batch is overdue.
 
     def open(self) -> PendingWrite:
-        """Queue a request to open the target. See `Sink`."""
+        """Ask the writer thread to open the audit output, and return a future for the result. See `Sink`."""
         return self._ask(_Step.OPEN, ())
 
     def write(self, line: Sequence[bytes]) -> PendingWrite:
-        """Queue one line for writing. See `Sink`."""
+        """Queue one audit log line for the writer thread, and return a future for the result. See `Sink`."""
         return self._ask(_Step.WRITE, line)
 
     def close(self) -> None:
-        """Queue a request to close the target, unless it is already closed or closing. See `Sink`."""
+        """Ask the writer thread to close the audit output, unless it is already closed or closing. See `Sink`."""
         if self._waiting[-1][0] is not _Step.CLOSE if self._waiting else self._batches is not None:
             self._ask(_Step.CLOSE, ())
 
@@ -75,7 +78,7 @@ class Writer:
         loop = asyncio.get_running_loop()
         written: PendingWrite = loop.create_future()
         if step is not _Step.CLOSE and (self._stuck or self._bytes > MAX_BACKLOG_BYTES):
-            written.set_result(self._stuck or "the device cannot keep up with the requests")
+            written.set_result(self._stuck or "the audit device cannot keep up with the requests")
             return written
         self._waiting.append((step, line, written))
         self._bytes += min(sum(map(len, line)), _MAX_LINE_WEIGHT)
@@ -92,7 +95,7 @@ class Writer:
             try:
                 threading.Thread(target=self._work, args=(loop, batches), name="audit", daemon=True).start()
             except RuntimeError:
-                self._done(loop, batch, ["the writer thread could not be started"] * len(batch))
+                self._done(loop, batch, ["the audit device's writer thread could not be started"] * len(batch))
                 return
         self._batches = None if batch[-1][0] is _Step.CLOSE else batches
         self._timer = loop.call_later(WRITE_TIMEOUT_S, self._overdue, batch)
@@ -100,7 +103,7 @@ class Writer:
 
     def _overdue(self, batch: list[_Job]) -> None:
         """Fail all pending writes after a timeout, and reject new ones until the thread finishes its batch."""
-        self._stuck = f"a write has not finished within {WRITE_TIMEOUT_S:g} s"
+        self._stuck = f"a write to the audit device has not finished within {WRITE_TIMEOUT_S:g} s"
         for _, _, written in (*batch, *self._waiting):
             if not written.done():
                 written.set_result(self._stuck)

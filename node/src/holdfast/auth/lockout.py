@@ -39,7 +39,10 @@ class LockoutRule:
     disable_lockout: bool = False
 
     def one_more(self, before: FailedLogins, now: float) -> FailedLogins:
-        """Return `before` updated with a failure at the time `now`."""
+        """Return a user's failed logins (`before`) with one more failure at the time `now`.
+
+        The count restarts at 1 if the previous failure is older than `lockout_counter_reset`.
+        """
         return FailedLogins(1 if now > before.last + self.lockout_counter_reset else before.count + 1, now)
 
     def locks(self, failures: FailedLogins, now: float) -> bool:
@@ -85,7 +88,9 @@ def tuned(before: Record, data: Mapping[str, Any]) -> Record:
     Raises ApiError 400 if it is invalid.
     """
     if unknown := sorted(set(data) - set(_FIELDS)):
-        raise ApiError(400, f"{LOCKOUT_CONFIG_FIELD} has no key {unknown[0][:100]}; it has {', '.join(_FIELDS)}")
+        raise ApiError(
+            400, f"{LOCKOUT_CONFIG_FIELD} has no key {unknown[0][:100]}; the valid keys are {', '.join(_FIELDS)}"
+        )
     given = {name: 0 if value == "system" else value for name, value in data.items() if value not in (None, "")}
     found = before | {stored: nanoseconds(given, name) for name, stored in _DURATIONS.items() if name in given}
     if "lockout_threshold" in given:

@@ -38,7 +38,7 @@ def canonical(text: str) -> str:
 
 
 def given(data: Mapping[str, Any], name: str, *, masked: bool) -> list[str]:
-    """Return the networks in a request field, validated by `checked`.
+    """Return the validated CIDR blocks in the request field `name`. See `checked` for `masked`.
 
     An empty field means no restriction. A field of only blanks is rejected, because that mistake would allow every
     address.
@@ -48,10 +48,10 @@ def given(data: Mapping[str, Any], name: str, *, masked: bool) -> list[str]:
 
 
 def checked(texts: list[str], name: str, *, masked: bool) -> list[str]:
-    """Validate networks and return them in their stored form. Raises ApiError 400, naming the field `name`.
+    """Validate CIDR blocks and return them in their stored form. Raises ApiError 400, naming the field `name`.
 
-    With `masked`, each must have a prefix length and is kept as written. Otherwise a single address is stored without
-    one.
+    With `masked`, each block must have a prefix length, such as "/24", and is kept as written. Otherwise the prefix
+    length is optional, and a single address is stored without it.
     """
     if len(texts) > MAX_NETWORKS:
         raise ApiError(400, f"{name} has more than {MAX_NETWORKS} networks; use fewer, larger CIDR blocks")

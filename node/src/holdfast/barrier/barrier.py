@@ -22,8 +22,8 @@ class BarrierSealed(BarrierError):
 class Barrier:
     """A wrapper that encrypts and decrypts the values of one `Storage`. It is sealed until `open` is called.
 
-    The stored keyring records uses of the active key in advance. `low` is called when half of that allowance is spent
-    (core/seal/rotation.py).
+    The stored keyring counts a block of encryptions with the active key before they happen. The callback `low` is
+    called when half of that block is used up, so that the leader can reserve more (core/seal/rotation.py).
     """
 
     def __init__(self, storage: Storage) -> None:
@@ -46,12 +46,18 @@ class Barrier:
 
     @property
     def encryptions(self) -> int:
-        """Return the number of values encrypted with the active key: the initial stored count plus this server's."""
+        """Return an upper bound on the number of values encrypted with the active data key.
+
+        This is the count when the keyring was opened, plus this server's encryptions since then.
+        """
         return self._half - self._left
 
     @property
-    def counts(self) -> bool:
-        """Return whether more than half of the key uses that were recorded in advance remain."""
+    def has_reserved_uses(self) -> bool:
+        """Return whether more than half of the encryptions reserved for the active data key are still unused.
+
+        If not, the leader has to reserve more by storing a higher count in the keyring.
+        """
         return self._left > 0
 
     def open(self, keyring: Keyring, version: Version = ABSENT, uses: int | None = None) -> None:
@@ -66,16 +72,16 @@ class Barrier:
         self._half = uses + self._left
 
     async def follow(self, *, counted: bool = False) -> None:
-        """Load the stored keyring if it differs from the open one.
+        """Reload the keyring from storage if it has changed, for example through a key rotation.
 
-        Set `counted` if this server stored it, to keep its own count of key uses. Raises BarrierError if the known keys
-        cannot decrypt it, or StorageError.
+        Set `counted` if this server stored the new keyring, so that it keeps its own count of encryptions. Raises
+        BarrierError if the keys in memory cannot decrypt the stored keyring, or StorageError.
         """
         known, before = self.keyring, self.opened
         if before is not ABSENT and await self.version(KEYRING_KEY) == before:
             return
         keyring, version = await follow(self._storage, known)
-        if self._keyring is known:  # otherwise it was closed or replaced meanwhile
+        if self._keyring is known:  # otherwise the barrier was closed or given another keyring during the read
             uses = self.encryptions if keyring.active_term == known.active_term else 0
             # Storing the keyring uses the active key once, to encrypt the root key.
             self.open(keyring, version, uses + 1 if counted else None)

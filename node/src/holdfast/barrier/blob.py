@@ -55,7 +55,7 @@ def parse(blob: bytes) -> Blob:
     """Decode a BlobInfo. Raises BlobError if it is malformed or has no ciphertext."""
     found = _fields(blob)
     if _CIPHERTEXT not in found:
-        raise BlobError("no ciphertext")
+        raise BlobError("the sealed value has no ciphertext")
     key_info = _fields(found.get(_KEY_INFO, b""))
     key_id = key_info.get(_KEY_ID, b"").decode("utf-8", "replace")
     return Blob(found[_CIPHERTEXT], found.get(_IV, b""), key_id, key_info.get(_WRAPPED_KEY, b""))
@@ -73,7 +73,7 @@ def _fields(message: bytes) -> dict[int, bytes]:
         tag, position = _decode_varint(message, position)
         number, kind = tag >> 3, tag & 7
         if number == 0:
-            raise BlobError("invalid field number")
+            raise BlobError("the sealed value has an invalid protobuf field number")
         if kind == _VARINT:
             _, position = _decode_varint(message, position)
             continue
@@ -82,9 +82,9 @@ def _fields(message: bytes) -> dict[int, bytes]:
         elif kind in (_FIXED64, _FIXED32):
             size = 8 if kind == _FIXED64 else 4
         else:
-            raise BlobError("invalid wire type")
+            raise BlobError("the sealed value has an invalid protobuf wire type")
         if size > len(message) - position:
-            raise BlobError("truncated")
+            raise BlobError("the sealed value is truncated")
         if kind == _BYTES:
             found[number] = message[position : position + size]
         position += size
@@ -104,7 +104,7 @@ def _decode_varint(data: bytes, position: int) -> tuple[int, int]:
     value = shift = 0
     while True:
         if position >= len(data) or shift > 63:
-            raise BlobError("truncated or oversized number")
+            raise BlobError("the sealed value has a truncated or oversized protobuf number")
         byte = data[position]
         position += 1
         value |= (byte & 0x7F) << shift

@@ -35,7 +35,10 @@ class KeysReplaced(BarrierError):
 
 
 def upgrade_entries(before: Keyring, after: Keyring) -> dict[str, bytes]:
-    """Return the entries to store with keyring `after`, so that servers with `before` or older can open it."""
+    """Return the storage entries that let other servers get from the old keyring `before` to the new keyring `after`.
+
+    They hold the root key and, if it has changed, the active data key encrypted with the previous one.
+    """
     root = DataKey(1, after.root_key, _NEVER)
     found = {ROOT_KEY_KEY: _seal(after, after.active_term, ROOT_KEY_KEY, root)}
     if after.active_term != before.active_term:
@@ -49,10 +52,10 @@ def _seal(keyring: Keyring, term: int, name: str, key: DataKey) -> bytes:
 
 
 async def follow(storage: Storage, known: Keyring) -> tuple[Keyring, Version]:
-    """Return the stored keyring and its version, decrypted by way of the `known` keyring.
+    """Decrypt the stored keyring, starting from the keys in the older keyring `known`. Return it and its version.
 
-    Raises KeysReplaced if that is impossible, because the keys are another cluster's or too much has changed since.
-    Also raises StorageError.
+    Raises KeysReplaced if that is impossible, because the stored keyring is another cluster's or the key upgrade
+    records that lead to it were deleted. Also raises StorageError.
     """
     while True:
         item = await storage.get(KEYRING_KEY)
@@ -88,4 +91,4 @@ def _open(ciphers: dict[int, AESGCM], name: str, value: bytes) -> DataKey:
     try:
         return DataKey.of_fields(*read_secrets(decrypt_secret(ciphers, name, value)))
     except (ValueError, LookupError, TypeError, AttributeError):
-        raise BarrierError(f"the key at {name} has an unknown form") from None
+        raise BarrierError(f"the encryption key stored at {name} has an unknown format") from None

@@ -62,17 +62,17 @@ def decrypt_value(ciphers: Mapping[int, AESGCM], key: str, value: bytes) -> byte
     It calls no helper functions, because every read of a secret passes through it.
     """
     if len(value) < _MIN_VALUE_BYTES:
-        raise BarrierError("the stored value is too short")
+        raise BarrierError("the stored value is too short to be a valid ciphertext")
     term, version = _HEADER.unpack_from(value)
     if version == VERSION:
         aad = key.encode()
     elif version == 1:
         aad = None
     else:
-        raise BarrierError("the stored value has an unknown version")
+        raise BarrierError("the stored value has an unknown encryption format version")
     cipher = ciphers.get(term)
     if cipher is None:
-        raise UnknownTerm(f"no key for term {term}")
+        raise UnknownTerm(f"the keyring has no data key for term {term}")
     try:
         return cipher.decrypt(value[HEADER_SIZE:_BODY], value[_BODY:], aad)
     except InvalidTag:
@@ -121,7 +121,10 @@ class DataKey:
             return 0.0
 
     def fields(self) -> dict[str, Any]:
-        """Return the JSON object to store, with a placeholder for the key that `write_secrets` fills in."""
+        """Return this data key as a JSON object for storage.
+
+        The secret is a placeholder, which `write_secrets` fills in.
+        """
         return {
             "Term": self.term,
             "Version": self.version,
@@ -183,7 +186,7 @@ class RotationConfig:
     enabled: bool = True
 
     def fields(self) -> dict[str, Any]:
-        """Return the JSON object to store."""
+        """Return the key rotation settings as the JSON object that is stored in the keyring."""
         return {
             "Disabled": not self.enabled,
             "MaxOperations": self.max_operations,
@@ -226,25 +229,28 @@ class Keyring:
         return self.keys[self.active_term]
 
     def rotated(self) -> Keyring:
-        """Return a copy with a new active data key."""
+        """Return a copy of the keyring with a new active data key added."""
         known = [replace(key, encryptions=0) for key in self.keys.values()]
         return Keyring(self.root_key, [*known, DataKey.new(self.active_term + 1)], self.rotation)
 
     def renewed(self) -> Keyring:
-        """Return a copy with a new root key and a new active key. Either old key would reveal the other's successor."""
+        """Return a copy of the keyring with a new root key and a new active data key.
+
+        Both are replaced together, because either old key could decrypt the replacement of the other.
+        """
         return self.rotated().rooted(Key.random(KEY_SIZE))
 
     def counted(self, encryptions: int) -> Keyring:
-        """Return a copy with the active key's use count set to `encryptions`."""
+        """Return a copy of the keyring with the active key's use count set to `encryptions`."""
         known = self.keys | {self.active_term: replace(self.active, encryptions=encryptions)}
         return Keyring(self.root_key, list(known.values()), self.rotation)
 
     def configured(self, rotation: RotationConfig) -> Keyring:
-        """Return a copy with new rotation settings."""
+        """Return a copy of the keyring with new settings for automatic key rotation."""
         return Keyring(self.root_key, list(self.keys.values()), rotation)
 
     def rooted(self, root_key: Key) -> Keyring:
-        """Return a copy with a different root key."""
+        """Return a copy of the keyring with a different root key."""
         return Keyring(root_key, list(self.keys.values()), self.rotation)
 
     def encrypt(self, key: str, plaintext: Buffer) -> bytes:
@@ -275,7 +281,7 @@ class Keyring:
             stored_root = secrets[int(fields["MasterKey"])]
             rotation = RotationConfig.of_fields(fields.get("RotationConfig"))
         except (ValueError, LookupError, TypeError, AttributeError):
-            raise BarrierError("the keyring has an unknown form") from None
+            raise BarrierError("the keyring has an unknown format") from None
         if any(len(key.value) != KEY_SIZE for key in keys):
             raise BarrierError("the keyring contains a key of the wrong size")
         return cls(stored_root, keys, rotation)

@@ -46,12 +46,12 @@ def without(message: Mapping[str, Any], *names: str) -> dict[str, Any]:
 
 
 def proven(secret: bytes, field: str, message: Mapping[str, Any]) -> dict[str, Any]:
-    """Return the message with an HMAC in `field` that proves knowledge of the secret."""
+    """Return a copy of a join message with an HMAC added in `field`, which proves that the sender knows `secret`."""
     return {**message, field: _proof(secret, field, message)}
 
 
 def proves(secret: bytes, field: str, message: Mapping[str, Any]) -> bool:
-    """Return whether the HMAC in `field` is valid, so that the message came unchanged from `proven`."""
+    """Return whether a join message has a valid HMAC in `field`: its sender knew `secret`, and it was not altered."""
     given, made = str(message.get(field, "")), _proof(secret, field, without(message, field))
     return hmac.compare_digest(given.encode(), made.encode())
 

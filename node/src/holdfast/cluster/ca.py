@@ -57,7 +57,7 @@ class ClusterCa:
         return cls(_pem(certificate), _key_pem(key))
 
     def to_bytes(self) -> bytes:
-        """Return the value to store at core/raft/tls, inside the barrier."""
+        """Serialise the CA's certificate and private key as JSON, for storing at core/raft/tls inside the barrier."""
         return json.dumps({"format": _FORMAT, "ca_cert": self.cert_pem, "ca_key": self.key_pem}).encode()
 
     @classmethod
@@ -101,7 +101,7 @@ class ClusterCa:
         return _pem(builder.sign(key, hashes.SHA256()))
 
     def trusted_by(self, ca_pem: str) -> bool:
-        """Return whether this CA's certificate is in `ca_pem`, the list from the replicated configuration."""
+        """Return whether this CA's certificate is among the CA certificates in `ca_pem`, which the cluster trusts."""
         own = x509.load_pem_x509_certificate(self.cert_pem.encode())
         try:
             return own in x509.load_pem_x509_certificates(ca_pem.encode())

@@ -56,7 +56,10 @@ class Challenger:
         return mac[: binding.SECRET_SIZE]
 
     async def challenge(self, data: dict[str, Any]) -> dict[str, Any]:
-        """Issue a challenge (phase one). The optional `cluster_addr` lets a conflict be reported early."""
+        """Issue a challenge to a server that wants to join (phase one): a secret encrypted with the cluster's seal.
+
+        If the request includes `cluster_addr`, a conflict with a member's address is reported already in this phase.
+        """
         node_id = _server_id(data, "no server id provided")
         address, csr = fields.string(data, "cluster_addr"), fields.string(data, "csr")
         if not csr:
@@ -80,7 +83,9 @@ class Challenger:
         return {"challenge": base64.b64encode(blob).decode(), "ticket": base64.b64encode(ticket).decode(), **said}
 
     async def accept(self, data: dict[str, Any]) -> dict[str, Any]:
-        """Verify the answer, add the joiner as a learner and sign its certificate (phase two)."""
+        """Verify a joining server's answer to its challenge, add it as a Raft learner and sign its certificate (phase
+        two).
+        """
         node_id = _server_id(data, "no server_id provided")
         if not fields.string(data, binding.ANSWER):
             raise ApiError(400, "no answer provided")
@@ -124,7 +129,10 @@ class Challenger:
         await self._cluster.add_server(node_id, address, non_voter, reads, public_bytes(csr))
 
     def _redeem(self, node_id: str, csr: str, data: dict[str, Any]) -> bytes:
-        """Verify the answer in `data`, mark its ticket as used and return the secret. Raises ApiError 400."""
+        """Verify a joining server's answer to its challenge, and return the challenge's secret. Raises ApiError 400.
+
+        The challenge's ticket is marked as used, so that the answer cannot be replayed.
+        """
         try:
             base64.b64decode(str(data[binding.ANSWER]), validate=True)
         except (binascii.Error, ValueError):
@@ -150,15 +158,16 @@ class Challenger:
         return next((server for server in self._cluster.servers() if server.node_id == node_id), None)
 
     def _is_running(self, known: Server, address: str) -> bool:
-        """Return whether a member is running: it is connected, or was recently alive at an address other than the
-        joiner's.
+        """Return whether the member `known`, whose ID a joining server claims, is still running.
+
+        It is if it is connected, or if it was recently alive at an address other than the joining server's `address`.
         """
         state = self._cluster.autopilot_state()
         health = next((found for found in state.servers if found.node_id == known.node_id), None) if state else None
         return health is not None and (health.connected or (health.alive and address not in ("", known.address)))
 
     def _refuse_conflict(self, node_id: str, address: str) -> None:
-        """Raise ApiError 400 if the ID belongs to a running member, or the address belongs to another member.
+        """Raise ApiError 400 if a joining server's ID belongs to a running member, or its address to another member.
 
         A server that rejoins with its old ID after a wipe is allowed.
         """

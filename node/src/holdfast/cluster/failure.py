@@ -44,20 +44,26 @@ class JoinFailure:
 
     @classmethod
     def of(cls, client: RemoteClient, error: RemoteError) -> JoinFailure:
-        """Build the failure for a request to a server that raised `error`."""
+        """Build the JoinFailure for a join request to another server that failed with `error`."""
         kind = NO_ANSWER if not error.trusted else SEALED if error.status >= 500 else REFUSED
         passing = error.status == 0 or error.status >= 500
         return cls.at(client, str(error), kind, passing=passing, trusted=error.trusted)
 
     @classmethod
     def at(cls, client: RemoteClient, reason: str, kind: str, *, trusted: bool, passing: bool = False) -> JoinFailure:
-        """Build a failure at one server. The caller learns the reason only if its certificate was verified (`trusted`)."""
+        """Build the JoinFailure for an attempt to join through the server that `client` connects to.
+
+        The API caller is shown `reason` only if that server's TLS certificate was verified (`trusted`).
+        """
         told = reason if trusted else _UNUSABLE
         return cls(client.address, reason, told, kind if trusted else NO_ANSWER, client.endpoint, passing)
 
     @classmethod
     def searching(cls, shown: str, reason: str) -> JoinFailure:
-        """Build the failure for a search that failed or found nothing. `shown` is its expression without secrets."""
+        """Build the JoinFailure for an auto-join search that failed or found no server.
+
+        `shown` is the auto-join expression with its secrets removed.
+        """
         return cls(SEARCH, f"{reason} ({shown})", f"no server was found; {_LOG}", passing=True)
 
 
@@ -70,7 +76,7 @@ class JoinError(Exception):
 
     @classmethod
     def plain(cls, reason: str, where: str = "") -> JoinError:
-        """Build an error that anyone may read, because it is caused by the request itself or by this server."""
+        """Build a JoinError whose reason is safe to show to any client, because the request or this server caused it."""
         return cls(JoinFailure(where, reason, reason))
 
     @property
@@ -111,16 +117,19 @@ class JoinProgress:
         self._attempts, self._failures = 0, ()
 
     def failed(self, error: JoinError) -> None:
-        """Record a failed round of attempts."""
+        """Count one failed round of join attempts, and keep its failures for `join-status`."""
         self._attempts += 1
         self._failures = error.failures
 
     def found(self) -> None:
-        """Clear the recorded failures, because a challenge has arrived."""
+        """Clear the recorded join failures, because a server of the cluster has responded with a challenge."""
         self._failures = ()
 
     def as_dict(self) -> dict[str, Any]:
-        """Return the start time (RFC 3339), the number of failed rounds and each server's latest failure class."""
+        """Return the response body of `join-status` for a pending join.
+
+        It has the start time (RFC 3339), the number of failed rounds, and the class of the last failure at each server.
+        """
         classes = {failure.endpoint: failure.kind for failure in self._failures if failure.endpoint}
         candidates = [{"address": address, "class": kind} for address, kind in sorted(classes.items())]
         return {"pending": True, "since": self._since, "attempts": self._attempts, "candidates": candidates}

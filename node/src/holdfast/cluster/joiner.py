@@ -29,7 +29,7 @@ from holdfast.telemetry.rate_limit import RateLimitedLog
 _FAILED = "failed to join raft cluster: failed to get raft challenge"
 _NOT_ANSWERED = "failed to join raft cluster: failed to send answer to raft leader node"
 _NOT_COMPLETED = "failed to join raft cluster"
-_FORGED = "its answer was changed on the way, so this server did not join: check for a proxy between the two servers"
+_FORGED = "the leader's response was altered in transit, so this server did not join: check for a proxy between the two servers"
 _PLAIN = "the join uses plain http: secrets stay protected and tampering is detected, but https would also hide the addresses"
 _RETRY_DELAY_S = 2.0  # seconds between two rounds
 _MAX_TEXT = 8_000  # maximum length of the reasons in one log line, since remote servers supply them
@@ -88,12 +88,12 @@ class Joiner:
 
     @property
     def arriving(self) -> bool:
-        """Return whether a challenge is being answered or the cluster's data is being received."""
+        """Return whether this server is in the second phase of a join: answering the challenge or receiving the data."""
         return self._arrival is not None and not self._arrival.done()
 
     @property
     def begun(self) -> bool:
-        """Return whether this process has answered a challenge and that attempt has not failed."""
+        """Return whether this process has started the second phase of a join, and that attempt has not failed."""
         return self._arrival is not None
 
     @property
@@ -109,16 +109,18 @@ class Joiner:
     # -- phase one
 
     async def join(self, params: JoinParams) -> bool:
-        """Request a challenge. Return True once it has arrived, or False if `retry` continues in the background.
+        """Start a join by requesting a challenge from the cluster, and answer it at once if no unseal keys are needed.
 
-        Raises ApiError 500 with the address and class of the failure, or 400 if the certificate and key do not match.
+        Return True once the challenge has arrived, or False if `retry` is set and the join continues in the background.
+        Raises ApiError 500 with the address and class of the failure, or 400 if the client certificate and key do not
+        match.
         """
         try:
             await params.check()
             self._refuse_second(params.name)
             if not params.retry:  # a retrying join instead waits until the current challenge is finished
                 self._refuse_replacing()
-            self.interrupt("another join was asked for")
+            self.interrupt("a newer join request replaced it")
             if params.retry:
                 self._retried = params
                 self._begin()
@@ -142,7 +144,7 @@ class Joiner:
             if not why:  # the caller itself was cancelled
                 task.cancel()
                 raise
-            raise JoinError.plain(f"the join was given up because {why}", params.name) from None
+            raise JoinError.plain(f"the join was cancelled because {why}", params.name) from None
         finally:
             self._given_up.pop(task, None)
             if self._asking is task:
@@ -151,7 +153,7 @@ class Joiner:
         self._forget_retried()
 
     async def _answer_at_once(self) -> None:
-        """Answer the challenge now if the seal needs no unseal keys. Raises ApiError."""
+        """Answer the join challenge now if this server can decrypt it without unseal keys. Raises ApiError."""
         challenge = self.challenge
         assert challenge is not None
         failure = JoinFailure("", "", "")
@@ -170,24 +172,37 @@ class Joiner:
             raise ApiError(500, f"{_NOT_COMPLETED}: {error}") from None
 
     def keep_trying(self, candidates: Sequence[JoinParams]) -> None:
-        """Keep asking all `candidates` in parallel for as long as this server may join (`retry_join`)."""
+        """Keep trying in the background to join through any of `candidates` (`retry_join`), until this server is a
+        member.
+        """
         self._stanzas = tuple(candidates)
         self._begin()
         self._start_loop()
 
     def interrupt(self, why: str) -> None:
-        """Cancel a join that is still requesting a challenge. The retry loop and any held challenge remain."""
+        """Cancel a join request that is still waiting for its challenge, and fail it with the reason `why`.
+
+        The background retry loop and a challenge that has already arrived are not affected.
+        """
         if self._asking is not None:
             self._given_up[self._asking] = why
             self._asking.cancel()
             self._asking = None
 
     def _accept(self, challenge: Challenge, again: Sequence[JoinParams]) -> None:
-        """Hold a challenge. `again` lists the servers to ask if its leader is lost before the join completes."""
+        """Keep a join challenge until it can be answered.
+
+        Raises JoinError or ApiError if this server cannot take it now.
+
+        `again` lists the servers to ask for a new challenge if the leader is lost before the join completes.
+        """
         self._refuse_second(challenge.client.address)
         self._refuse_replacing()
         if not self._free():
-            raise JoinError.plain("this server was initialised or joined a cluster meanwhile", challenge.client.address)
+            raise JoinError.plain(
+                "this server was initialised or joined a cluster while this join request was waiting",
+                challenge.client.address,
+            )
         self.challenge = challenge
         self.config = challenge.config
         self._again = again
@@ -199,16 +214,16 @@ class Joiner:
 
     def _refuse_second(self, where: str) -> None:
         if self.arriving:
-            reason = "an earlier join of this server is being completed; look at sys/seal-status"
+            reason = "an earlier join of this server is being completed; check its progress at sys/seal-status"
             raise JoinError.plain(reason, where)
 
     def _refuse_replacing(self) -> None:
-        """Raise ApiError 400 if unseal keys were entered for the held challenge, because they are meant only for it."""
+        """Raise ApiError 400 if a new join would replace one for which an operator has already entered unseal keys."""
         if self.challenge is not None and self._entered():
             raise ApiError(
                 400,
-                f"unseal keys were entered here to join by way of {self.challenge.client.address}, and cannot be used for another "
-                'join: drop them with {"reset": true} to sys/unseal first',
+                f"unseal keys were entered here to join through {self.challenge.client.address}, and cannot be used for another "
+                'join: first discard them by sending {"reset": true} to sys/unseal',
             )
 
     def _begin(self) -> None:
@@ -227,13 +242,15 @@ class Joiner:
             self._loop = None
 
     def _forget_retried(self) -> None:
-        """Stop retrying the latest join with `retry`. The `retry_join` stanzas stay active."""
+        """Stop retrying the join that was requested through the API with `retry`. The `retry_join` stanzas stay active."""
         self._retried = None
         if not self._stanzas:
             self._stop_loop()
 
     def _candidates(self) -> list[JoinParams]:
-        """Return the joins that the retry loop attempts."""
+        """Return the joins that the retry loop attempts: the `retry_join` stanzas and the last API request with
+        `retry`.
+        """
         return [*self._stanzas, *([self._retried] if self._retried is not None else [])]
 
     async def _keep_asking(self) -> None:
@@ -242,18 +259,21 @@ class Joiner:
                 try:
                     await self._try_all()
                 except Exception as error:  # for example, a thread could not start; the next round may succeed
-                    self._record_failure(JoinError(JoinFailure("", f"the attempt broke off: {error}", passing=True)))
+                    self._record_failure(
+                        JoinError(JoinFailure("", f"the join attempt failed unexpectedly: {error}", passing=True))
+                    )
             await asyncio.sleep(_RETRY_DELAY_S)
 
     def _needs_challenge(self) -> bool:
-        """Return whether the loop should fetch a challenge.
+        """Return whether the retry loop should request a new join challenge.
 
-        It should if there is none, or if the held one may be from the wrong cluster and no unseal keys are entered.
+        It should if this server has none. It also should if the current one could not be decrypted, and so may be from
+        the wrong cluster, unless an operator is entering unseal keys for it.
         """
         return self.challenge is None or (self.challenge.doubtful and not self._entered())
 
     async def _try_all(self) -> None:
-        """Run one round of the retry loop and log any failure."""
+        """Ask all candidate servers for a join challenge once, answer it if possible, and log any failure."""
         try:
             asked = self._candidates()
             challenge = await self._asker.first(asked, self._closed)
@@ -267,14 +287,14 @@ class Joiner:
             await self._answer_at_once()
 
     def _record_failure(self, error: JoinError) -> None:
-        """Record a failed round, and log it unless the reasons are the same as last time."""
+        """Record a failed round of join attempts, and log it unless the reasons are the same as last time."""
         self._progress.failed(error)
         if str(error) != self._told:
             self._told = str(error)
             self._warn("join failed, trying again" if self._candidates() else "join failed", error)
 
     def _warn(self, what: str, error: JoinError) -> None:
-        """Log the exact reasons, which callers are not told."""
+        """Log the exact reasons for a failed join, which are withheld from API clients."""
         self._failures.line(what, {"reasons": str(error)[:_MAX_TEXT]})
 
     # -- phase two
@@ -360,7 +380,10 @@ class Joiner:
                 self._record_failure(error)
 
     async def _complete(self, used: Seal, secret: bytes) -> None:
-        """Send the answer, receive the certificate and members, and start Raft as a learner. Raises JoinError."""
+        """Finish a join: answer the challenge, receive a certificate and the member list, and start Raft as a learner.
+
+        Raises JoinError.
+        """
         pending = self.challenge
         assert pending is not None
         data = None
@@ -425,14 +448,17 @@ class Joiner:
                 for peer in data["peers"]
             ]
         except (LookupError, TypeError, AttributeError):
-            reason = "the leader's answer has an unknown form"
+            reason = "the leader's response to the join has an unknown format"
             raise JoinError(JoinFailure.at(client, reason, REFUSED, trusted=client.verifies)) from None
         return identity, servers
 
     # -- stopping
 
     def drop(self) -> None:
-        """Forget the challenge and a join with `retry`, unless this server is a member already."""
+        """Abandon a pending join: discard its challenge, and stop retrying a join that was requested with `retry`.
+
+        Do nothing if this server is already a member or is starting Raft.
+        """
         if self._entering or self._cluster.has_state():
             return
         self.challenge = None

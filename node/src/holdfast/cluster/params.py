@@ -41,18 +41,18 @@ class JoinParams:
         Raises JoinError if the join can never succeed, and ApiError 400 if the certificate and key do not match.
         """
         if self.address or not self.auto_join:
-            await self.given()
+            await self.leader_client()
             return
         await self._client("https://localhost")
         await self.search()
 
-    async def given(self) -> RemoteClient:
-        """Return a client for the given address. Raises like `check`."""
+    async def leader_client(self) -> RemoteClient:
+        """Return an HTTP client for the join's `leader_api_addr`. Raises the same errors as `check`."""
         if not self.address:
             raise JoinError.plain(_NOTHING)
         return await self._client(self.address)
 
-    async def found(self) -> list[RemoteClient]:
+    async def discovered_clients(self) -> list[RemoteClient]:
         """Run the auto-join search and return a client for each server found.
 
         Raises like `check`, and JoinError if the search fails or finds nothing.

@@ -23,12 +23,15 @@ from holdfast.storage.types import RaftMembership
 
 _SEARCH_GRACE_S = 1.0  # seconds
 _MAX_CHALLENGE_AGE_S = 540.0  # age at which a challenge is replaced, because it is about to expire on the leader
-_CHANGED = "its response does not match the request: something on the way changes messages, or it runs another version"
+_CHANGED = "the leader's challenge does not match the join request: a proxy alters the messages, or the leader runs another version"
 
 
 @dataclass(slots=True)
 class Challenge:
-    """The result of phase one, with the private key that it is bound to. It is kept only in memory."""
+    """The challenge that a joining server gets from the leader, with the private key that it is bound to.
+
+    It is kept only in memory.
+    """
 
     client: RemoteClient
     blob: bytes
@@ -48,13 +51,13 @@ class Challenge:
         return not self.answered and clock.now() - self.asked < _MAX_CHALLENGE_AGE_S
 
     async def open(self, seal: Seal) -> bytes:
-        """Decrypt and return the secret.
+        """Decrypt the join challenge with `seal`, and return the secret in it.
 
         Raises SealError for the wrong seal, or if the blob is some other ciphertext of the cluster and not a challenge.
         """
         secret = await seal.unwrap(self.blob, self.aad)
         if len(secret) != binding.SECRET_SIZE:
-            raise SealError("the challenge has the wrong size")
+            raise SealError("the decrypted join challenge has the wrong size")
         return bytes(secret)
 
 
@@ -67,14 +70,14 @@ class ChallengeClient:
         self._logger = logger
 
     async def first(self, candidates: Sequence[JoinParams], last: Target | None = None) -> Challenge:
-        """Return the first challenge from any server that the candidates name or find.
+        """Ask all servers that `candidates` name or discover for a join challenge, and return the first that arrives.
 
-        A challenge from `last` is used only if there is no other. Raises JoinError with all reasons.
+        A challenge from the server `last` is used only if there is no other. Raises JoinError with all reasons.
         """
         asked = _Round(self, candidates, last)
         challenge = await asked.run()
-        if vain := asked.vain():
-            self._logger.warning("auto_join search failed", extra={"fields": {"reasons": str(JoinError(*vain))}})
+        if failures := asked.search_failures():
+            self._logger.warning("auto_join search failed", extra={"fields": {"reasons": str(JoinError(*failures))}})
         return challenge
 
     async def ask(self, client: RemoteClient, non_voter: bool) -> Challenge:
@@ -91,7 +94,7 @@ class ChallengeClient:
             blob = base64.b64decode(data["challenge"], validate=True)
             config = SealConfig.from_dict(data.get("seal_config"))
         except (LookupError, TypeError, AttributeError, binascii.Error, ValueError):
-            reason = "the challenge has an unknown form"
+            reason = "the join challenge has an unknown format"
             raise JoinError(JoinFailure.at(client, reason, NO_ANSWER, trusted=False)) from None
         if config.type != self._kind:
             reason = f"mismatching seal types between raft leader ({config.type}) and follower ({self._kind})"
@@ -131,7 +134,7 @@ class _Round:
         try:
             while self._tasks:
                 done, _ = await asyncio.wait(self._tasks, return_when=asyncio.FIRST_COMPLETED)
-                self._tasks -= done  # more tasks may have been added meanwhile
+                self._tasks -= done  # more tasks may have been added during the wait
                 challenges += [challenge for task in done if (challenge := self._result(task)) is not None]
                 challenges.sort(key=lambda challenge: challenge.client.target == self._last)
                 if challenges and (challenges[0].client.target != self._last or not self._tasks):
@@ -144,7 +147,9 @@ class _Round:
         raise JoinError(*sorted(self._failures, key=lambda failure: (failure.where, failure.reason)))
 
     async def _await_searches(self) -> None:
-        """Wait briefly for running searches, so that a failed one is logged even though a challenge has arrived."""
+        """Wait briefly for running auto-join searches, so that a failed one is logged even though a challenge has
+        arrived.
+        """
         running = [task for task in self._searches if task in self._tasks]
         if not running:
             return
@@ -153,7 +158,7 @@ class _Round:
         for task in done:
             self._result(task)
 
-    def vain(self) -> list[JoinFailure]:
+    def search_failures(self) -> list[JoinFailure]:
         """Return the failures of auto-join searches."""
         return [failure for failure in self._failures if failure.where == SEARCH]
 
@@ -172,11 +177,11 @@ class _Round:
         return None
 
     async def _given(self, params: JoinParams) -> None:
-        self._ask(await params.given(), params)
+        self._ask(await params.leader_client(), params)
 
     async def _found(self, params: JoinParams) -> None:
-        """Run the search and ask the servers that it finds. An explicit address is asked without waiting for this."""
-        clients = await params.found()
+        """Run an auto-join search, and request a join challenge from each server that it finds."""
+        clients = await params.discovered_clients()
         for client in clients[:MAX_PARALLEL_SERVERS]:
             self._ask(client, params)
         if left_out := len(clients[MAX_PARALLEL_SERVERS:]):

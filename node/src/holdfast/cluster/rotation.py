@@ -109,7 +109,10 @@ class CaRotation:
         self._wake.set()
 
     async def run(self) -> None:
-        """Drive rotations for as long as this server is the leader. After a StorageError, call it again."""
+        """Rotate the cluster's CA when it is about to expire, and finish rotations that have begun.
+
+        This runs for as long as this server is the leader. After a StorageError, call it again.
+        """
         self._cluster.certificates.sign_with(self._sign)
         while True:
             self._wake.clear()
@@ -119,7 +122,7 @@ class CaRotation:
                     await self._wake.wait()
 
     async def _step(self) -> bool:
-        """Advance or start a rotation if needed, and return whether one is in progress."""
+        """Advance a CA rotation, or start one if the CA expires soon. Return whether a rotation is in progress."""
         trusted = self._cluster.certificates.trusted()
         if self._unstored is not None:
             await self.begin()

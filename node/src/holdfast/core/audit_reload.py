@@ -35,7 +35,7 @@ class AuditReloader:
     def __init__(self) -> None:
         self._task: asyncio.Task[None] | None = None
 
-    def take_up(self, core: HoldfastCore, settings: AuditSettings) -> None:
+    def reload(self, core: HoldfastCore, settings: AuditSettings) -> None:
         """Validate and apply `settings` in the background.
 
         If they are invalid, log the error and keep the old settings.
@@ -58,7 +58,7 @@ async def _apply_settings(core: HoldfastCore, settings: AuditSettings) -> None:
         return
     core.audit.settings = settings
     if core.unsealed_state is not None:
-        core.unsealed_state.audit.look()
+        core.unsealed_state.audit.check_soon()
 
 
 async def _unusable(settings: AuditSettings, devices: Sequence[DeviceConfig]) -> list[str]:

@@ -79,15 +79,15 @@ class HoldfastCore(ServingState):
         self._cluster_name = cluster_name
         self.api_addr = api_addr
         self._logger = logger
-        self.known = SealConfigCache(storage, logger)
-        self.opener = Unsealer(storage, self.seals, self.known, logger)
+        self.seal_config_cache = SealConfigCache(storage, logger)
+        self.unsealer = Unsealer(storage, self.seals, self.seal_config_cache, logger)
         self._kept_ca: ClusterCa | None = None
         self._one_at_a_time = asyncio.Lock()  # Init, unseal, seal and join are mutually exclusive.
         self._changed = asyncio.Event()
         self._trouble = ""  # Why the stored state could not be loaded.
         self._joiner: Joiner | None = None
         if cluster is not None:
-            entered = lambda: self.opener.shares.progress > 0  # noqa: E731
+            entered = lambda: self.unsealer.shares.progress > 0  # noqa: E731
             self._joiner = Joiner(
                 cluster,
                 self.seals.kind,
@@ -107,10 +107,10 @@ class HoldfastCore(ServingState):
 
         Raises StorageError.
         """
-        await self.known.load()
+        await self.seal_config_cache.load()
         expected = self.storage.shared or (self.cluster is not None and self.cluster.has_state())
-        if expected and not self.known.stored:  # Another server may initialise the shared storage.
-            self.known.expect()
+        if expected and not self.seal_config_cache.stored:  # Another server may initialise the shared storage.
+            self.seal_config_cache.expect()
         if self.cluster is not None and not self.cluster.has_state():
             remote_client.prepare()
         self._start_auto_unseal()
@@ -152,7 +152,7 @@ class HoldfastCore(ServingState):
 
     def initialized(self) -> bool:
         """Return whether this server holds a cluster's data or is joining a cluster."""
-        if self.joining() or self.known.stored:
+        if self.joining() or self.seal_config_cache.stored:
             return True
         return self.cluster is not None and self.cluster.has_state() and not self._init_interrupted()
 
@@ -162,17 +162,20 @@ class HoldfastCore(ServingState):
         if cluster is None or not cluster.has_state() or self._removed:
             return False
         alone = [server.node_id for server in cluster.servers()] == [cluster.node_id]
-        return alone and not self.known.stored and not (self._joiner is not None and self._joiner.begun)
+        return alone and not self.seal_config_cache.stored and not (self._joiner is not None and self._joiner.begun)
 
     def joining(self) -> str:
-        """Return the address of the server being joined while its challenge awaits unseal keys, and otherwise ""."""
+        """Return the API address of the server that a pending join goes through, or "" if there is no such join.
+
+        A join is pending here from the arrival of its challenge until it completes, which may need unseal keys.
+        """
         challenge = self._joiner.challenge if self._joiner is not None else None
         return challenge.client.address if challenge is not None else ""
 
     def seal_config(self) -> SealConfig | None:
         """Return the stored seal configuration, or that of the cluster being joined."""
-        if self.known.stored or self._joiner is None:
-            return self.known.config
+        if self.seal_config_cache.stored or self._joiner is None:
+            return self.seal_config_cache.config
         return self._joiner.config
 
     # -- init
@@ -186,7 +189,7 @@ class HoldfastCore(ServingState):
         if self._joiner is not None:
             self._joiner.interrupt("this server is being initialised")
         async with self._one_at_a_time:
-            await self.known.load()
+            await self.seal_config_cache.load()
             if self.initialized():
                 raise ApiError(400, "Vault is already initialized")
             if self._init_interrupted():
@@ -207,7 +210,7 @@ class HoldfastCore(ServingState):
                 )
             finally:  # Refresh the cached seal configuration even if init failed.
                 with contextlib.suppress(StorageError):
-                    await self.known.load()
+                    await self.seal_config_cache.load()
             if recovery is not None:
                 # Auto-unseal retries in the background, and the caller must get the keys in any case.
                 with contextlib.suppress(ApiError, SealError):
@@ -225,14 +228,14 @@ class HoldfastCore(ServingState):
         """
 
         async def attempt() -> bool:
-            if self._unsealed_state is None and self.known.stored and not self._removed:
+            if self._unsealed_state is None and self.seal_config_cache.stored and not self._removed:
                 async with self._one_at_a_time:
-                    if self._unsealed_state is None and (used := await self.opener.by_itself()) is not None:
+                    if self._unsealed_state is None and (used := await self.unsealer.auto_unseal_seal()) is not None:
                         await self._open(used)
             return self._unsealed_state is not None
 
         if self.seals.wanted is not None and (self._unsealing is None or self._unsealing.done()):
-            self._unsealing = asyncio.get_running_loop().create_task(self.opener.keep_trying(attempt))
+            self._unsealing = asyncio.get_running_loop().create_task(self.unsealer.keep_trying(attempt))
 
     async def unseal(self, params: dict[str, Any]) -> None:
         """Submit one unseal key, or reset the attempt (`sys/unseal`).
@@ -247,13 +250,13 @@ class HoldfastCore(ServingState):
             if share is None:
                 if self._unsealed_state is not None:
                     raise ApiError(400, "vault is unsealed")
-                self.opener.shares.reset()
+                self.unsealer.shares.reset()
                 if self._joiner is not None:
                     self._joiner.drop()
                 return
             if self._unsealed_state is not None:
                 return
-            await self.known.load()
+            await self.seal_config_cache.load()
             await self._add_share(share, migrate)
         if self.ha is not None:
             await leader_known(self.ha, self._changed, lambda: self._unsealed_state is not None)
@@ -269,8 +272,8 @@ class HoldfastCore(ServingState):
         config = self.seal_config()
         if config is None:
             raise ApiError(503, "the cluster's seal configuration has not arrived here yet; try again")
-        self.opener.check_migration(self.cluster, migrate)
-        used = await self.opener.add(share, config)
+        self.unsealer.check_migration(self.cluster, migrate)
+        used = await self.unsealer.add(share, config)
         if used is None:
             return
         if self._joiner is not None and self._joiner.challenge is not None:
@@ -310,10 +313,10 @@ class HoldfastCore(ServingState):
             raise ApiError(500, f"the stored state cannot be loaded: {self._trouble}") if self._trouble else sealed()
         if not loaded:
             self._close()
-            why = loader.trouble or "it did not answer in time; try again"
+            why = loader.trouble or "it did not respond in time; try again"
             raise ApiError(503, f"the storage cannot be read, so the node stays sealed: {why}")
         self._logger.info("unsealed")
-        self.opener.trouble = ""
+        self.unsealer.trouble = ""
         self.seal_health.start()
         if self.ha is not None:
             self.ha.set_eligible(True)
@@ -327,7 +330,7 @@ class HoldfastCore(ServingState):
         joined = self.cluster is None or self.cluster.has_state()
         if self.ha_only:
             return self._unsealed_state is not None and not (self._removed or joined)
-        return not (self._one_at_a_time.locked() or self._removed or self.known.stored or joined)
+        return not (self._one_at_a_time.locked() or self._removed or self.seal_config_cache.stored or joined)
 
     async def join(self, params: dict[str, Any]) -> dict[str, Any]:
         """Start to join a cluster (`sys/storage/raft/join`). A server that is already a member returns success at once.
@@ -343,14 +346,16 @@ class HoldfastCore(ServingState):
         if cluster.has_state() and not self._init_interrupted():
             return {"joined": True}
         # Storage may be slow, so read it outside the lock, which a seal request would wait for.
-        await self.known.load()
+        await self.seal_config_cache.load()
         async with self._one_at_a_time:
             if self._init_interrupted():
-                raise ApiError(400, f"an initialisation of this server was cut off: {wipe}")
-            if cluster.has_state() or (self.known.stored and not self.ha_only):
+                raise ApiError(400, f"an earlier initialisation of this server was interrupted: {wipe}")
+            if cluster.has_state() or (self.seal_config_cache.stored and not self.ha_only):
                 return {"joined": True}
             if self.ha_only:
-                parsed = await ha_storage.with_leader(self._unsealed_state, parsed, stored=self.known.stored)
+                parsed = await ha_storage.with_leader(
+                    self._unsealed_state, parsed, stored=self.seal_config_cache.stored
+                )
         # Contact the leader outside the lock, so that a slow peer cannot block init, unseal or seal.
         return {"joined": await joiner.join(parsed)}
 
@@ -390,8 +395,8 @@ class HoldfastCore(ServingState):
 
     async def _unseal_after_join(self, used: Seal) -> None:
         """Wait for the cluster's data after a successful join, and then unseal."""
-        self.known.expect()
-        while not self.known.stored:  # Applying log entries fires no event, so poll.
+        self.seal_config_cache.expect()
+        while not self.seal_config_cache.stored:  # Applying log entries fires no event, so poll.
             await asyncio.sleep(POLL_INTERVAL_S)
         await unseal_after_join(
             self.storage, self.cluster, lambda: self._unsealed_state is None, lambda: self._open(used)
@@ -439,7 +444,7 @@ class HoldfastCore(ServingState):
         self.stop_joining()
         if self._unsealing is not None:
             self._unsealing.cancel()
-        self.known.stop()
+        self.seal_config_cache.stop()
         self._close()
         await self.seals.close()
 
@@ -449,7 +454,7 @@ class HoldfastCore(ServingState):
         if loader is not None:
             loader.end()
         self.seal_health.stop()
-        self.opener.shares.reset()
+        self.unsealer.shares.reset()
         if self.ha is not None:
             self.ha.set_eligible(False)
         if state is not None:
@@ -467,8 +472,8 @@ class HoldfastCore(ServingState):
             loader.lost()
         elif event is Event.STATE_REPLACED:
             # Continue with the new keyring if possible. Otherwise seal, and report the new seal configuration.
-            self.opener.shares.reset()
-            self.known.replaced()
+            self.unsealer.shares.reset()
+            self.seal_config_cache.replaced()
             if loader is not None:
                 loader.demand(replaced=True)
         elif event is Event.REMOVED:

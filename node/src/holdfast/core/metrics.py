@@ -96,7 +96,7 @@ class Metrics:
                 record = json.dumps({"time": int(taken)}).encode()
                 await self._core.unsealed().barrier.transaction({}, {LAST_SNAPSHOT_KEY: record})
         except (ApiError, BarrierError, StorageError, TimeoutError) as error:
-            reason = str(error) or "the storage did not answer in time"
+            reason = str(error) or "the storage did not respond in time"
             self._logger.warning("a snapshot was saved, but metrics may not show it: %s", reason)
 
     async def scrape(self) -> Scrape:

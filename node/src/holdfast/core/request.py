@@ -26,7 +26,7 @@ C = TypeVar("C")
 
 
 class ServedBy(Enum):
-    """The server that handles the requests for a route."""
+    """A choice of which server handles a route's requests: the leader, or the server that receives them."""
 
     LEADER = "leader"  # Standbys forward the request to the leader.
     HERE = "here"  # The server that receives the request handles it, in any state.

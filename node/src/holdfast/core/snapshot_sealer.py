@@ -26,8 +26,8 @@ from holdfast.snapshot.sealer import Check
 from holdfast.storage.types import StorageError
 
 _UNKNOWN = (
-    "it could not be checked whether the snapshot has the same unseal keys or recovery keys: keep both the present keys and "
-    "those that were valid when it was saved"
+    "the server could not check whether the restore changed the unseal keys or recovery keys: keep both the current keys and "
+    "those that were valid when the snapshot was saved"
 )
 _MISSING_SEAL_KEY = (
     "a different seal key protects the snapshot: no server can be unsealed until it has that key (for the static seal, "
@@ -104,7 +104,7 @@ async def _kind(core: HoldfastCore) -> str:
 
 
 def _holders(core: HoldfastCore, kind: str) -> KeyHolders:
-    """Return key holders that need no open barrier, since the restore may seal this server."""
+    """Return a `KeyHolders` for checking unseal or recovery keys that works even if the restore seals this server."""
     return KeyHolders(core.storage, lambda: core.seals.usable(kind))
 
 
@@ -125,7 +125,8 @@ async def _changes(core: HoldfastCore, kind_before: str, key: Key | None) -> lis
     kind = await _kind(core)
     if kind != kind_before:
         return [
-            f"the snapshot has the seal {kind}, not {kind_before}, and the keys that the cluster had when it was saved. "
+            f"the snapshot has the seal {kind}, not {kind_before}, so the cluster "
+            "is back to the seal and keys from when it was saved. "
             "Check sys/seal-status before any restart: the seal migration may have to be repeated"
         ]
     if key is None and kind == SHAMIR:

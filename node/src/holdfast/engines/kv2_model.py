@@ -57,7 +57,7 @@ class Config:
     more: dict[str, Any] = field(default_factory=dict)  # Unknown fields written by a later version. They are preserved.
 
     def overrides(self, data: dict[str, Any]) -> list[str]:
-        """Return a warning for each check-and-set requirement that `data` turns off for a secret but the mount still
+        """Return warnings for a metadata update (`data`) that turns off a check-and-set requirement which the mount
         enforces.
         """
         return [
@@ -240,7 +240,7 @@ class Metadata:
 
 @dataclass(frozen=True, slots=True)
 class Found:
-    """One version from a secret's metadata: its number, its record, and the secret's custom metadata."""
+    """One version of a KV secret, as read from its metadata: its number, its record, and the secret's custom metadata."""
 
     number: int
     version: Version

@@ -45,7 +45,10 @@ class BackendType:
         return cls(view, limits)
 
     async def periodic(self) -> None:
-        """Do the backend's background work. The leader calls this every few minutes. Raises StorageError."""
+        """Do the periodic clean-up of this secrets engine or auth method. Raises StorageError.
+
+        The leader calls this every few minutes.
+        """
 
     async def handle(self, request: MountRequest) -> Response | None:
         """Dispatch a request to its handler. A result of None means 204 for a write and 404 for a read.

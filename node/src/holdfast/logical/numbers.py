@@ -58,9 +58,9 @@ def _no_constant(name: str) -> Any:
 
 
 def whole(value: Any) -> Any:
-    """Return `value` with every unpaired surrogate replaced by U+FFFD, as Go does.
+    """Return `value` with every unpaired UTF-16 surrogate in its strings replaced by U+FFFD, as Go does.
 
-    JSON can express those, but UTF-8 cannot.
+    JSON can express such surrogates, but UTF-8 cannot.
     """
     if isinstance(value, str):
         return value.encode("utf-16", "surrogatepass").decode("utf-16", "replace")

@@ -107,7 +107,7 @@ class ArchiveWriter:
         """Return the start of the archive: meta.json and the header of state.bin."""
         meta = self._meta.to_json()
         if len(meta) > SMALL_LIMIT:
-            raise SnapshotError("the cluster has too many servers for meta.json")
+            raise SnapshotError("the cluster has too many servers to list in the snapshot's meta.json")
         line = f"{hashlib.sha256(meta).hexdigest()}  {META}\n"
         self._sums = line.encode("ascii")
         return self._gzip.compress(self._member(META, meta) + self._header(STATE, self._meta.size))
@@ -116,14 +116,14 @@ class ArchiveWriter:
         """Add the next chunk of state.bin and return the resulting archive bytes."""
         self._written += len(data)
         if self._written > self._meta.size:
-            raise SnapshotError("the state is larger than its measured size")
+            raise SnapshotError("the data written to the snapshot is larger than the size recorded in meta.json")
         self._hash.update(data)
         return self._gzip.compress(data)
 
     def sums(self) -> bytes:
         """Return the contents of SHA256SUMS for the caller to seal. All of state.bin must have been added."""
         if self._written != self._meta.size:
-            raise SnapshotError("the state is smaller than its measured size")
+            raise SnapshotError("the data written to the snapshot is smaller than the size recorded in meta.json")
         return self._sums + f"{self._hash.hexdigest()}  {STATE}\n".encode("ascii")
 
     def finish(self, sealed: bytes) -> bytes:
@@ -191,7 +191,7 @@ class ArchiveReader:
         self._state_hash = hashlib.sha256()
 
     def feed(self, data: bytes) -> None:
-        """Process the next piece. Raises SnapshotError as soon as something is wrong."""
+        """Decompress and parse the next chunk of the snapshot archive. Raises SnapshotError as soon as it is invalid."""
         if data:
             self._fed = True
         while data:
@@ -201,7 +201,9 @@ class ArchiveReader:
                 piece = self._inflate.decompress(data, _INFLATE_PIECE)
             except zlib.error:
                 if data[257:262] == b"ustar":
-                    raise SnapshotError("the snapshot was unpacked after it was saved; pack it with gzip") from None
+                    raise SnapshotError(
+                        "the snapshot was decompressed after it was saved; compress it with gzip"
+                    ) from None
                 raise SnapshotError("failed to decompress snapshot: this is not gzip data, or it is damaged") from None
             data = self._inflate.unused_data or self._inflate.unconsumed_tail
             self._tar(piece)
@@ -253,7 +255,7 @@ class ArchiveReader:
             pass
 
     def _take_state(self, data: bytes) -> bytes:
-        """Consume what belongs to state.bin from `data` and return the rest."""
+        """Consume the leading bytes of `data` that belong to the archive's state.bin, and return the remaining bytes."""
         piece = data[: self._left]
         self._left -= len(piece)
         self._state_size += len(piece)
@@ -305,7 +307,7 @@ class ArchiveReader:
             self._ended = True
             return
         if header.startswith(b"\x1f\x8b"):
-            raise SnapshotError("the snapshot was packed again after it was saved; unpack it with gzip -d")
+            raise SnapshotError("the snapshot was compressed again after it was saved; decompress it with gzip -d")
         try:
             info = tarfile.TarInfo.frombuf(header, "utf-8", "strict")
         except (tarfile.TarError, ValueError, IndexError, OverflowError):

@@ -49,7 +49,7 @@ def as_saved(path: str, file: BinaryIO) -> BinaryIO:
             steps = [*["gzip -dc"] * layers, command]
             steps[0] += f" {quote(path)}"
             way = f"{' | '.join(steps)} > {quote(f'{path}.snap')}"
-            raise SnapshotError(f"it was packed again after it was saved; unpack it: {way}")
+            raise SnapshotError(f"the snapshot was compressed or encoded again after it was saved; unpack it: {way}")
     if head[257:262] != b"ustar":
         return file
     name = head.partition(b"\0")[0].decode("utf-8", "replace")
@@ -57,10 +57,12 @@ def as_saved(path: str, file: BinaryIO) -> BinaryIO:
         return file if layers == 1 else cast(BinaryIO, _Packed(file, layers))
     if name == "./" or os.path.basename(name) in _MEMBERS:
         raise SnapshotError(
-            "it was unpacked and packed again with other names; where its four files are, run: "
+            "the snapshot was extracted and archived again with other paths; in the directory with its four files, run: "
             f"tar -czf NEW {' '.join(_MEMBERS)}"
         )
-    raise SnapshotError(f"it is an archive of {name!r}; if that is the snapshot, unpack it: tar -xf {quote(path)}")
+    raise SnapshotError(
+        f"the file is a tar archive of {name!r}; if that is the snapshot, unpack it: tar -xf {quote(path)}"
+    )
 
 
 def _unpacked(file: BinaryIO, layers: int) -> BinaryIO:
@@ -110,7 +112,9 @@ class _Packed(io.RawIOBase):
             try:
                 piece = self._tar.read(_PIECE)
             except (EOFError, zlib.error, gzip.BadGzipFile):
-                raise SnapshotError("it was packed again after it was saved, and is damaged or cut off") from None
+                raise SnapshotError(
+                    "the snapshot was compressed again after it was saved, and is damaged or truncated"
+                ) from None
             self._ended = not piece
             self._ready = self._gzip.compress(piece) if piece else self._gzip.flush()
         part, self._ready = self._ready[: len(buffer)], self._ready[len(buffer) :]

@@ -100,11 +100,13 @@ class Restorer:
                 entry.unlink(missing_ok=True)
 
     async def restore(self, chunks: AsyncIterator[bytes], force: bool, later: tuple[str, ...] = ()) -> int:
-        """Restore the archive that `chunks` yields, and return the log index once the new state is visible here.
+        """Restore the snapshot archive that `chunks` yields.
+
+        Return the Raft log index once this server has the new state.
 
         Without `force`, the archive must be sealed with this cluster's seal key (reference/api.md: Snapshots and
-        restores). `later` holds the prefixes of keys that are not allowed until an upgrade is finished. If this raises
-        SnapshotError or NoSpace, nothing has changed.
+        restores). `later` holds the prefixes of storage keys that are not allowed until an upgrade is finished. If this
+        raises SnapshotError or NoSpace, nothing has changed.
         """
         if self._running:
             raise SnapshotError("a restore is running already; see sys/storage/raft/snapshot-status for its progress")
@@ -257,7 +259,7 @@ class _Sink:
             raise _disk(error) from None
         if self._missing:
             raise SnapshotError(
-                f"the snapshot does not contain {min(self._missing)}, so no server could be unsealed after it"
+                f"the snapshot does not contain {min(self._missing)}, so no server could be unsealed after restoring it"
             )
         return verified
 

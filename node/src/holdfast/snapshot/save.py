@@ -57,7 +57,10 @@ async def archive_stream(source: SnapshotSource, sealer: Sealer) -> AsyncGenerat
 
 
 async def _ended(work: asyncio.Future[int]) -> int:
-    """Return the result of `work`. Even if cancelled, wait for it, because it must not outlive the source."""
+    """Return the result of a worker thread's `work`, and wait for it to finish even if this task is cancelled.
+
+    The thread reads the snapshot source, which the caller closes afterwards.
+    """
     try:
         return await asyncio.shield(work)
     finally:

@@ -19,4 +19,7 @@ class Sealer(Protocol):
         """Return the plaintext of a blob. Raises ValueError if it was encrypted with another seal key."""
 
     async def watch_keys(self) -> Check:
-        """Record the current keys before a restore. The returned function warns if the restore changed them."""
+        """Record the cluster's unseal or recovery key and its seal type before a snapshot restore.
+
+        Return a function to call after the restore, which returns warnings if the restore changed which keys are valid.
+        """

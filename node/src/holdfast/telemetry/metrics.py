@@ -43,7 +43,9 @@ class Telemetry:
 
 
 class Interval:
-    """Statistics of the values recorded during one interval."""
+    """The count, sum, extremes and histogram of one metric's values during one aggregation interval of `INTERVAL`
+    seconds.
+    """
 
     __slots__ = ("buckets", "count", "least", "most", "number", "squares", "sum")
 

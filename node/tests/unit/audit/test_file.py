@@ -71,7 +71,7 @@ async def test_a_pipe_is_written_while_it_has_a_reader(tmp_path: Path) -> None:
     mode, log = path.stat().st_mode, sink(path)
     assert await log.open() == ""
     for _ in range(2):
-        assert "nobody reads this pipe" in await log.write([b"lost\n"])
+        assert "no process is reading from this pipe" in await log.write([b"lost\n"])
         reader = os.open(path, os.O_RDONLY | os.O_NONBLOCK)
         assert await log.write([b"line\n"]) == ""
         assert os.read(reader, 100) == b"line\n"
@@ -120,5 +120,5 @@ async def test_the_write_queue_is_bounded_and_written_in_one_batch() -> None:
     target.free.set()
     failures = await asyncio.gather(first, *waiting)
     log.close()
-    assert failures == [""] * 66 + ["the device cannot keep up with the requests"] * 35
+    assert failures == [""] * 66 + ["the audit device cannot keep up with the requests"] * 35
     assert [len(batch) for batch in target.batches] == [2, 65 * 2**20]

@@ -130,5 +130,5 @@ async def test_shutdown_does_not_wait_for_an_unanswered_join_request(tmp_path: P
         await node.stop()
         stranger.close()
     answer = await asyncio.wait_for(reader.read(), 10)
-    assert b"the join was given up because the server is stopping" in answer
+    assert b"the join was cancelled because the server is stopping" in answer
     writer.close()

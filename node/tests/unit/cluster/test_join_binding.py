@@ -181,7 +181,7 @@ async def test_unseal_keys_apply_only_to_the_join_they_were_entered_for(cluster:
         await node.call("PUT", "sys/unseal", {"key": cluster.keys[0]})
         status, body = await node.call("POST", JOIN, {"leader_api_addr": first.url})
         assert status == 400
-        assert f"to join by way of {second.url}" in body["errors"][0]
+        assert f"to join through {second.url}" in body["errors"][0]
         assert (await node.call("GET", "sys/seal-status"))[1]["progress"] == 1
         await node.call("PUT", "sys/unseal", {"reset": True})
         assert (await node.call("POST", JOIN, {"leader_api_addr": first.url}))[0] == 200

@@ -409,5 +409,5 @@ async def test_retries_continue_after_an_unexpected_error(
     async with serving(cluster) as server:
         node.core.keep_joining([parse({"leader_api_addr": server.url})])
         await eventually(node.core.joining)
-    assert reasons(caplog) == "join failed, trying again: the attempt broke off: can't start new thread"
+    assert reasons(caplog) == "join failed, trying again: the join attempt failed unexpectedly: can't start new thread"
     await node.core.shutdown()

@@ -55,7 +55,7 @@ async def test_init_wins_over_a_pending_join(new_node: NewNode) -> None:
         await asyncio.wait_for(node.init(1, 1), 5)
         status, body = await asyncio.wait_for(joining, 5)
     assert status == 500
-    assert "was given up because this server is being initialised" in body["errors"][0]
+    assert "was cancelled because this server is being initialised" in body["errors"][0]
     assert node.core.initialized()
     await node.core.shutdown()
 
@@ -71,7 +71,7 @@ async def test_a_sealed_server_and_a_new_join_do_not_wait_for_an_earlier_one(clu
             200,
             {"joined": True},
         )
-        assert "another join was asked for" in (await asyncio.wait_for(second, 5))[1]["errors"][0]
+        assert "a newer join request replaced it" in (await asyncio.wait_for(second, 5))[1]["errors"][0]
         third = await asking(node, address)  # the held challenge is kept while this join waits
         await asyncio.wait_for(node.unseal(cluster.keys), 10)
         await asyncio.wait_for(third, 5)

@@ -48,7 +48,7 @@ async def test_every_address_becomes_a_client() -> None:
             "auto_join_port": 99,
         }
     )
-    clients = await params.found()
+    clients = await params.discovered_clients()
     assert [client.address for client in clients] == [
         "http://10.0.0.1:99",
         "http://10.0.0.2:8300",
@@ -59,7 +59,7 @@ async def test_every_address_becomes_a_client() -> None:
     ]
     assert [client.endpoint for client in clients[:3]] == ["10.0.0.1:99", "10.0.0.2:8300", "[fd00::1]:99"]
     default = parse({"auto_join": "provider=listed hosts=a.test", "auto_join_scheme": "", "auto_join_port": 0})
-    assert [client.address for client in await default.found()] == ["https://a.test:8200"]
+    assert [client.address for client in await default.discovered_clients()] == ["https://a.test:8200"]
 
 
 @pytest.mark.parametrize(
@@ -82,6 +82,6 @@ async def test_every_address_becomes_a_client() -> None:
 )
 async def test_provider_errors_and_their_public_messages(expression: str, text: str, told: str) -> None:
     with pytest.raises(JoinError) as caught:
-        await parse({"auto_join": expression}).found()
+        await parse({"auto_join": expression}).discovered_clients()
     assert text in str(caught.value)
     assert caught.value.told == (told or str(caught.value))

@@ -239,5 +239,7 @@ async def test_against_dnsmasq(dnsmasq: int, resolver: Callable[[int], None]) ->
 
 async def test_a_record_supplies_the_port_and_the_tls_name(zone: Zone) -> None:
     zone.records[NAME] = ["0 0 8300 a.example.test."]
-    found = await parse({"auto_join": "provider=srv service=vault domain=example.test", "auto_join_port": 99}).found()
+    found = await parse(
+        {"auto_join": "provider=srv service=vault domain=example.test", "auto_join_port": 99}
+    ).discovered_clients()
     assert [client.address for client in found] == ["https://a.example.test:8300"]

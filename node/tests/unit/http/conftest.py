@@ -66,13 +66,13 @@ class FakeCore:
     audit: Devices = field(default_factory=Devices)
 
     def __post_init__(self) -> None:
-        self.known = self.metrics = self
+        self.seal_config_cache = self.metrics = self
         self.saved: list[float] = []
 
     async def snapshot_saved(self, taken: float) -> None:
         self.saved.append(taken)
 
-    async def look(self) -> None:
+    async def refresh(self) -> None:
         """Do nothing, because the fake's stored state never changes."""
 
     async def handle(self, request: Request) -> Any:

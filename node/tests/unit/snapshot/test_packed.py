@@ -96,7 +96,7 @@ def test_the_error_suggests_a_working_unpack_command(tmp_path: Path, real_archiv
     path = tmp_path / "my backup"
     path.write_bytes(change(real_archive))
     said = CliRunner().invoke(snapshot, ["verify", str(path)]).output
-    assert said.startswith(f"Error: {path}: it ")
+    assert said.startswith((f"Error: {path}: the snapshot was compressed", f"Error: {path}: the file is a tar"))
     subprocess.run(said.strip().partition("unpack it: ")[2], shell=True, check=True, cwd=tmp_path)
     path.unlink()
     (cured,) = tmp_path.iterdir()

@@ -11,7 +11,7 @@ from holdfast.eventloop.time_slice import free_in_slices
 
 
 class AccessorIndex:
-    """The sorted accessors of one role, in the leader's memory.
+    """A sorted index of the accessors of one role's secret IDs, in the leader's memory.
 
     It may contain stale entries, so check each against the storage before listing it. `complete` is True once it
     includes every secret ID of the role. Hold `loading` while filling it from the storage.
@@ -24,17 +24,17 @@ class AccessorIndex:
         weakref.finalize(self, free_in_slices, self._entries)
 
     def add(self, accessor: str, hashed: str) -> None:
-        """Add a secret id, unless it is known."""
+        """Add a secret ID's accessor and hash to the index, unless the accessor is already in it."""
         if self._position(accessor) is None:
             insort(self._entries, (accessor, hashed))
 
     def remove(self, accessor: str) -> None:
-        """Remove a secret id, if it is known."""
+        """Remove a secret ID's accessor from the index, if it is present."""
         if (position := self._position(accessor)) is not None:
             del self._entries[position]
 
     def after(self, accessor: str) -> tuple[str, str] | None:
-        """Return the next greater accessor and its hash, or None at the end."""
+        """Return the first accessor that sorts after `accessor`, with the hash of its secret ID, or None if none does."""
         position = bisect_left(self._entries, (accessor + "\0",))
         return self._entries[position] if position < len(self._entries) else None
 

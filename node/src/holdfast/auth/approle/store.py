@@ -211,9 +211,10 @@ class AppRoleStore:
             self._forget(key, before)
 
     async def use(self, secret: SecretId, commit: Commit) -> bool:
-        """Consume one use of a secret ID through `commit`, deleting it on its last use.
+        """Consume one of a secret ID's remaining logins, and delete the secret ID on its last one.
 
-        Return False if no use was left.
+        `commit` stores that change together with the login's new token. Return False if the secret ID is no longer
+        valid.
         """
 
         async def count() -> bool:
@@ -249,8 +250,8 @@ class AppRoleStore:
     async def remove(self, secrets: list[SecretId], state: Version | None = None) -> None:
         """Delete secret IDs and their accessors in one transaction.
 
-        Raises PreconditionFailed if one of them has changed, or if `state` is given and the salt's version differs from
-        it.
+        `state`, if given, is the storage version that the mount's salt must still have. It changes when a snapshot is
+        restored. Raises PreconditionFailed if the salt or one of the secret IDs has changed.
         """
         expected = {item.key: item.version for item in secrets} | ({} if state is None else {_SALT: state})
         await self._view.transaction(expected, {}, await self._keys(secrets))
@@ -266,10 +267,11 @@ class AppRoleStore:
         ]
 
     async def _remove_where(self, folder: str, ended: Callable[[SecretId], bool], state: Version) -> int:
-        """Delete the secret IDs in `folder` that `ended` selects, and return how many were deleted.
+        """Delete the secret IDs below the storage prefix `folder` for which `ended` returns True, and return their
+        number.
 
-        A batch that changes concurrently is left for the next run. `state` is the salt's version. It changes on a
-        restore, which may have brought the role back, so nothing is deleted then.
+        A batch that changes concurrently is left for the next run. `state` is the storage version of the mount's salt.
+        It changes on a snapshot restore, which may have brought the role back, so nothing is deleted then.
         """
         batch: list[SecretId] = []
         removed = 0

@@ -68,10 +68,10 @@ class TokenEntry:
             number = stored.pop("format", 1)
             more = {name: stored.pop(name) for name in stored.keys() - _FIELDS}
             if number > _BOUND_CIDRS_FORMAT or (more and number < _FORMAT):
-                raise ValueError("a token entry of another format")
+                raise ValueError("the stored token entry has an unknown format")
             return cls(**stored, more=more)
         except (TypeError, AttributeError, LookupError):
-            raise ValueError("a token entry of another format") from None
+            raise ValueError("the stored token entry has an unknown format") from None
 
     @property
     def root(self) -> bool:
@@ -79,7 +79,7 @@ class TokenEntry:
         return "root" in self.policies
 
     def issued_by(self, accessor: str) -> bool:
-        """Return whether the mount with `accessor` issued the token. A token that records no mount always matches."""
+        """Return whether the mount with `accessor` issued the token. Return True if the token records no issuing mount."""
         return (self.internal_meta or {}).get("mount_accessor", accessor) == accessor
 
     def expired(self, now: float | None = None) -> bool:

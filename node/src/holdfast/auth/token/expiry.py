@@ -32,9 +32,9 @@ class ExpiryQueue:
         return len(self._heap) + len(self._old)
 
     def put(self, due: float, salted: str) -> bool:
-        """Schedule a token for the Unix time `due`, unless it is already scheduled earlier.
+        """Schedule a token's expiry for the Unix time `due`, unless it is already scheduled earlier.
 
-        Return whether it became the first.
+        Return whether this token is now the next one to expire.
         """
         if due >= self._due.get(salted, float("inf")):
             return False
@@ -59,11 +59,17 @@ class ExpiryQueue:
         self._due, self._heap, self._old = {}, [], []
 
     def first(self) -> float | None:
-        """Return the time of the earliest entry, which may be stale, or None if no token is scheduled."""
+        """Return the earliest scheduled expiry as a Unix time, or None if no token is scheduled.
+
+        The time may belong to a token that has since been removed or rescheduled.
+        """
         return self._earlier()[0][0] if self._due else None
 
     def pop(self) -> str | None:
-        """Remove the earliest entry, and return its token's salted ID, or None if the entry was stale."""
+        """Remove the earliest scheduled expiry and return its token's salted ID.
+
+        Return None if that token has since been removed or rescheduled.
+        """
         due, salted = heapq.heappop(self._earlier())
         if self._due.get(salted) != due:
             return None
@@ -87,7 +93,7 @@ class WallClock:
     def steady(self) -> bool:
         """Return whether the wall clock can be trusted.
 
-        After a jump it is not, until it is corrected or `CLOCK_DISTRUST_S` seconds pass.
+        After a forward jump, return False until the clock is corrected or `CLOCK_DISTRUST_S` seconds pass.
         """
         now = clock.now()
         offset = time.time() - now

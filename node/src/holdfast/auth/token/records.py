@@ -39,8 +39,9 @@ def initial(token: str, entry: TokenEntry) -> dict[str, Buffer]:
 
 
 def link(parent: str, child: str = "") -> str:
-    """Return the index key that links `parent` to `child`, or, without `child`, the prefix of all of the parent's
-    links.
+    """Return the storage key that records the token `child` as a child of the token `parent`. Both are salted IDs.
+
+    Without `child`, return the prefix of these keys for all children of `parent`.
     """
     return f"{PARENT_PREFIX}{parent}/{child}"
 
@@ -78,7 +79,7 @@ class TokenRecords:
         self._cache: OrderedDict[str, tuple[Version, TokenEntry]] = OrderedDict()
 
     def forget(self, salt: Key | None) -> None:
-        """Clear the cache and switch to `salt`."""
+        """Clear the cache of token entries, and hash tokens with `salt` from now on."""
         self.salt = salt
         free_in_slices(self._cache)
         self._cache = OrderedDict()
@@ -119,7 +120,10 @@ class TokenRecords:
 
     @frees_space
     async def store(self, *changed: tuple[str, TokenEntry, Version]) -> None:
-        """Replace entries in one transaction. Raises PreconditionFailed unless each has the given version."""
+        """Replace stored token entries in one transaction.
+
+        Raises PreconditionFailed unless each stored entry still has the given version.
+        """
         await self.barrier.transaction(
             {ID_PREFIX + salted: version for salted, _, version in changed},
             {ID_PREFIX + salted: entry.to_bytes() for salted, entry, _ in changed},

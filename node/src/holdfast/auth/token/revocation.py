@@ -65,7 +65,7 @@ class Revocations:
         self._expiries.clear()
 
     def watch(self, salted: str, entry: TokenEntry) -> None:
-        """Schedule the sweep to check a token at its expiry time."""
+        """Schedule a token for deletion by the background sweep when it expires. Do nothing if it never expires."""
         if entry.expires is not None:
             self._schedule(entry.expires, salted)
 
@@ -75,7 +75,11 @@ class Revocations:
         self._expiries.drop(salted)
 
     async def keys_of(self, salted: str, entry: TokenEntry, *, cubbyhole: bool = True) -> list[str]:
-        """Return all storage keys of a token except the link from its parent. The key of its entry comes last."""
+        """Return the storage keys to delete with a token: its accessor index, its cubbyhole's keys and, last, its
+        entry.
+
+        The key that records it as a child of its parent is not included.
+        """
         accessor = ACCESSOR_PREFIX + self._records.salted(entry.accessor)
         return [accessor, *(await self._cubbyhole_keys(entry) if cubbyhole else ()), ID_PREFIX + salted]
 
@@ -151,7 +155,7 @@ class Revocations:
         return due is not None and due <= time.time() and self._wall_clock.steady()
 
     async def _wait(self) -> None:
-        """Sleep until the next token may be due."""
+        """Sleep until the next token may have expired, or until an earlier expiry is scheduled."""
         due = self._expiries.first()
         wait = _MAX_SLEEP_S if due is None else min(_MAX_SLEEP_S, due - time.time())
         if wait <= 0 and not self._wall_clock.steady():
@@ -192,15 +196,15 @@ class Revocations:
                 entry.num_uses = mark
                 try:
                     await self._records.store((salted, entry, version))
-                except PreconditionFailed:  # The token was renewed meanwhile, or another request is revoking it.
+                except PreconditionFailed:  # The token was renewed concurrently, or another request is revoking it.
                     continue
             return _Token(salted, entry, version)
         return None
 
     async def _remove_where(self, tokens: list[_Token], ended: Callable[[TokenEntry], bool]) -> None:
-        """Delete the tokens that `ended` selects.
+        """Delete those `tokens` for whose entry `ended` returns True, and schedule the others for their expiry.
 
-        They are not marked, so any that are renewed concurrently are checked again.
+        The tokens are not marked as revoked first, so a token that is renewed concurrently is read and checked again.
         """
         while tokens:
             for token in tokens:
@@ -294,7 +298,7 @@ class Revocations:
         try:
             if children:
                 await self._records.store(*children)
-        # One was used or renewed meanwhile, or the batch is too large.
+        # A child token was used or renewed concurrently, or the batch is too large.
         except (PreconditionFailed, EntryTooLarge) as error:
             if len(ids) == 1 and isinstance(error, EntryTooLarge):
                 raise
@@ -322,9 +326,9 @@ class Revocations:
 
     @frees_space
     async def _delete(self, keys: list[str], expected: Mapping[str, Version] | None = None) -> None:
-        """Delete keys in order, in batches.
+        """Delete storage keys in the given order, in several transactions if necessary.
 
-        Each transaction requires the `expected` versions of the keys that are not deleted yet.
+        Each transaction requires that the keys in `expected` that are not deleted yet still have those versions.
         """
         expected = dict(expected or {})
         for batch in batches(keys):

@@ -43,9 +43,9 @@ class TokenStore:
         self._queues = KeyedLock()  # Serialises the changes to each entry, by salted ID.
 
     def forget(self, salt: Key | None = None) -> None:
-        """Clear the caches after the stored state has changed.
+        """Clear the token caches and the expiry schedule after the stored state has changed.
 
-        `salt` is the value at SALT_KEY. Without it, no token can be used.
+        `salt` is the stored key with which tokens are hashed (SALT_KEY). Without it, no token can be used.
         """
         self._records.forget(salt)
         free_in_slices(self._known)
@@ -80,10 +80,10 @@ class TokenStore:
         accessor = entry.internal_meta.get("mount_accessor") if entry.internal_meta else None
         return accessor is None or await self._mounts.exists(accessor)
 
-    async def stands(self, client: Client) -> bool:
-        """Return whether a token that `use` accepted is still valid and unchanged.
+    async def still_valid(self, client: Client) -> bool:
+        """Return whether the token of an already authenticated `client` is still valid and unchanged.
 
-        This is cheaper than calling `use` again. It works only for tokens without a use limit.
+        This is cheaper than authenticating it again with `use`. It works only for tokens without a use limit.
         """
         return await self.find(client.salted) is client.entry
 
@@ -135,7 +135,7 @@ class TokenStore:
         if entry is None:
             self._known.pop(digest, None)
             return None
-        # A different salt means that the state was replaced meanwhile.
+        # A different salt means that the state was replaced during the lookup.
         if known is None and self._records.salt is salt:
             if len(self._known) >= CACHE_SIZE:
                 self._known.popitem(last=False)
@@ -172,7 +172,7 @@ class TokenStore:
                     if await self._created(salted, entry):
                         break
                 else:
-                    raise ApiError(409, "the parent token kept changing; try again")
+                    raise ApiError(409, "the parent token kept changing while its child was being created; try again")
         self.revocations.watch(salted, entry)
         remember(token)
         return salted
@@ -242,4 +242,4 @@ class TokenStore:
                     continue
                 self.revocations.watch(salted, entry)
                 return entry
-        raise ApiError(409, "the token kept changing; try again")
+        raise ApiError(409, "other requests kept changing the token while it was being updated; try again")

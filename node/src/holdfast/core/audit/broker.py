@@ -50,7 +50,7 @@ class AuditBroker:
         request.audited = devices
 
     async def response(self, request: Request, outcome: Outcome) -> None:
-        """Record a response on the devices that got its request, even if the server has been sealed since.
+        """Write a response to the audit devices that recorded its request, even if the server has been sealed since.
 
         Raises ApiError 500 if none of them could write it.
         """
@@ -68,7 +68,7 @@ class AuditBroker:
         return [(_FORWARDED_PREFIX + name.encode(), value) for name, value in self.sent(request).items()]
 
     def sent(self, request: Request) -> dict[str, bytes]:
-        """Return the audited headers that the client sent with this request."""
+        """Return those of the client's request headers that are configured to be audited, by lower-case name."""
         before = _FORWARDED_PREFIX if request.forwarded else b""
         found = ((name, request.headers.get(before + name.encode())) for name in self.headers)
         return {name: value for name, value in found if value is not None}

@@ -29,7 +29,7 @@ class EnabledDevice:
     def __init__(self, device: DeviceConfig, salt: Salt | None, owner: Devices, mount_of: MountOf) -> None:
         self.device, self.salt = device, salt
         self._sink: Sink | None = None
-        self._lacks = "its salt is not stored yet"
+        self._lacks = "the audit device's HMAC salt is not stored yet"
         self._told = ""  # The last failure that was logged.
         self._log = RateLimitedLog(_LOGGER, burst=10, rate=0.2, level=logging.ERROR)
         self._retired = False
@@ -37,7 +37,7 @@ class EnabledDevice:
         if salt is not None:
             try:
                 self._sink, style = owner.settings.parts(device)
-                self._entries = EntryFormatter(salt, style, mount_of, owner.point)
+                self._entries = EntryFormatter(salt, style, mount_of, owner.broker)
             except ValueError as error:
                 self._lacks = str(error)
 
@@ -65,7 +65,10 @@ class EnabledDevice:
             self._sink.open().add_done_callback(partial(self._note, wrote=False))
 
     def retire(self) -> None:
-        """Close the device. It still records the responses to requests that it has already recorded."""
+        """Close an audit device that is no longer enabled.
+
+        It still records the responses to requests that it has already recorded.
+        """
         self._retired = True
         if self._sink is not None:
             self._sink.close()
@@ -101,7 +104,7 @@ class Devices:
 
     def __init__(self, settings: AuditSettings | None = None) -> None:
         self.settings = settings or AuditSettings()
-        self.point = AuditBroker()
+        self.broker = AuditBroker()
         self.running: dict[str, EnabledDevice] = {}
 
     def use(self, wanted: Iterable[tuple[DeviceConfig, Salt | None]], mount_of: MountOf) -> None:
@@ -125,7 +128,7 @@ class Devices:
     def _replace(self, now: dict[str, EnabledDevice]) -> None:
         before, self.running = self.running, now
         if before != now:
-            self.point.devices = list(now.values())
+            self.broker.devices = list(now.values())
         for path, running in before.items():
             if now.get(path) is not running:
                 running.retire()
@@ -136,7 +139,7 @@ class Devices:
             running.reopen()
 
     async def drain(self) -> None:
-        """Wait briefly for pending writes to finish."""
+        """Wait briefly for the audit devices to finish their pending writes, before the server shuts down."""
         if last := [running.last for running in self.running.values() if running.last is not None]:
             await asyncio.wait(last, timeout=_DRAIN_TIMEOUT_S)
 

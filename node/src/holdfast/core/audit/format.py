@@ -36,7 +36,7 @@ _NO_CREDENTIALS = ("bool", "duration", "int")  # Parameter types that cannot hol
 
 
 class _Data(NamedTuple):
-    """The data of a request or a response, with the arguments for `hashed`."""
+    """The data of a request or a response for an audit entry, with the rules for which of its fields are hashed."""
 
     value: Any
     clear: Container[str]
@@ -46,15 +46,18 @@ class _Data(NamedTuple):
 class EntryFormatter:
     """A formatter that builds the audit entries of one device, each as a list of byte chunks."""
 
-    def __init__(self, salt: Salt, style: EntryFormat, mount_of: MountOf, point: AuditBroker) -> None:
-        self._point = point
+    def __init__(self, salt: Salt, style: EntryFormat, mount_of: MountOf, broker: AuditBroker) -> None:
+        self._broker = broker
         self._hash_header = salt.hash  # Headers are hashed even if the device logs everything else raw.
         self._salt = None if style.raw else salt
         self._style = style
         self._mount_of = mount_of
 
     async def request(self, request: Request, refusal: Outcome | None = None) -> list[bytes]:
-        """Return the entry for a request. `refusal` is the outcome if the request was rejected before its handler ran."""
+        """Return the audit log entry for a request.
+
+        `refusal` is the outcome if the request was rejected before its handler ran.
+        """
         mount = self._mount_of(request.path)
         entry = self._entry("request", request, mount, refusal)
         if refusal is not None:
@@ -62,7 +65,7 @@ class EntryFormatter:
         return await self._line(entry, self._sent(request, mount))
 
     async def response(self, request: Request, outcome: Outcome) -> list[bytes]:
-        """Return the entry for the response to a request."""
+        """Return the audit log entry for the response to a request."""
         mount, answer = self._mount_of(request.path), outcome.answer or Response()
         entry = self._entry("response", request, mount, outcome)
         data = (
@@ -94,7 +97,9 @@ class EntryFormatter:
         return await self._line(entry, sent, _Data(data, _non_hmac_keys(mount, "response"), credential))
 
     async def _line(self, entry: dict[str, Any], *data: _Data) -> list[bytes]:
-        """Encode `entry` as one line, replacing its placeholders with the non-empty items of `data`."""
+        """Encode an audit entry as one line of JSON, replacing its placeholders with the hashed, non-empty `data`
+        items.
+        """
         first, *others = encode_line(entry).split(_PLACEHOLDER)
         line = [self._style.prefix.encode(), first]
         for item, after in zip((item for item in data if item.value), others, strict=True):
@@ -139,7 +144,7 @@ class EntryFormatter:
             data=_placeholder(request.data),
             remote_address=request.remote_addr,
             wrap_ttl=int(request.wrap_ttl),
-            headers=self._point.headers and self._headers(request),
+            headers=self._broker.headers and self._headers(request),
         )
         return {"time": _time(datetime.now(UTC)), "type": kind, "auth": auth, "request": about}
 
@@ -166,8 +171,8 @@ class EntryFormatter:
         return _Data(data, clear, lambda name: kinds.get(name, "string") == "string")
 
     def _headers(self, request: Request) -> dict[str, list[str]]:
-        texts = {name: value.decode(errors="replace") for name, value in self._point.sent(request).items()}
-        return {name: [self._hash_header(text) if self._point.headers[name] else text] for name, text in texts.items()}
+        texts = {name: value.decode(errors="replace") for name, value in self._broker.sent(request).items()}
+        return {name: [self._hash_header(text) if self._broker.headers[name] else text] for name, text in texts.items()}
 
     def _issued(self, answer: Response) -> dict[str, Any]:
         """Return the audit fields for the token that a response issues."""

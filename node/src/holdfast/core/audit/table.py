@@ -59,12 +59,13 @@ _EMPTY_TABLE = _Stored([], {}, ABSENT, {})
 def check_format(cluster: RaftMembership | None, settings: AuditSettings) -> None:
     """Raise ApiError 400 if `audit` blocks are configured while an upgrade is unfinished.
 
-    A leader of an earlier version would ignore them. A server without Raft state cannot know the format, so it passes.
+    A leader of an earlier version would ignore them. A server that has no Raft state yet does not know the cluster's
+    data format, so no error is raised there.
     """
     if settings.declared and cluster is not None and 0 < cluster.format < SAFEGUARDS_FORMAT:
         raise ApiError(
             400,
-            "audit blocks have to wait until the upgrade is finished, since an earlier version would not audit: take them out of "
+            "audit blocks cannot be used until the upgrade is finished, since an earlier version would not audit: remove them from "
             "this server's configuration until every server runs the new version and 'holdfast operator raft finish-upgrade' is done",
         )
 
@@ -107,7 +108,7 @@ class AuditTable:
         return next((self._stored.salts.get(entry.uuid) for entry in self.entries if entry.path == path), None)
 
     async def load(self, barrier: Barrier) -> None:
-        """Enable the stored devices. A leader first stores the devices from its own configuration.
+        """Enable the audit devices in the stored table. A leader first updates the table from its own `audit` blocks.
 
         Raises ApiError for an unknown storage format or an unfinished upgrade. Also raises BarrierError and
         StorageError.
@@ -163,7 +164,7 @@ class AuditTable:
             await _store(self._barrier, stored._replace(headers=headers), stored.entries)
             await self._load(self._barrier)
 
-    def look(self) -> None:
+    def check_soon(self) -> None:
         """Wake the background task to check whether the audit settings have changed."""
         self._wake.set()
 
@@ -191,7 +192,7 @@ class AuditTable:
         # This server's own block takes precedence, because the leader's may name a file that exists only on its host.
         own = {device.path: device for device in settings.declared}
         used = [(own.get(entry.path) or _device(entry), stored.salts.get(entry.uuid)) for entry in stored.entries]
-        self._devices.point.headers = stored.headers
+        self._devices.broker.headers = stored.headers
         self._devices.use(used, self._mount_of)
         self.lacking = not own.keys() <= {entry.path for entry in stored.entries}
         self._log_differences(own.keys() ^ {entry.path for entry in stored.entries if entry.table == _DECLARED})
@@ -208,7 +209,7 @@ class AuditTable:
         return None if mount is None else mount.entry
 
     async def _watch(self) -> None:
-        """Reload the table whenever it or the settings change.
+        """Poll the stored audit table, and reload it whenever it or this server's audit settings change.
 
         Polling is needed because a standby can reject, and must then audit, a request without reading the table.
         """
@@ -233,7 +234,7 @@ def _check_free(entries: list[MountEntry], path: str) -> None:
 
 
 def _as_declared(entries: list[MountEntry], declared: Collection[DeviceConfig]) -> list[MountEntry]:
-    """Return the table updated to match the `declared` devices.
+    """Return the audit table's `entries` updated to match the devices `declared` in the server's configuration.
 
     A device path keeps its salt when its options change, and when it is removed and later declared again.
     """

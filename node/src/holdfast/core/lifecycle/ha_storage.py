@@ -19,13 +19,13 @@ from holdfast.storage.types import Backend, StorageError
 
 _NO_LEADER = "unable to fetch leadership entry"
 _SHARED_STORAGE_HINT = (
-    "check that it is the one of the other servers (a directory has to be on a file system that they share)"
+    "check that this server uses the same storage as the others (a directory must be on a shared file system)"
 )
 _NOT_FORMED = "could not bootstrap clustered storage: error bootstrapping cluster"
 
 
 async def with_leader(opened: UnsealedState | None, params: JoinParams, *, stored: bool) -> JoinParams:
-    """Return `params` with the address that the leader has published in the shared storage.
+    """Return the join parameters `params` with the API address that the leader has published in the shared storage.
 
     `stored` is whether that storage is initialised. Raises ApiError 500, as OpenBao does, and StorageError.
     """
@@ -40,7 +40,9 @@ async def with_leader(opened: UnsealedState | None, params: JoinParams, *, store
     address = await leader_record.address(opened.barrier)
     if not address:
         raise ApiError(
-            500, f"{_NO_LEADER}: no server has led on this storage; {_SHARED_STORAGE_HINT}, and that one of them leads"
+            500,
+            f"{_NO_LEADER}: no leader has published its address in this storage; {_SHARED_STORAGE_HINT}, "
+            "and that one of them is the leader",
         )
     return replace(params, address=address)
 

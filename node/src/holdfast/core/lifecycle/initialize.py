@@ -236,13 +236,14 @@ def wipe(storage: Backend, then: str) -> str:
 
 
 async def interrupted_init_error(storage: Backend) -> ApiError:
-    """Return the error for an init that follows an interrupted one, and release that one's reservation of shared
-    storage.
+    """Return the 400 error for an init request on a server whose earlier init was interrupted.
+
+    Also release the reservation of the shared storage that the earlier init made.
     """
     if storage.membership is not None:
         with contextlib.suppress(StorageError):
             await storage.give_back(storage.membership.cluster_id())
-    return ApiError(400, f"an earlier initialisation was cut off and left no keys: {wipe(storage, 'init again')}")
+    return ApiError(400, f"an earlier initialisation was interrupted and left no keys: {wipe(storage, 'init again')}")
 
 
 def _failure(storage: Backend, error: StorageError) -> ApiError:
@@ -254,7 +255,9 @@ def _failure(storage: Backend, error: StorageError) -> ApiError:
         return ApiError(500, f"initialisation failed: another server has initialised this storage; {advice}")
     advice = wipe(storage, "init again") if clustered else "init again"
     if isinstance(error, OutcomeUnknown) and (storage.shared or not clustered):
-        advice += "; if it then reports that it is already initialised and nobody has its keys, empty the storage first"
+        advice += (
+            "; if it then reports that it is already initialised and you have no keys for it, empty the storage first"
+        )
     return ApiError(500, f"initialisation failed: {error}; {advice}")
 
 
@@ -264,7 +267,7 @@ async def _lead(ha: HighAvailability) -> None:
     end = time.monotonic() + _ELECTION_TIMEOUT_S
     while not ha.is_leader():
         if time.monotonic() >= end:
-            raise StorageError("this server cannot become the active one; see its log")
+            raise StorageError("this server did not become the leader in time; see its log")
         await asyncio.sleep(_POLL_INTERVAL_S)
 
 

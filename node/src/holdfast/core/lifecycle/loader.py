@@ -2,7 +2,7 @@
 """Loading of an unsealed server's in-memory state from storage: at unseal, on a leader change, and after a restore.
 
 Loading has no time limit, and requests block in `wait` until it is done. If the leadership or the stored state changes
-meanwhile, the result is discarded and loading starts again.
+during a load, the result is discarded and loading starts again.
 """
 
 from __future__ import annotations
@@ -72,7 +72,10 @@ class Loader:
         return await self.wait(timeout)
 
     def demand(self, *, replaced: bool = False) -> None:
-        """Schedule a load, for example after a leader change. Set `replaced` if the stored state was replaced."""
+        """Mark the in-memory state as stale and start reloading it from storage, for example after a leader change.
+
+        Set `replaced` if the whole stored state was replaced, as by a snapshot restore.
+        """
         if self._ended:
             return
         self._wanted = True

@@ -83,7 +83,7 @@ class ServingState:
             if self._loader is not None:
                 await self._loader.wait(LOAD_TIMEOUT_S)  # A restore may just have replaced the state.
             return await self._unsealed_state.policies.unreadable() if self._unsealed_state is not None else []
-        except (BarrierError, StorageError):  # The server was sealed meanwhile, or the storage cannot be read.
+        except (BarrierError, StorageError):  # The server has just been sealed, or the storage cannot be read.
             return []
 
     def serving(self) -> UnsealedState | None:
@@ -131,18 +131,17 @@ class ServingState:
         return self._removed
 
     async def loaded(self, *, again: bool) -> UnsealedState:
-        """Wait until the locally stored state is loaded, on a leader or a standby, and return it.
+        """Wait until the locally stored state is loaded into memory, on a leader or a standby, and return it.
 
-        `again` forces a reload.
-
-        Raises Unavailable if the storage does not respond in time, and ApiError 503 if the server is sealed meanwhile.
+        `again` forces a reload. Raises Unavailable if the storage does not respond in time, and ApiError 503 if the
+        server is sealed during the wait.
         """
         state, loader = self.unsealed(), self._loader
         if loader is not None:
             if again:
                 loader.demand()
             if not await loader.wait(LOAD_TIMEOUT_S):
-                raise Unavailable("the storage did not answer in time; try again")
+                raise Unavailable("the storage did not respond in time; try again")
         if self._unsealed_state is not state:
             raise sealed()
         return state

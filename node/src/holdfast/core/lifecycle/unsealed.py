@@ -197,7 +197,10 @@ class UnsealedState:
         return seal
 
     async def follow(self) -> None:
-        """Pick up keys that were rotated or rekeyed. Raises BarrierError and StorageError."""
+        """Load the new keyring and unseal key, if a key rotation or a rekey has changed them.
+
+        Raises BarrierError and StorageError.
+        """
         await self.barrier.follow()
         if self._followed != self.barrier.opened:
             version = self.barrier.opened
@@ -222,7 +225,7 @@ class UnsealedState:
         return await follow(self._storage, known.rooted(root_key))
 
     async def read(self) -> CachedState:
-        """Read the current state with the currently stored keyring.
+        """Read the stored data that an unsealed server caches, such as the keyring and the mount tables, for `adopt`.
 
         The only side effect is that the audit table is loaded.
 
@@ -264,9 +267,10 @@ class UnsealedState:
             await self._storage.read_barrier()
 
     def adopt(self, contents: CachedState, *, went_on: bool) -> bool:
-        """Apply the result of `read`. Return False if it is already stale, and the caller must then read again.
+        """Replace the in-memory keyring, mount tables and caches with the `contents` that `read` returned.
 
-        `went_on` is True if no other server has been the leader since the last load.
+        Return False if they are already stale, and the caller must then read again. `went_on` is True if no other
+        server has been the leader since the last load.
         """
         now, keyring = self.barrier.opened, contents.keyring
         if (contents.changes, contents.before) != (self.mounts.changes, now) or keyring is None:

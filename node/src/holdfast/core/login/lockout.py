@@ -46,14 +46,20 @@ class LockedUsers:
         return self._lockouts.rule(entry.type, entry.config)
 
     async def locked(self, entry: MountEntry, alias: str) -> bool:
-        """Return whether `alias` is locked out now. There is no await between reading the count and returning."""
+        """Return whether the user `alias` is locked out of a mount now.
+
+        No other task can change the failure count between the check and the return.
+        """
         rule = self._rule(entry)
         item = await self._barrier.get(_key(entry.accessor, alias))
         stored = FailedLogins() if item is None else FailedLogins(rule.lockout_threshold, _time_of(item.value))
         return rule.locks(self._failures.get(entry.accessor, {}).get(alias, stored), time.time())
 
     async def failed(self, entry: MountEntry, alias: str) -> None:
-        """Count a failed login before the first await, and store a lockout if the threshold is reached."""
+        """Count a failed login of the user `alias`, and store a lockout if the threshold is reached.
+
+        The count is updated before the first await, so that concurrent logins see it at once.
+        """
         rule, now = self._rule(entry), time.time()
         if rule.disable_lockout:
             return

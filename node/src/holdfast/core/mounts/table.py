@@ -167,9 +167,7 @@ class MountTable:
         return [*self.mounts.values(), *self.auth.values()]
 
     def now(self, entry: MountEntry) -> Mount | None:
-        """Return the current mount for `entry`, or None if it has been disabled, even if another mount now has its
-        path.
-        """
+        """Return the running mount with the path and UUID of `entry`, or None if that mount has been disabled."""
         mount = self._table_of(entry).get(entry.path)
         return mount if mount is not None and mount.entry.uuid == entry.uuid else None
 
@@ -235,7 +233,7 @@ class MountTable:
     async def change(self, before: MountEntry, change: Callable[[MountEntry], MountEntry]) -> None:
         """Apply `change` to the current entry of the mount that `before` identifies, and store the result.
 
-        Raises ApiError 409 if that mount has been disabled or replaced in the meantime. Errors from `change` propagate.
+        Raises ApiError 409 if that mount has been disabled or replaced. Errors from `change` propagate.
         """
         async with self._lock:
             await self.convert()
@@ -293,10 +291,11 @@ class MountTable:
                 await self._barrier.transaction({}, {UNMOUNTED_PREFIX + other.uuid: other.to_bytes()}, (other.key,))
 
     async def _mark_format(self, entry: MountEntry) -> dict[str, Version]:
-        """Store the marker that says auth methods are in use, and return the precondition for storing `entry`.
+        """Before an auth method's `entry` is stored, store the marker that says auth methods are in use.
 
-        The marker needs its own transaction, because a database does not return the entry's version from a transaction
-        that writes two keys.
+        Return the transaction precondition that the marker is unchanged, or none for a secrets engine. The marker needs
+        its own transaction, because a database does not return the entry's version from a transaction that writes two
+        keys.
         """
         if entry.table != "auth":
             return {}
@@ -306,9 +305,9 @@ class MountTable:
         return {FORMAT_MARKER_KEY: version}
 
     async def _still_current(self, key: str, version: Version) -> bool:
-        """Return whether the write at `key` is still current and may be applied to the in-memory table.
+        """Return whether `key` still has the `version` that a mount change wrote, so that it may be applied in memory.
 
-        It is not if a restore has replaced the state. There is no await between the last check and the return.
+        This is False if a restore has replaced the state. There is no await between the last check and the return.
         """
         self.changes += 1
         while True:

@@ -45,7 +45,9 @@ _REPLACEMENT_WAIT_S = (
     5.0  # How long it waits on a standby whose state is being replaced. The leader has finished by then.
 )
 _POLL_INTERVAL_S = 0.05
-_NOT_AUDITED = "no audit device has recorded this response; it is sent anyway, since its keys are valid now"
+_NOT_AUDITED = (
+    "no audit device has recorded this response; it is sent anyway, because the new keys in it are already in effect"
+)
 _LISTS = (Operation.LIST, Operation.SCAN)
 _READS = (Operation.READ, Operation.LIST, Operation.SCAN, Operation.HEADER, Operation.HELP)
 _STORAGE_READS = (Operation.READ, *_LISTS)  # reads of stored data
@@ -64,16 +66,15 @@ class Pipeline:
     def __init__(self, core: HoldfastCore, router: Router) -> None:
         self.core = core
         self.router = router
-        self.audit = core.audit.point
+        self.audit = core.audit.broker
         self.traffic = RequestMetrics(self.audit)
         self._denials = DenialLog()
 
     async def head(self, request: Request) -> Route:
-        """Run the head phase, which sets the request's `path`, `route`, `params` and `client`.
+        """Route a request and look up its token before the body is read. This does not count as a use of the token.
 
-        It counts no use of the token.
-
-        Raise ApiError if the request must be refused regardless of its body.
+        Sets the request's `path`, `route`, `params` and `client`. Raises ApiError if the request must be rejected
+        regardless of its body.
         """
         operation = request.operation
         if operation is None:
@@ -94,7 +95,7 @@ class Pipeline:
         if request.wrap_ttl and route.form is not BodyFormat.ENVELOPE:
             if route.form is BodyFormat.STREAM or operation not in _READS:
                 raise ApiError(
-                    400, "the answer of this path cannot be wrapped; send the request without X-Vault-Wrap-TTL"
+                    400, "the response of this path cannot be wrapped; send the request without X-Vault-Wrap-TTL"
                 )
             request.wrap_ttl = 0.0  # Clients send the wrap header with every request, including status reads.
         if route.served_by is ServedBy.LEADER:
@@ -107,17 +108,20 @@ class Pipeline:
         return route
 
     def _requirement(self, route: Route, request: Request) -> AuthRequirement:
-        """Return the token requirement on a route with logins. A standby may not know the mount yet, so it asks for none."""
+        """Return whether a request to an auth method needs a token. A login path needs none.
+
+        A standby may not know the mount yet, so it requires no token and leaves the check to the leader.
+        """
         assert route.open is not None
         return AuthRequirement.NONE if not self.core.is_active() or route.open(self.core, request) else route.token
 
     async def run(self, request: Request, decode: Decode = _already_decoded) -> Response | None:
-        """Run the request, including the head phase if that has not run yet.
+        """Authenticate, authorize, audit and handle a request, and return its response.
 
-        None means 204 for a write and 404 for a read.
+        This calls `head` first if that has not run yet. A result of None means 204 for a write and 404 for a read.
+        `decode` parses the body into `Request.data`, or raises ApiError 400.
 
-        `decode` parses the body into `Request.data`, or raises ApiError 400. Raise ApiError for a failed request. Raise
-        StandbyError if the leader has to answer; such a request is not audited here.
+        Raises ApiError for a failed request, and StandbyError if the request must be forwarded to the leader.
         """
         began = time.perf_counter()
         try:
@@ -186,9 +190,10 @@ class Pipeline:
                 await state.tokens.revoke(client.salted)
 
     async def _serving_state(self, request: Request, route: Route) -> tuple[UnsealedState | None, bool]:
-        """Return the state to serve the request from, and whether this server is a standby.
+        """Return the unsealed state to serve the request from, and whether this server serves it as a standby.
 
-        The state is None on a route that every server answers itself. Raise StandbyError if the leader has to answer.
+        The state is None on a route that is never forwarded. Raises StandbyError if the leader has to handle the
+        request.
         """
         if route.served_by is not ServedBy.LEADER:
             return None, False
@@ -221,7 +226,10 @@ class Pipeline:
     async def _authorize(
         self, request: Request, route: Route, state: UnsealedState | None, *, on_standby: bool
     ) -> Client | None:
-        """Check the token and its policies. Return the caller if a spent token must be revoked after the request."""
+        """Check that the request's token is valid and that its policies allow the request. Raises ApiError if not.
+
+        Return the caller whose token may have to be revoked after the request, if this is its last use, or else None.
+        """
         core, client = self.core, None
         if state is not None:
             # A write that commits needs no read barrier, because the commit fails if this server is no longer the leader.
@@ -241,7 +249,8 @@ class Pipeline:
         if request.wrap_ttl and request.client is None and not (request.mount_route and request.mount_route.login):
             raise ApiError(
                 400,
-                "only the answer to a token or to a login can be wrapped; send this request without X-Vault-Wrap-TTL",
+                "only the response to a login or to an authenticated request can be wrapped; "
+                "send this request without X-Vault-Wrap-TTL",
             )
         return client
 
@@ -266,11 +275,16 @@ class Pipeline:
         The new leader audits it again.
         """
         with contextlib.suppress(ApiError):
-            await self.audit.response(request, Outcome(503, ("leadership has moved: the request is passed on",)))
+            await self.audit.response(
+                request, Outcome(503, ("this server lost leadership, so the request is forwarded to the new leader",))
+            )
         request.audited = ()
 
     def _standby_may_answer(self, request: Request, route: Route) -> bool:
-        """Return whether this standby may answer the request. Only the leader can count the uses of a token."""
+        """Return whether this standby may serve the request itself instead of forwarding it to the leader.
+
+        It may serve only reads, and none with a token that has a use limit, because only the leader can count uses.
+        """
         client = request.client
         return (
             route.standby_readable is not None
@@ -316,7 +330,9 @@ class Pipeline:
                 raise
             # Do not report this as "nothing was changed". Neither the client nor this server may retry it on the next
             # leader.
-            raise ApiError(500, f"the request was carried out, but its answer could not be wrapped: {error}") from None
+            raise ApiError(
+                500, f"the request was carried out, but its response could not be wrapped: {error}"
+            ) from None
         wrapped.irreplaceable = response.irreplaceable
         return wrapped
 
@@ -386,7 +402,7 @@ class Pipeline:
         `current` is true if this server's applied state is known to be up to date.
         """
         client = request.client
-        if client is None or client.entry.num_uses or not await state.tokens.stands(client):
+        if client is None or client.entry.num_uses or not await state.tokens.still_valid(client):
             client = await state.tokens.use(
                 request.token, request.remote_addr, count=request.auth_requirement is AuthRequirement.REQUIRED
             )
@@ -404,9 +420,9 @@ class Pipeline:
         return client
 
     async def _admit_here(self, request: Request, route: Route) -> None:
-        """Authorize a request that every server answers itself.
+        """Authorize a request on a route that is never forwarded to the leader, such as `sys/seal` or `sys/metrics`.
 
-        A standby uses its applied state, and a sealed server checks nothing.
+        A standby checks the token against its local copy of the data. A sealed server checks nothing.
         """
         core = self.core
         state = core.unsealed_state
@@ -431,7 +447,7 @@ class Pipeline:
             raise denied(by_policy=True)
         if known.entry.num_uses:  # Each standby would allow the full number of uses again.
             raise ApiError(
-                400, "a standby cannot count the uses of this token (num_uses): use one without such a limit"
+                400, "a standby cannot count the uses of this token (num_uses): use a token without a use limit"
             )
         request.client = known
 
@@ -450,7 +466,7 @@ class Pipeline:
         )
         exists = (
             await existence_check(request, client)
-            if operation is Operation.UPDATE and rules.asks(operation, path)
+            if operation is Operation.UPDATE and rules.needs_existence_check(operation, path)
             else None
         )
         request.exists, row = exists, mount_route or route

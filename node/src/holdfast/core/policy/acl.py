@@ -195,10 +195,10 @@ class Acl:
         wrap_ttl: float = 0.0,
         parameters: Sequence[Parameter] = (),
     ) -> bool:
-        """Return whether the operation is allowed on `path`.
+        """Return whether the ACL allows the operation on `path`.
 
-        If `exists` is False, an update counts as a "create" (see `asks`). For a list request, this may set `limit` in
-        `data`.
+        If `exists` is False, an update may need the "create" capability instead of "update". For a list request, this
+        may set `limit` in `data`.
         """
         if self.root:
             return True
@@ -218,8 +218,10 @@ class Acl:
             return fits_page(data, permission.page, required="limit" in permission.required)
         return operation not in _WITH_DATA or permission.permits_data(data, parameters)
 
-    def asks(self, operation: Operation, path: str) -> bool:
-        """Return whether the result of `allows` depends on whether `path` already exists."""
+    def needs_existence_check(self, operation: Operation, path: str) -> bool:
+        """Return whether the policy check has to know if `path` exists: its rule grants only one of "create" and
+        "update".
+        """
         if self.root or operation is not Operation.UPDATE:
             return False
         permission = self.find(path)

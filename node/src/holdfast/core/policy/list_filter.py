@@ -81,7 +81,7 @@ def _step(case: str | None, old: str, new: str) -> Step:
 
 
 def render_key_path(template: str, path: str, key: str) -> str:
-    """Render the template for one key.
+    """Return the path on which a token needs permission to see `key` in a listing of `path`, from a policy's template.
 
     Return "" if the result would be too long. Raises ValueError for an invalid template.
     """
@@ -103,7 +103,7 @@ def render_key_path(template: str, path: str, key: str) -> str:
 def check_filter(template: str) -> None:
     """Raise ValueError if `template` is invalid or renders the same path for different keys."""
     if render_key_path(template, "a/", "one") == render_key_path(template, "a/", "two"):
-        raise ValueError("it has no {{ .key }}")
+        raise ValueError("the template has no {{ .key }}")
 
 
 def fits_page(data: MutableMapping[str, Any], longest: int, *, required: bool) -> bool:
@@ -126,7 +126,10 @@ def fits_page(data: MutableMapping[str, Any], longest: int, *, required: bool) -
 
 
 async def filtered(answer: Response | None, template: str, path: str, sees: Callable[[str], bool]) -> Response | None:
-    """Filter a list response, keeping only the keys whose rendered path `sees` accepts."""
+    """Remove the keys that the token may not see from a list response. Raises ApiError 404 if none are left.
+
+    `template` turns each key into a path, and `sees` returns whether the token has access to that path.
+    """
     data = answer.data if answer is not None else None
     if not isinstance(data, dict) or not isinstance(data.get("keys"), list):
         return answer

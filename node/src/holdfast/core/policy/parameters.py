@@ -30,9 +30,10 @@ _UNREADABLE = object()
 
 
 def permits(allowed: Rules, denied: Rules, data: Mapping[str, Any], parameters: Sequence[Parameter]) -> bool:
-    """Return whether `data` passes both rules. Raises ApiError 400 for a value that is too long to be compared.
+    """Return whether a request's `data` satisfies a policy's allowed_parameters and denied_parameters.
 
-    Names are looked up in lower case, so two spellings of one name are both checked.
+    Names are looked up in lower case, so two spellings of one name are both checked. Raises ApiError 400 for a value
+    that is too long to be compared.
     """
     if not data or not (allowed or denied):
         return True
@@ -58,9 +59,10 @@ def permits(allowed: Rules, denied: Rules, data: Mapping[str, Any], parameters: 
 
 
 def _rule_for(rules: Rules, name: str, declared: Mapping[str, Parameter]) -> list[Any] | None:
-    """Return the rule for a parameter, falling back to the rule for its alias or main name.
+    """Return the values that a policy lists for the request parameter `name`, or None if it does not mention it.
 
-    A rule that bans every value of an alias does not apply to the main name.
+    If the policy lists only the parameter's alias or main name, those values apply. The exception is an alias with an
+    empty list, which means every value: it does not apply to the main name.
     """
     if name in rules or name not in declared:
         return rules.get(name)

@@ -155,14 +155,14 @@ def _compile(version: Version, name: str, stored: bytes, paths: Paths) -> _Compi
     try:
         policy = Policy.from_bytes(name, stored)
         if str(json.loads(stored).get("Expiration") or "") not in _NO_EXPIRATION:
-            return _Compiled(version, None, "it has an expiration, which is not supported")
+            return _Compiled(version, None, "the policy has an expiration, which is not supported")
         if not policy.text:
-            return _Compiled(version, None, "it has no text")
+            return _Compiled(version, None, "the policy has no text")
         return _Compiled(version, read_policy(policy.text, paths)[0])
     except PolicySyntaxError as error:
         return _Compiled(version, None, str(error))
     except Exception as error:
-        return _Compiled(version, None, f"its stored form is unknown ({type(error).__name__})")
+        return _Compiled(version, None, f"the stored policy has an unknown format ({type(error).__name__})")
 
 
 class PolicyStore:
@@ -300,7 +300,10 @@ class PolicyStore:
         return acl
 
     async def _compiled(self, name: str, version: Version) -> _Compiled:
-        """Return the compiled policy at `version`, or at a later version if it has just changed."""
+        """Return the compiled rules of the policy `name`, from the cache if they are for the storage version `version`.
+
+        Otherwise compile the stored policy, which may already be newer than `version`.
+        """
         known = self._rules.get(name)
         if known is None or known.version != version:
             item = await self._barrier.get(PREFIX + name)

@@ -57,8 +57,8 @@ class SealConfigCache:
                 self._logger.error("%s", error)
             return None
 
-    async def look(self) -> None:
-        """Refresh the cache, since any server may have changed the configuration.
+    async def refresh(self) -> None:
+        """Refresh the cached seal configuration, since any server may have changed it.
 
         Read immediately if the storage can respond without waiting, and otherwise in the background.
         """
@@ -69,7 +69,9 @@ class SealConfigCache:
             self._follow(lambda: True)
 
     def replaced(self) -> None:
-        """Reload in the background after the state was replaced, retrying until the read succeeds."""
+        """Reload the seal configuration in the background after the stored state was replaced, retrying until it
+        succeeds.
+        """
         self._states += 1
         self._follow(lambda: True)
 

@@ -60,13 +60,13 @@ class RootGeneration:
         self._one_at_a_time = asyncio.Lock()
 
     async def progress(self) -> Progress:
-        """Return the progress of the current attempt. Raises ApiError 400 if the cluster has no key shares."""
+        """Return the progress of root token generation. Raises ApiError 400 if the cluster has no key shares."""
         return self._now(await self._keyholders.threshold())
 
     async def begin(self, otp: str, pgp_key: str) -> Progress:
-        """Start an attempt with either `otp` or `pgp_key`.
+        """Start generating a root token, which will be encoded with `otp` or encrypted for `pgp_key`.
 
-        Raises ApiError 400 for invalid input or if one is already in progress.
+        Raises ApiError 400 for invalid input or if a generation is already in progress.
         """
         required = await self._keyholders.threshold()
         if otp and pgp_key:
@@ -81,20 +81,23 @@ class RootGeneration:
             return self._now(required)
 
     async def cancel(self) -> None:
-        """Cancel the attempt and discard its shares. If the token is already being created, wait for that to finish."""
+        """Cancel root token generation and discard the submitted key shares.
+
+        If the token is already being created, wait for that to finish.
+        """
         async with self._one_at_a_time:
             self.forget()
 
     def forget(self) -> None:
-        """Discard the attempt immediately, for example when this server loses leadership."""
+        """Discard the root token generation in progress immediately, for example when this server loses leadership."""
         attempt, self._attempt = self._attempt, None
         if attempt is not None:
             attempt.shares.reset()
 
     async def add(self, share: Key, nonce: str) -> Progress:
-        """Submit one key share. The last required share creates the token and ends the attempt.
+        """Submit one unseal or recovery key for root token generation. The last required key creates the token.
 
-        Raises ApiError 400 for a wrong nonce or share, and StorageError.
+        Raises ApiError 400 for a wrong nonce or key, and StorageError.
         """
         check_length(share)
         required = await self._keyholders.threshold()
@@ -110,7 +113,7 @@ class RootGeneration:
             try:
                 key = attempt.shares.add(share, required)
             except SealError as error:
-                raise ApiError(400, f"{_ABORTED}: {error}; begin again with the first share") from None
+                raise ApiError(400, f"{_ABORTED}: {error}; submit the keys again, starting with the first") from None
             if key is None:
                 if attempt.shares.progress == before:
                     raise ApiError(400, "given key has already been provided during this generation operation")
@@ -122,7 +125,9 @@ class RootGeneration:
             token = "s." + random_text()
             encoded = await asyncio.to_thread(_encode, token, attempt)
             if self._attempt is not attempt:
-                raise ApiError(400, "the root generation was cancelled meanwhile")
+                raise ApiError(
+                    400, "root token generation was cancelled before the token was created; start a new attempt"
+                )
             await self._tokens.create(token, root_entry())
             if self._attempt is attempt:
                 self._attempt = None
@@ -140,7 +145,9 @@ def decode(encoded: str, otp: str) -> str:
     try:
         return _xor(base64.b64decode(encoded + "=" * (-len(encoded) % 4), validate=True), otp.encode()).decode()
     except ValueError:
-        raise ApiError(400, "this encoded_token was not made with this otp") from None
+        raise ApiError(
+            400, "encoded_token cannot be decoded with this otp; use the one-time password of the same attempt"
+        ) from None
 
 
 def _xor(one: bytes, other: bytes) -> bytes:

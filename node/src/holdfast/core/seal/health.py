@@ -39,14 +39,15 @@ class SealHealth:
         return None if self._since is None else time.monotonic() - self._since
 
     def start(self) -> None:
-        """Start the checks. They run even without a seal block, because another server may migrate the cluster to
-        auto-unseal.
+        """Start the periodic health checks of the seal.
+
+        They run even without a seal block, because another server may migrate the cluster to auto-unseal.
         """
         self.stop()
         self._task = asyncio.get_running_loop().create_task(self._run())
 
     def stop(self) -> None:
-        """Stop the checks and clear their result."""
+        """Stop the seal's health checks and clear any recorded failure."""
         if self._task is not None:
             self._task.cancel()
         self._task, self._since, self._reason = None, None, ""

@@ -21,7 +21,7 @@ from holdfast.seals.types import (
 )
 from holdfast.storage.types import Storage
 
-_WRONG_SHARES = "these key shares do not combine to this cluster's key; begin again with the first share"
+_WRONG_SHARES = "these key shares do not combine to this cluster's key; submit the keys again, starting with the first"
 _NO_RECOVERY_KEYS = "this cluster has no recovery keys, which this operation needs; generate recovery keys first"
 
 
@@ -85,7 +85,7 @@ class KeyHolders:
         except SealUnavailable:
             raise
         except SealError as error:
-            raise ApiError(500, f"the seal does not open the recovery key: {error}") from None
+            raise ApiError(500, f"the seal cannot decrypt the stored recovery key: {error}") from None
 
 
 def _config(value: bytes) -> SealConfig:

@@ -38,11 +38,11 @@ _SEAL_STORAGE_KEYS = (SEAL_CONFIG_KEY, UNSEAL_KEYS_KEY, RECOVERY_CONFIG_KEY, REC
 
 
 class _NotReady(Exception):
-    """A signal that the migration cannot start yet. The message says what has to happen first."""
+    """A signal that a seal migration cannot start yet. The message says what has to happen first."""
 
 
 class _NewSeal(NamedTuple):
-    """A seal and the values to store with it. `unseal_key` is None under auto-unseal."""
+    """The target seal of a migration, with the storage entries to write for it. `unseal_key` is None for auto-unseal."""
 
     seal: Seal
     values: dict[str, bytes]
@@ -120,7 +120,7 @@ class SealMigration:
         if kind == SHAMIR:
             self._logger.warning(
                 "the recovery keys are the unseal keys now, and the old seal can read them from an old snapshot: "
-                "run a rekey to shut the old seal out"
+                "run a rekey so that the old seal can no longer give access to the data"
             )
 
     async def _current(self, stored: Mapping[str, Item]) -> bool:
@@ -136,14 +136,16 @@ class SealMigration:
         if self._cluster is None:
             return
         if self._cluster.format < KEY_ROTATION_FORMAT:
-            raise _NotReady("the upgrade has to be finished first (holdfast operator raft finish-upgrade)")
+            raise _NotReady(
+                "the cluster's upgrade must be finished before the seal can change (holdfast operator raft finish-upgrade)"
+            )
         state = self._cluster.autopilot_state()
         able = {server.node_id for server in state.servers if self._mark() in server.seals} if state else set()
         lacking = sorted(server.node_id for server in self._cluster.servers() if server.node_id not in able)
         if lacking:
             raise _NotReady(
-                f"{', '.join(lacking)} cannot open {self._mark()} yet: give each of these servers the seal block of this one and "
-                "restart it, or remove it from the cluster"
+                f"{', '.join(lacking)} cannot open {self._mark()} yet: give each of these servers the same seal block as the leader "
+                "and restart it, or remove it from the cluster"
             )
 
     async def _to_auto(self, stored: Mapping[str, Item], config: SealConfig) -> _NewSeal:

@@ -42,7 +42,7 @@ from holdfast.seals.types import (
 )
 from holdfast.storage.types import OutcomeUnknown, Storage, StorageError
 
-_RESTART_HINT = "begin again with the first share"
+_RESTART_HINT = "submit the keys again, starting with the first"
 _UNSUPPORTED = "recovery keys not supported"
 _OUTCOME_TIMEOUT_S = 10.0  # Seconds to wait for a write with an unknown outcome to appear in storage.
 _POLL_INTERVAL_S = 0.1
@@ -51,7 +51,7 @@ _STORED_FIELDS = ("shares", "nonce", "fingerprints", "backup", "digest")  # The 
 
 @dataclass(frozen=True, slots=True)
 class RekeyConfig:
-    """The requested new key shares.
+    """The settings of a rekey request: the number of new key shares, their threshold, and how they are delivered.
 
     - `pgp_keys`: base64 public keys, one to encrypt each share.
     - `backup`: whether to store a copy of the encrypted shares.
@@ -90,7 +90,7 @@ class Attempt:
     """A rekey in progress.
 
     - `unseal`: whether the cluster has a Shamir seal.
-    - `given`, `shown`: the old shares and the new shares submitted so far.
+    - `old_shares`, `new_shares`: the current and the new key shares submitted so far.
     - `key`: the new key, held while its shares await verification.
     - `verification`: the nonce for that verification.
     - `backup`: the encrypted new shares, which are stored only when they take effect.
@@ -100,11 +100,11 @@ class Attempt:
     unseal: bool
     fingerprints: list[str]
     nonce: str = field(default_factory=lambda: str(uuid.uuid4()))
-    given: ShareCollector = field(default_factory=ShareCollector, repr=False)
+    old_shares: ShareCollector = field(default_factory=ShareCollector, repr=False)
     key: Key | None = field(default=None, repr=False)
     verification: str = ""
     backup: bytes = b""
-    shown: ShareCollector = field(default_factory=ShareCollector, repr=False)
+    new_shares: ShareCollector = field(default_factory=ShareCollector, repr=False)
 
 
 @dataclass(frozen=True, slots=True)
@@ -127,7 +127,7 @@ class RekeyResult:
 
     @classmethod
     def of(cls, attempt: Attempt, shares: Sequence[bytes], key: Key | None = None) -> RekeyResult:
-        """Return the result of `attempt`."""
+        """Build the result of the rekey `attempt` from its new key shares and the key that they combine to."""
         texts = [share.hex() for share in shares]
         return cls(
             texts, attempt.nonce, attempt.fingerprints, attempt.wanted.backup, _digest(key), attempt.verification
@@ -182,10 +182,12 @@ class Rekey:
                 return 0
             raise
 
-    async def begin(self, wanted: RekeyConfig, gone: Callable[[], bool], *, known: bool = False) -> RekeyResult | None:
+    async def begin(
+        self, wanted: RekeyConfig, gone: Callable[[], bool], *, authenticated: bool = False
+    ) -> RekeyResult | None:
         """Start a rekey. Raises ApiError 400 if the request is invalid or a rekey is already in progress.
 
-        `known` is True if a token authorised the request. A cluster without recovery keys then gets its first ones at
+        `authenticated` is True if a token authorised the request. A cluster without recovery keys then gets its first ones at
         once, and they are returned. Otherwise the result is None.
         """
         self._data_keys.check("a rekey")
@@ -205,7 +207,7 @@ class Rekey:
             if self.attempt is not None:
                 raise ApiError(400, "rotation already in progress")
             first = self._recovery and not await self.required()
-            if not (first and known):
+            if not (first and authenticated):
                 # Raises if there are no shares with which the rekey could be continued.
                 await self._keyholders.threshold()
             attempt = self.attempt = Attempt(wanted, unseal, fingerprints)
@@ -226,15 +228,17 @@ class Rekey:
         """Discard the rekey in progress without waiting for the lock, for example when this server loses leadership."""
         attempt, self.attempt = self.attempt, None
         if attempt is not None:
-            attempt.given.reset()
-            attempt.shown.reset()
+            attempt.old_shares.reset()
+            attempt.new_shares.reset()
             attempt.key = None
 
     async def add(self, share: Key, nonce: str, gone: Callable[[], bool]) -> RekeyResult | None:
-        """Submit one of the current shares. Return the new shares once the threshold is reached, and None before that.
+        """Submit one current key share to authorise the rekey.
+
+        Return the new shares at the threshold, and None before it.
 
         Repeating the last request returns the same shares. `gone()` returns whether the client has disconnected. Raises
-        ApiError 400 for a wrong nonce or share, and StorageError. Nothing has changed in either case.
+        ApiError 400 for a wrong nonce or share, and StorageError.
         """
         check_length(share)
         required = await self._keyholders.threshold()
@@ -255,7 +259,7 @@ class Rekey:
                 )
             if nonce != attempt.nonce:
                 raise ApiError(400, f'incorrect nonce supplied; nonce for rotation is "{attempt.nonce}"')
-            key = _collect(attempt.given, share, required, "rotation")
+            key = _collect(attempt.old_shares, share, required, "rotation")
             if key is None:
                 return None
             await self._keyholders.prove(key)
@@ -275,7 +279,7 @@ class Rekey:
                 raise ApiError(
                     400, f'incorrect nonce supplied; nonce for this verify operation is "{attempt.verification}"'
                 )
-            key = _collect(attempt.shown, share, attempt.wanted.threshold, "verify operation")
+            key = _collect(attempt.new_shares, share, attempt.wanted.threshold, "verify operation")
             if key is None:
                 return False
             if key != attempt.key:
@@ -288,7 +292,7 @@ class Rekey:
         """Restart verification with a new nonce, discarding the new shares submitted so far."""
         async with self._one_at_a_time:
             if self.attempt is not None:
-                self.attempt.shown.reset()
+                self.attempt.new_shares.reset()
                 self.attempt.verification = str(uuid.uuid4())
 
     async def new_root_key(self) -> None:
@@ -372,10 +376,14 @@ class Rekey:
     ) -> None:
         """Commit the rekey. `key` is the new unseal or recovery key, or None if only the root key changes."""
         if self.attempt is not attempt:
-            raise ApiError(400, "the rotation was cancelled meanwhile")
+            raise ApiError(
+                400, "the rekey was cancelled before it was stored, so the old keys are still valid; start a new rekey"
+            )
         before = await self._barrier.version(SEAL_CONFIG_KEY)
         if await self._keyholders.unseal() != attempt.unseal:
-            raise ApiError(400, "the cluster's seal was migrated after this rotation began: cancel it, and begin again")
+            raise ApiError(
+                400, "the cluster's seal was migrated after this rekey began: cancel the rekey, and start a new one"
+            )
         inside: dict[str, Buffer] = {self._backup: attempt.backup} if attempt.backup else {}
         if key is not None and not self._recovery:
             inside[SEAL_KEY_KEY] = key

@@ -54,7 +54,10 @@ class KeyRotation:
         barrier.low = self._wake.set
 
     def went_back(self) -> None:
-        """Record that the storage has reverted to an earlier state, so the stored count of key uses may be too low."""
+        """Record that the storage has reverted to an earlier state, so that the data key gets rotated.
+
+        The stored count of encryptions with that key may now be too low.
+        """
         self._went_back = True
 
     def check(self, what: str) -> None:
@@ -81,7 +84,7 @@ class KeyRotation:
                     await self._catch_up()
                     if why := await self._due():
                         await self.rotate(why)
-                    elif not self._barrier.counts:
+                    elif not self._barrier.has_reserved_uses:
                         await self.change(lambda keyring: keyring)
                     await self._forget_upgrades()
             with contextlib.suppress(TimeoutError):
@@ -99,15 +102,15 @@ class KeyRotation:
         keyring, uses = self._barrier.keyring, self._barrier.encryptions
         rotation, stored = keyring.rotation, keyring.active.encryptions
         if not stored:
-            return "an earlier version has not counted its uses"
+            return "an earlier version did not count the uses of the previous key"
         if await self._restored(stored):
-            return "the storage was restored, and its count is old"
+            return "the storage was restored, so the previous key's use count is out of date"
         if not rotation.enabled:
             return ""
         if uses + self._block > rotation.max_operations:
-            return "it has been used max_operations times"
+            return "the previous key has been used max_operations times"
         if rotation.interval and keyring.active.age() > rotation.interval:
-            return "its interval is over"
+            return "the previous key is older than the rotation interval"
         return ""
 
     async def _restored(self, stored: int) -> bool:
@@ -177,7 +180,7 @@ class KeyRotation:
                 self._logger.info("new values are encrypted with a new data key", extra={"fields": fields})
 
     async def settle(self) -> None:
-        """Wait until a quorum has durably recorded that the last change is committed.
+        """Wait until a quorum has durably recorded that the last keyring change is committed.
 
         Servers that restart sealed after a crash then see the change too. Storage errors are ignored.
         """

@@ -49,11 +49,11 @@ class Unsealer:
     """
 
     def __init__(
-        self, storage: Backend, seals: ConfiguredSeals, known: SealConfigCache, logger: logging.Logger
+        self, storage: Backend, seals: ConfiguredSeals, config_cache: SealConfigCache, logger: logging.Logger
     ) -> None:
         self._storage = storage
         self._seals = seals
-        self._known = known
+        self._config_cache = config_cache
         self._logger = logger
         self.shares = ShareCollector()
         self.trouble = ""
@@ -63,7 +63,7 @@ class Unsealer:
         """Return whether a seal migration is pending: the configured seal differs from the cluster's, and both are
         available.
         """
-        config = self._known.config
+        config = self._config_cache.config
         return config is not None and self._seals.changes_from(config.type)
 
     def check_migration(self, cluster: RaftMembership | None, migrate: bool) -> None:
@@ -77,7 +77,8 @@ class Unsealer:
         elif self.changing and (cluster is None or cluster.format >= KEY_ROTATION_FORMAT):
             raise ApiError(
                 400,
-                f"migrate option not provided and seal migration is pending: the seal {self._seals.kind} is to protect this cluster; "
+                f"migrate option not provided and seal migration is pending: "
+                f"this server is configured for the seal {self._seals.kind}; "
                 "submit the keys with migrate, or restore the previous seal block and restart this server",
             )
 
@@ -85,7 +86,7 @@ class Unsealer:
         """Call `attempt` until it has unsealed the server. Log any ApiError or SealError that it raises, and retry."""
         told = ""
         while True:
-            await self._known.look()
+            await self._config_cache.refresh()
             try:
                 if await attempt():
                     break
@@ -94,7 +95,10 @@ class Unsealer:
             except (
                 SealUnavailable
             ) as error:  # The message may name files and addresses, which the unauthenticated status must not reveal.
-                reason, self.trouble = str(error), f"its seal {self._seals.kind} cannot be used now; its log says why"
+                reason, self.trouble = (
+                    str(error),
+                    f"its seal {self._seals.kind} cannot be used now; the server's log has the reason",
+                )
             except (ApiError, SealError) as error:
                 reason = self.trouble = str(error)
             if reason not in ("", told):
@@ -103,9 +107,9 @@ class Unsealer:
             await asyncio.sleep(_RETRY_DELAY_S)
         self.trouble = ""
 
-    async def by_itself(self) -> Seal | None:
+    async def auto_unseal_seal(self) -> Seal | None:
         """Return the seal for auto-unseal, or None if operators have to submit key shares. Raises SealError."""
-        config = self._known.config
+        config = self._config_cache.config
         if config is None or config.type == SHAMIR or self.changing:
             return None
         return await self._seals.usable(config.type)
@@ -119,7 +123,7 @@ class Unsealer:
         auto-unseal seal, after an operator has sealed the server or before a seal migration.
         """
         shared = config.type == SHAMIR
-        holders = config if shared else self._known.holders
+        holders = config if shared else self._config_cache.holders
         if holders is None or not holders.shares:
             raise ApiError(400, _MIGRATION_NEEDS_KEYS if self.changing else _NO_SHARES)
         try:
@@ -160,7 +164,7 @@ async def open_keyring(storage: Backend, used: Seal) -> Keyring:
     try:
         return Keyring.open(root_key, keyring.value)
     except BarrierError as error:
-        raise ApiError(500, f"the keyring does not open with the stored root key: {error}") from None
+        raise ApiError(500, f"the keyring cannot be decrypted with the stored root key: {error}") from None
 
 
 async def unseal_after_join(

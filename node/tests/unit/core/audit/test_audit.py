@@ -201,7 +201,7 @@ async def test_requests_need_at_least_one_working_device(node: Any, log: Path) -
     for path in ("sys/seal-status", "sys/health", "sys/leader", "sys/init"):
         assert (await node.call("GET", path))[0] == 200
     node.core.audit.settings = declaring(log)  # recover by declaring a working device
-    node.core.unsealed_state.audit.look()
+    node.core.unsealed_state.audit.check_soon()
     while (answer := await node.call("GET", "kv/a"))[0] == 500:
         await asyncio.sleep(0.01)
     assert answer[1]["data"] == {"n": 1}
@@ -273,7 +273,7 @@ async def test_blocks_wait_until_the_upgrade_is_finished(node: Any, log: Path, r
     node.cluster.format = 2
     again = await restart(node, audit=declaring(log))
     answers = [await again.call("PUT", "sys/unseal", {"key": key}) for key in again.keys[:3]]
-    assert (answers[-1][0], "take them out of this server's configuration" in str(answers[-1])) == (400, True)
+    assert (answers[-1][0], "remove them from this server's configuration" in str(answers[-1])) == (400, True)
     assert again.core.sealed()
     assert await again.storage.get("core/audit") is None
     node.cluster.format = 3

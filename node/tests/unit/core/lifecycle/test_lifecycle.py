@@ -125,7 +125,7 @@ async def test_an_interrupted_init_is_detected(new_node: NewNode) -> None:
     assert (await node.call("GET", "sys/init"))[1] == {"initialized": False}
     status, body = await node.call("PUT", "sys/init", {"secret_shares": 1, "secret_threshold": 1})
     assert status == 400
-    assert "cut off" in body["errors"][0]
+    assert "initialisation was interrupted" in body["errors"][0]
 
 
 @pytest.mark.parametrize(
@@ -134,7 +134,7 @@ async def test_an_interrupted_init_is_detected(new_node: NewNode) -> None:
         (StorageError("no room"), "no room; {wipe} and init again"),
         (
             OutcomeUnknown("gone"),
-            "gone; {wipe} and init again; if it then reports that it is already initialised and nobody has its keys, ",
+            "gone; {wipe} and init again; if it then reports that it is already initialised and you have no keys for it, ",
         ),
         (PreconditionFailed("k"), "another server has initialised this storage; {wipe} and join the others"),
     ],

@@ -165,11 +165,11 @@ def test_create_is_not_update() -> None:
     for exists, create, update in ((False, True, False), (True, False, True), (None, False, True)):
         assert creator.allows(UPDATE, "a", {}, exists) is create
         assert updater.allows(UPDATE, "a", {}, exists) is update
-    assert creator.asks(UPDATE, "a")
-    assert updater.asks(UPDATE, "a")
-    assert not creator.asks(READ, "a")
-    assert not creator.asks(UPDATE, "b")
-    assert not acl(rule("a", "create", "update")).asks(UPDATE, "a")
+    assert creator.needs_existence_check(UPDATE, "a")
+    assert updater.needs_existence_check(UPDATE, "a")
+    assert not creator.needs_existence_check(READ, "a")
+    assert not creator.needs_existence_check(UPDATE, "b")
+    assert not acl(rule("a", "create", "update")).needs_existence_check(UPDATE, "a")
 
 
 def test_sudo() -> None:
@@ -318,7 +318,10 @@ def test_access_below_a_mount(path: str, mount: str, touched: bool) -> None:
         (rule("a{{b}}c{{", "deny"), "unbalanced templating characters"),
         (rule("a{{a{{b}}c}}", "deny"), "unbalanced templating characters"),
         (rule("a", "read", extra='list_scan_response_keys_filter_path = "{{ .key }}"'), "with the list capability"),
-        (rule("a", "list", extra='list_scan_response_keys_filter_path = "{{ .path }}"'), "it has no {{ .key }}"),
+        (
+            rule("a", "list", extra='list_scan_response_keys_filter_path = "{{ .path }}"'),
+            "the template has no {{ .key }}",
+        ),
         (
             rule("a", "list", extra='list_scan_response_keys_filter_path = "{{ .key | base64 }}"'),
             "the only supported functions are replace",

@@ -224,7 +224,7 @@ async def test_seal_key_rotation(pocket: Any, restart: Any, caplog: Any) -> None
     await eventually(node.core.active_since)
     await node.core.unsealed().keyholders.prove(shamir.combine_key([Key.from_hex(key) for key in node.keys[:3]], 3))
     node = await again(restart, node, seals=seals(OLD))
-    await eventually(lambda: "no key in the pocket fits" in node.core.opener.trouble)
+    await eventually(lambda: "no key in the pocket fits" in node.core.unsealer.trouble)
     await node.core.shutdown()
 
 
@@ -246,9 +246,9 @@ async def test_a_forced_restore_auto_unseals_if_the_seal_key_matches(pocket: Any
     for source, opens in ((other, True), (third, False)):
         one.cluster.world.storage = source.cluster.world.storage
         await one.replaced()
-        await eventually(lambda: bool(one.core.opener.trouble) or not one.core.sealed())
+        await eventually(lambda: bool(one.core.unsealer.trouble) or not one.core.sealed())
         assert one.core.sealed() is not opens
-    assert "no key in the pocket fits" in one.core.opener.trouble
+    assert "no key in the pocket fits" in one.core.unsealer.trouble
     for node in (one, other, third):
         await node.core.shutdown()
 

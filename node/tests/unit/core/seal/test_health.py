@@ -58,7 +58,7 @@ async def test_an_unavailable_seal_is_reported_until_it_works_again(
 
 
 async def test_an_unsealed_server_shows_no_stale_unseal_warning(node: Any) -> None:
-    node.core.opener.trouble = "left over from the last attempt"
+    node.core.unsealer.trouble = "left over from the last attempt"
     assert not node.core.sealed()
     assert "warnings" not in seal_status(node.core)
 

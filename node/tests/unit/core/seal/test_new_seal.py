@@ -71,7 +71,9 @@ async def test_a_server_with_the_new_seal_type_auto_unseals(
     again = await restart(node, seals=ConfiguredSeals(seal))
     await eventually(lambda: "the pocket is away" in caplog.text)
     assert again.core.sealed()
-    assert "its seal pocket cannot be used now; its log says why" in seal_status(again.core)["warnings"][0]
+    assert (
+        "its seal pocket cannot be used now; the server's log has the reason" in seal_status(again.core)["warnings"][0]
+    )
     assert health_status(again.core)["warnings"] == seal_status(again.core)["warnings"]
     seal.away.clear()
     await eventually(lambda: not again.core.sealed())

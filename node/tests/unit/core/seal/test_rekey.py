@@ -198,7 +198,7 @@ async def rekeyed_by(node: Any, shares: list[str]) -> dict[str, Any]:
 async def test_a_state_from_before_a_rekey_is_restored(leader: Any, restart: Any) -> None:
     """The keys in memory lead to the old root key, so the old unseal keys are valid again."""
     world, old = leader.cluster.world, leader.keys
-    await eventually(lambda: leader.core._unsealed_state.barrier.counts)
+    await eventually(lambda: leader.core._unsealed_state.barrier.has_reserved_uses)
     before = await values_of(world.storage)
     await rekeyed(leader)
     await world.storage.transaction({}, before)

@@ -74,7 +74,7 @@ async def test_old_keys_decrypt_no_new_data_in_a_snapshot(
     automatic = change in ("from a seal", "seal key")
     node = await with_auto_unseal(pocket, recovery_shares=5, recovery_threshold=3) if automatic else leader
     await node.done("POST", "sys/mounts/kv", {"type": "kv"})
-    await eventually(lambda: node.core.unsealed().barrier.counts)
+    await eventually(lambda: node.core.unsealed().barrier.has_reserved_uses)
     old, before = keyring(node), await values_of(node.storage)
     if change.endswith("rekey"):
         made = await rekeyed(node, require_verification=change != "rekey")
@@ -133,7 +133,7 @@ async def test_a_server_that_missed_the_key_upgrade_record_recovers(leader: Any,
     assert (await standby.call("GET", "auth/token/lookup-self", token=token))[0] == 503
     await loader.wait(10)
     assert standby.core.sealed() is (change == "rekey")
-    await standby.core.known.look()
+    await standby.core.seal_config_cache.refresh()
     await standby.unseal()
     leader.cluster.world.elect(standby.cluster)
     await standby.done("GET", "auth/token/lookup-self", token=token)

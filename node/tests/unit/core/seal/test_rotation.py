@@ -98,7 +98,7 @@ async def test_uses_are_counted_and_stored_ahead(leader: Any) -> None:
     leader.cluster.world.elect(leader.cluster)
     await leader.followed()
     assert (await status(leader))["encryptions"] >= 700 + before
-    await until(lambda: barrier.counts)
+    await until(lambda: barrier.has_reserved_uses)
 
 
 async def test_rotation_settings(leader: Any) -> None:
@@ -145,7 +145,7 @@ async def test_automatic_rotation_after_the_interval(
 async def test_automatic_rotation_after_a_restore(leader: Any) -> None:
     """The snapshot's encryption count is stale. A new cluster keeps its first key, although its state looks similar."""
     assert term(leader) == 1
-    await until(lambda: leader.core._unsealed_state.barrier.counts)
+    await until(lambda: leader.core._unsealed_state.barrier.has_reserved_uses)
     world = leader.cluster.world
     before = await values_of(world.storage)
     await leader.call("POST", "sys/mounts/kv", {"type": "kv"})
@@ -217,7 +217,7 @@ async def test_a_key_upgrade_record_stays_until_every_server_has_the_key(
 
 
 async def test_a_rotation_that_cannot_be_stored_changes_nothing(leader: Any, monkeypatch: pytest.MonkeyPatch) -> None:
-    await until(lambda: leader.core._unsealed_state.barrier.counts)
+    await until(lambda: leader.core._unsealed_state.barrier.has_reserved_uses)
     with monkeypatch.context() as patch:
 
         async def fail(*_: Any) -> None:
