@@ -74,10 +74,10 @@ class Machine(Protocol):
         """Start writing the current state to a file, and call `Raft.snapshot_saved` when done."""
 
     def begin_install(self, snapshot: Snapshot) -> None:
-        """Start replacing the state with the snapshot's file, and call `Raft.installed` when done."""
+        """Start replacing the key-value state with the contents of `snapshot`. Call `Raft.installed` when done."""
 
     def begin_restore(self, index: int, term: int, restore: RestoreFile) -> None:
-        """Start replacing the state with the restore file at `index`, and call `Raft.restored` when done."""
+        """Start loading the restore file that the log entry at `index` names. Call `Raft.restored` when done."""
 
 
 class Observer(Protocol):
@@ -90,4 +90,4 @@ class Observer(Protocol):
         """Handle this server's removal from the cluster."""
 
     def fatal(self, reason: str) -> None:
-        """Stop the server now. Nothing more may be acknowledged."""
+        """Stop the server after an unrecoverable error. It must not acknowledge any more entries or votes."""

@@ -93,7 +93,7 @@ class Member:
     more: tuple[Any, ...] = ()
 
     def pack(self) -> list[Any]:
-        """Return the fields in their stored form."""
+        """Return the member's fields as a list, for storing in an encoded cluster configuration."""
         beside = [self.key, self.since, *self.more] if self.key or self.more else []
         return [self.node_id, self.address, int(self.role), self.format, *beside]
 
@@ -219,7 +219,7 @@ class Snapshot:
 
 @dataclass(frozen=True, slots=True)
 class RestoreFile:
-    """A verified state file that a RESTORE entry names."""
+    """The name, SHA-256 and size of the file with which a snapshot restore replaces the state on all servers."""
 
     file: str
     sha256: str

@@ -86,7 +86,7 @@ class _Tokens:
         return key
 
     def value(self, key: str) -> str:
-        """Return the value of `key`."""
+        """Read and return the value that follows `key=`. Raise DiscoveryError if it is missing or badly quoted."""
         match = self._next()
         if match is None and self._at < len(self._text):
             raise DiscoveryError(f"the double quotes around the value of {key} do not end")

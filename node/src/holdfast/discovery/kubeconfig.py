@@ -91,7 +91,7 @@ class _File:
     document: Mapping[str, Any] = field(repr=False)
 
     def entry(self, kind: str, name: object) -> Mapping[str, Any]:
-        """Return the context, user or cluster with this name."""
+        """Return the kubeconfig's entry of type `kind` ("context", "user" or "cluster") with this name."""
         if not name:
             raise DiscoveryError(f"{self.path} names no {kind} to use: choose one with kubectl config use-context")
         listed = self.document.get(f"{kind}s")

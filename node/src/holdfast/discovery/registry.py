@@ -86,7 +86,10 @@ class Search:
         self.shown = " ".join(f"{key}={value}" for key, value in words)
 
     async def addresses(self) -> list[str]:
-        """Run the search (see `Finder.addresses`). Any error of the provider is raised as DiscoveryError."""
+        """Return the server addresses that the `auto_join` expression finds.
+
+        Any provider error is raised as DiscoveryError.
+        """
         try:
             async with asyncio.timeout(SEARCH_TIMEOUT_S):
                 return [str(address) for address in await self._finder.addresses()]

@@ -24,9 +24,10 @@ class SearchCancelled(Exception):
 
 
 async def in_thread(call: Callable[[Check], T], subject: str) -> T:
-    """Run `call` in a thread and return its result.
+    """Run the blocking address search `call` in a thread and return its result.
 
-    It receives a function to call between its steps, which stops it when cancelled.
+    `call` receives a function that it must call between its steps, and which raises SearchCancelled after a
+    cancellation.
 
     Raise DiscoveryError if the search times out, or if too many earlier searches are still running. The message begins
     with `subject`.

@@ -16,7 +16,7 @@ class DiscoveryError(Exception):
 
 
 class Finder(Protocol):
-    """A search that a provider has built from its settings."""
+    """A search for the addresses of cluster servers, which an `auto_join` provider builds from its settings."""
 
     async def addresses(self) -> list[str]:
         """Return the host or host:port of each server that may be in the cluster, in order of preference.
@@ -28,10 +28,10 @@ class Finder(Protocol):
 
 
 class Provider(Protocol):
-    """A provider: PROVIDER in a file of this package, or an entry point of the group `holdfast.discovery`.
+    """An `auto_join` address provider, such as aws or dns.
 
-    It may have `guarded`, a tuple of keys that only the configuration may set, because join requests are
-    unauthenticated.
+    It is either PROVIDER in a file of this package, or an entry point of the group `holdfast.discovery`. It may have
+    `guarded`, a tuple of keys that only the configuration may set, because join requests are unauthenticated.
     """
 
     @property

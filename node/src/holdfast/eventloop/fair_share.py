@@ -25,9 +25,12 @@ class FairScheduler:
         self._then: _Waiting = {}
 
     async def turn(self, address: str, *, hurried: bool = False) -> None:
-        """Wait for a slot in this or a later loop iteration, taking turns with other addresses.
+        """Wait until the unauthenticated client at `address` may use the event loop.
 
-        Set `hurried` if the client did not wait for its previous response. Clients that did wait go first.
+        Client addresses are served round-robin.
+
+        Set `hurried` if the client sent this request before it got its previous response. Such requests are served
+        last.
         """
         loop = asyncio.get_running_loop()
         if not self._running:
@@ -41,7 +44,7 @@ class FairScheduler:
         await future
 
     def _next(self) -> None:
-        """Hand out the slots of a new loop iteration."""
+        """Wake as many waiting clients as may run in this iteration of the event loop."""
         self._left = _SLOTS_PER_ITERATION
         while self._left > 0 and (queues := self._first or self._then):
             address = next(iter(queues))

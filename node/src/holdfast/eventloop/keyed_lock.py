@@ -14,7 +14,7 @@ class KeyedLock:
         self._locks: dict[str, tuple[asyncio.Lock, list[None]]] = {}  # name -> (lock, one item per holder or waiter)
 
     def __len__(self) -> int:
-        """Return the number of names in use."""
+        """Return the number of locks that are currently held or waited for."""
         return len(self._locks)
 
     def __contains__(self, name: str) -> bool:

@@ -55,7 +55,10 @@ class StepWatchdog:
         threading.Thread(target=self._look, name="steps", daemon=True).start()
 
     def run(self, callback: Callable[..., Any], *args: Any) -> Any:
-        """Run `callback` as one measured step. A nested call counts towards the outer step."""
+        """Run an event loop callback, and log it if it uses too much CPU time.
+
+        A nested call counts towards the outer one.
+        """
         if self._began is not None:
             return callback(*args)
         self._apart = self._stack = ""
@@ -70,7 +73,9 @@ class StepWatchdog:
                 self._report(took)
 
     def apart(self, reason: str) -> None:
-        """Mark the current step as expected to be slow, for `reason`."""
+        """Mark the running event loop callback as expected to be slow, so that it is logged with `reason` at debug
+        level.
+        """
         self._apart = reason
 
     def _report(self, took: float) -> None:
@@ -105,7 +110,7 @@ _steps: StepWatchdog | None = None
 
 
 def watch() -> None:
-    """Start reporting slow steps. Call this once the server has started."""
+    """Start logging event loop callbacks that take too long, if the watchdog is enabled. Call this after startup."""
     if _steps is not None:
         _steps.watching = True
         _steps.apart("starting")
@@ -118,7 +123,7 @@ def expect_slow_step(reason: str) -> None:
 
 
 def watched(protocol: Any) -> Any:
-    """Return `protocol` with its callbacks measured, if the watchdog is enabled."""
+    """Return the asyncio `protocol`, changed so that the watchdog times its callbacks if the watchdog is enabled."""
     if _steps is not None:
         kind: Any = type(protocol)
         protocol.__class__ = _watched_class(kind)

@@ -122,9 +122,10 @@ def labelled(parent: Block, key: str, inside: str = "") -> list[tuple[str, Block
 
 
 def merge(into: Block, other: Block, replaced: Iterable[str] = ()) -> None:
-    """Merge a later file into `into`.
+    """Merge `other`, the block from a later configuration file, into `into`.
 
-    Its values win, and its blocks are appended, except that those in `replaced` replace earlier ones.
+    Its plain values override earlier ones. Its nested blocks are appended, except that those whose key is in `replaced`
+    replace the earlier ones.
     """
     for key, value in other.items():
         here = into.get(key)

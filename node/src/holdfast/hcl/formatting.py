@@ -24,9 +24,9 @@ class _Token(NamedTuple):
 
 @dataclass(slots=True)
 class _Entry:
-    """An item with the comments directly above it, or standalone comments if `head` is empty.
+    """One HCL attribute or block to format, with the comments directly above it.
 
-    `line` is the line of its first key.
+    If `head` is empty, it holds only standalone comments. `line` is the line of its first key.
     """
 
     above: list[str]
@@ -49,7 +49,10 @@ class _Entry:
 
 
 def formatted(text: str) -> str:
-    """Return the formatted text, which has the same meaning. Raise HclError if it is invalid."""
+    """Return the HCL `text` in canonical layout, with its meaning and comments unchanged.
+
+    Raise HclError if it is invalid.
+    """
     text = text.replace("\r\n", "\n")
     entries = _Reader(text).entries()
     lines = [

@@ -21,7 +21,10 @@ def parse_hcl(text: str, source: str) -> Block:
 
 
 def _near(text: str, line: int) -> str:
-    """Return a hint with only the first word of the line, so that no message shows a value, which may be secret."""
+    """Return " near 'word'" with the first word of the given line, for a syntax error message, or "".
+
+    The rest of the line is never shown, because it may hold a secret.
+    """
     lines = text.splitlines()
     words = lines[line - 1].split() if 0 < line <= len(lines) else []
     return f" near {words[0]!r}" if words and words[0].replace("_", "").isalnum() and len(words[0]) < 40 else ""

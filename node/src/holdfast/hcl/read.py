@@ -40,7 +40,10 @@ def scalars(
 def leniently(
     block: Block, key: str, reader: Reader, warnings: list[str], variable: tuple[str, str] | None = None
 ) -> dict[str, Any]:
-    """Read one key like `scalars`, but leave out an invalid value and add a warning."""
+    """Read and validate one setting of `block`.
+
+    If its value is invalid, add a warning and return {} instead of raising.
+    """
     try:
         return scalars(block, {key: reader}, {key: variable} if variable else None)
     except ConfigError as error:

@@ -124,7 +124,11 @@ _FLAGS: dict[str, Callable[[Interface], bool]] = {
 
 
 def _matching(selector: str, text: str, found: Interfaces) -> Interfaces:
-    """Return the addresses that match one of the alternatives in `text`, which are separated by "|"."""
+    """Return the interface addresses in `found` whose `selector` attribute, such as "name" or "network", matches
+    `text`.
+
+    `text` may hold several alternatives, separated by "|".
+    """
     parts = text.lower().split("|")
     selector = selector.lower()
     if selector == "name":

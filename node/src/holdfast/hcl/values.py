@@ -50,7 +50,7 @@ def integer(value: Any) -> int:
 
 
 def natural(value: Any) -> int:
-    """Return a non-negative integer."""
+    """Parse a configuration value as a non-negative integer. Raise ValueError if it is not one."""
     number = integer(value)
     if number < 0:
         raise ValueError("the number must not be negative")
@@ -58,7 +58,7 @@ def natural(value: Any) -> int:
 
 
 def string(value: Any) -> str:
-    """Return a string. A number is converted to one."""
+    """Return a configuration value as a string, converting a number. Raise ValueError for any other type."""
     if isinstance(value, str):
         return value
     if isinstance(value, int | float) and not isinstance(value, bool):

@@ -233,9 +233,7 @@ class Acceptor:
         return bool(longest)
 
     def _cancel(self, tasks: dict[asyncio.Task[None], Callable[[], None]], count: int) -> bool:
-        """Cancel up to `count` unfinished tasks, and return whether there were any.
-
-        A finished task is already an open connection.
+        """Cancel up to `count` of the `tasks` that are still opening a connection, and return whether there were any.
         """
         found = list(islice((task for task in tasks if not task.done()), count))
         for task in found:

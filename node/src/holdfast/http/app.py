@@ -55,9 +55,9 @@ class Application:
         return self._pipeline.router.find(path[len(PREFIX) :])[0].form is BodyFormat.STREAM
 
     async def admit(self, request: Request) -> Reply | None:
-        """Run the head phase. Return an error response, or None if a body of up to `limit_of` bytes may follow.
+        """Route and authenticate a request from its head alone, before its body is read. Never raise.
 
-        Never raise.
+        Return an error response, or None if the body may now be read, up to `limit_of` bytes.
         """
         try:
             await self._head(request)
@@ -66,7 +66,7 @@ class Application:
         return None
 
     def limit_of(self, request: Request) -> int:
-        """Return the maximum body size of an admitted request, in bytes."""
+        """Return the maximum body size in bytes for a routed request. It is lower if the route needs no token."""
         route = request.route
         assert route is not None
         limit = forwarding.limits(self.context, request)[0]
@@ -95,9 +95,9 @@ class Application:
             return await self._forward(request)
 
     async def forwarded(self, head: bytes, body: Body) -> tuple[bytes, Body]:
-        """Answer a request that a standby has forwarded. Raise NotLeader if this server is not the leader.
+        """Serve a request that a standby has forwarded, and return the encoded head and the body of the response.
 
-        This is the handler for `HighAvailability.on_forward`.
+        This is the handler for `HighAvailability.on_forward`. Raise NotLeader if this server is not the leader.
         """
         reply: Reply | Stream
         if gone := forwarding.gone_request(head):
@@ -151,7 +151,7 @@ class Application:
         return await (self._stream(request, body) if route.form is BodyFormat.STREAM else self._local(request))
 
     async def _local(self, request: Request) -> Reply:
-        """Run an admitted request on this server. Raise StandbyError if the leader has to run it."""
+        """Run a request whose head has been checked, on this server. Raise StandbyError if the leader has to run it."""
         try:
             response = await self._run(request)
             if request.operation in (Operation.LIST, Operation.SCAN):
@@ -189,7 +189,7 @@ class Application:
     # Streamed requests
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
-        """Answer one HTTP request on a streaming route."""
+        """Serve one HTTP request on a streaming route."""
         request = _request_of(scope, self.context.proxies)
         try:
             reply = await self._streamed(request, receive, send)
@@ -202,7 +202,12 @@ class Application:
             await send({"type": "http.response.body", "body": b"" if request.method == "HEAD" else reply.body})
 
     async def _streamed(self, request: Request, receive: Receive, send: Send) -> Reply | None:
-        """Return a response to send, or None if it has been streamed already. Raise Disconnected or Aborted."""
+        """Serve a streaming request.
+
+        Return the response that is still to be sent, or None if it has been streamed already.
+
+        Raise Disconnected or Aborted.
+        """
         if (refusal := await self.admit(request)) is not None:
             return refusal
         upload = request.operation in (Operation.UPDATE, Operation.PATCH)
@@ -215,7 +220,10 @@ class Application:
         return None
 
     async def _stream_anywhere(self, request: Request, body: forwarding.SingleUseBody) -> Reply | Stream:
-        """Run an admitted streaming request on this server or on the leader. Raise Disconnected if the client leaves."""
+        """Run a streaming request on this server, or forward it to the leader if this is a standby.
+
+        Raise Disconnected if the client leaves.
+        """
         try:
             return await self._stream(request, body)
         except StandbyError:
@@ -229,7 +237,7 @@ class Application:
                 return await self.refuse(request, error)
 
     async def _stream(self, request: Request, body: Body) -> Reply | Stream:
-        """Run an admitted streaming request on this server. Raise StandbyError or Disconnected."""
+        """Run a streaming request whose head has been checked, on this server. Raise StandbyError or Disconnected."""
         request.stream = body
         try:
             response = await self._pipeline.run(request)

@@ -10,7 +10,7 @@ ANONYMOUS_TOTAL_LIMIT = 16_777_216  # The part of that limit that unauthenticate
 
 
 class Budget:
-    """A number of bytes that several requests share."""
+    """A memory allowance, in bytes, that the bodies of concurrent requests share."""
 
     def __init__(self, total: int = BODIES_LIMIT) -> None:
         self._left = total

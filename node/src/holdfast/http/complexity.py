@@ -37,7 +37,7 @@ class JsonLimits:
 
 
 class TooComplex(ValueError):
-    """The document exceeds a limit. The message names it."""
+    """A JSON document that exceeds the limit on memory or on the number of strings. The message says which."""
 
 
 class TooDeep(ValueError):
@@ -45,7 +45,10 @@ class TooDeep(ValueError):
 
 
 def is_plain(body: bytes, limits: JsonLimits) -> bool:
-    """Return whether the counts of quotes, brackets and bytes alone prove that no limit is exceeded."""
+    """Return whether a JSON body is so small and flat that it cannot exceed the limits on memory, strings or depth.
+
+    This only counts bytes, quotes and brackets. If it returns False, `check` must examine the body.
+    """
     return (
         (limits.memory < 0 or len(body) * _OBJECT <= limits.memory)
         and (limits.strings < 0 or body.count(b'"') <= 2 * limits.strings)
@@ -54,7 +57,7 @@ def is_plain(body: bytes, limits: JsonLimits) -> bool:
 
 
 def check(body: bytes, limits: JsonLimits) -> Iterator[None]:
-    """Check the limits, yielding every few milliseconds.
+    """Check a JSON body against the limits on memory, number of strings and depth, yielding every few milliseconds.
 
     Raise TooComplex or TooDeep. Invalid JSON is left to the decoder.
     """
@@ -96,7 +99,10 @@ class _Counter:
         self.depth = 0
 
     def string(self) -> None:
-        """Count one more string. Its bytes have been counted already."""
+        """Count one JSON string against the limits, or raise TooComplex.
+
+        The caller has already counted its content's bytes.
+        """
         self.memory += _STRING
         self._check()
         self.strings += 1

@@ -117,7 +117,7 @@ class Exchange:
         return True
 
     def judge(self) -> None:
-        """Stop reading the incomplete body until the application has admitted the request."""
+        """Pause reading the request body, and have the application check the request's route and token first."""
         if self._admission is None and not self.refused:
             self._flow.pause_reading()
             self._admission = asyncio.get_running_loop().create_task(self._admit())
@@ -150,11 +150,13 @@ class Exchange:
 
     @property
     def refused(self) -> bool:
-        """Return whether the rest of the body can be discarded."""
+        """Return whether the request was rejected or already has its response, so that the rest of its body can be
+        discarded.
+        """
         return self.response_complete or self._refusal is not None
 
     def release(self) -> None:
-        """Release the body's memory, after the request was answered, refused or abandoned."""
+        """Drop the buffered request body and return its bytes to the shared memory budget."""
         self._body = []
         taken, self._taken = self._taken, 0
         self._app.context.bodies.give(taken)
@@ -162,7 +164,7 @@ class Exchange:
             self._app.context.anonymous_bodies.give(taken)
 
     def abandon(self) -> None:
-        """Clean up after the client has disconnected."""
+        """Cancel the check of the request's head and free its body, because the client has disconnected."""
         if self._admission is not None:
             self._admission.cancel()
         self.release()
@@ -218,7 +220,9 @@ class Exchange:
         self._admission = asyncio.get_running_loop().create_task(answer())
 
     def turn(self) -> None:
-        """Note that all earlier requests on the connection have been answered, and send a pending error."""
+        """Note that all earlier requests on the connection have their responses, and send this request's error if it
+        has one.
+        """
         self._alone = True
         if self._refusal is not None and (self._admission is None or self._admission.done()):
             self._write(self._refusal, early=True)

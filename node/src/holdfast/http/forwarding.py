@@ -101,7 +101,7 @@ async def send_to_leader(context: Context, request: Request, local: Local) -> Re
 
 
 def _report_gone(cluster: HighAvailability, request_id: str) -> None:
-    """Tell the leader, in the background, that nobody waits for this request."""
+    """Tell the leader, in the background, that the client of a forwarded request has disconnected."""
 
     async def report() -> None:
         with contextlib.suppress(StorageError):
@@ -115,7 +115,7 @@ def _report_gone(cluster: HighAvailability, request_id: str) -> None:
 
 
 def gone_request(head: bytes) -> str:
-    """Return the request ID in a notice from `_report_gone`, or "" for any other head."""
+    """Return the request ID if `head` is a standby's notice that a client has disconnected, and otherwise ""."""
     fields = _unpacked(head, 2) if head[:1] == b"\x92" else None  # an array of two
     return fields[1] if fields is not None and fields[0] == _GONE and isinstance(fields[1], str) else ""
 

@@ -58,5 +58,5 @@ class Listener:
 
     @property
     def without(self) -> frozenset[str]:
-        """Return the active settings that disable a path, or its token check, on this listener."""
+        """Return the names of this listener's enabled settings that turn off an API path or its token check."""
         return frozenset(name for name in (*_DISABLING_SETTINGS, *_METRICS) if getattr(self, name) is not False)

@@ -17,7 +17,10 @@ _INLINE_AUTH = b"x-vault-inline-auth-path"
 
 
 def check_headers(request: Request) -> None:
-    """Check these headers and set `request.wrap_ttl`. Raise ApiError 400 before the request has any effect."""
+    """Validate the response wrapping, MFA and inline authentication headers, and set `request.wrap_ttl`.
+
+    Raise ApiError 400 for an invalid or unsupported one, before the request has any effect.
+    """
     headers = request.headers
     if _WRAP_TTL in headers:
         request.wrap_ttl = _wrap_ttl(headers[_WRAP_TTL].decode("latin-1"))

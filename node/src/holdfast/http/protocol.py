@@ -93,8 +93,7 @@ class ApiProtocol(HttpToolsProtocol):
 
     @property
     def waiting(self) -> tuple[bool, float] | None:
-        """Return whether the connection has had a request and since when it is idle, or None if a request is in
-        progress.
+        """Return (has had a request, idle since) to rank this connection for eviction, or None if it is busy.
 
         A client that has stopped reading a response, or stopped sending a request, counts as idle after a while. This
         also applies if the connection is due to close after that response.
@@ -250,7 +249,11 @@ class ApiProtocol(HttpToolsProtocol):
             self.send_400_response("Invalid HTTP request received.")
 
     def _end_body(self, status: int, text: str) -> None:
-        """Give up on a body that does not end. Pending responses are sent first."""
+        """Stop reading a request body that is too slow or whose trailers are too large, and fail the request with
+        `status`.
+
+        The responses to earlier requests are sent first.
+        """
         exchange = self._exchange
         if exchange is None:
             self.transport.close()
@@ -412,7 +415,7 @@ class ApiProtocol(HttpToolsProtocol):
         self._rest_if_idle()
 
     def _read_on(self) -> None:
-        """Resume parsing, now that at most one parsed request is unanswered."""
+        """Resume parsing pipelined requests, now that at most one parsed request still waits for its response."""
         data, self._kept = self._kept, b""
         if data:
             self.data_received(data)

@@ -89,8 +89,9 @@ class _Parser:
         return value
 
     def _stretch(self) -> bytes:
-        """Return a run of complete values of the current array that has no strings and ends before a comma, or b"" if
-        none is near.
+        """Return the next run of JSON array elements that can be decoded in one call, or b"" if there is none nearby.
+
+        The run contains no strings and ends before a comma.
         """
         start = self.position
         if start < self._look_from:

@@ -22,7 +22,7 @@ class _Job:
 
 
 class TimeLimit:
-    """Runs work for at most `limit` seconds (0: no limit)."""
+    """A timeout for coroutines, which cancels each one after `limit` seconds (0: no limit)."""
 
     def __init__(self, limit: float) -> None:
         self.limit = limit
@@ -31,7 +31,9 @@ class TimeLimit:
         self._timer: asyncio.TimerHandle | None = None
 
     def __len__(self) -> int:
-        """Return the number of tracked jobs."""
+        """Return the number of `run` calls whose deadlines are tracked, including finished ones that are not cleaned up
+        yet.
+        """
         return len(self._jobs)
 
     async def run(self, work: Awaitable[T]) -> T:

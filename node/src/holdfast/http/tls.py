@@ -142,7 +142,7 @@ _INDENTED = re.compile(rb"^[ \t]+-----BEGIN ", re.MULTILINE)
 
 
 def explain(certificate: str, key: str) -> str:
-    """Return a sentence that describes the problem with these files, or "" if none is found."""
+    """Return why a TLS certificate file and key file cannot be used together, or "" if no cause is found."""
     try:
         contents = {path: Path(path).read_bytes() for path in (certificate, key)}
     except OSError:

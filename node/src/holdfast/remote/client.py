@@ -209,7 +209,7 @@ class _Sockets:
         self._open.append(sock.dup())
 
     def cut(self) -> None:
-        """Shut down all connections, which unblocks any thread that waits on them."""
+        """Shut down all sockets of this HTTP call, which unblocks any thread that waits on them."""
         self._cut = True
         for sock in self._open:
             with contextlib.suppress(OSError):
@@ -292,7 +292,7 @@ class RemoteClient:
 
     @property
     def target(self) -> Target:
-        """Return a value that is equal for clients that contact the same server with the same settings."""
+        """Return a comparison key that is equal for clients with the same server URL and TLS settings."""
         parts = urlsplit(self.address)
         return parts.scheme, self.endpoint, parts.path, self._tls
 

@@ -93,7 +93,7 @@ class AwsKmsSettings:
         return ()
 
     async def open(self) -> Seal:
-        """Return the seal. AWS is not contacted until a value is encrypted or decrypted."""
+        """Return the AWS KMS seal for these settings. AWS is not contacted until a value is encrypted or decrypted."""
         return AwsKms(self)
 
 

@@ -39,8 +39,9 @@ _HEX = b"0123456789abcdefABCDEF"
 
 @dataclass(frozen=True, slots=True)
 class Source:
-    """One configured key. `mark` is a fingerprint that reveals nothing about the key, or "" if the key could not be
-    read.
+    """The ID and source of one key of a static seal.
+
+    `mark` is a fingerprint that reveals nothing about the key, or "" if the key could not be read.
     """
 
     key_id: str

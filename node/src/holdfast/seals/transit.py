@@ -173,7 +173,7 @@ class Transit:
         return _parsed(sealed).key_id == _parsed(await self.wrap(b"a")).key_id
 
     async def close(self) -> None:
-        """Stop renewing the token."""
+        """Stop the background renewal of the token that the transit seal uses."""
         if self._renewing is not None:
             self._renewing.cancel()
 

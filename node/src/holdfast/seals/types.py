@@ -87,7 +87,10 @@ class AutoSeal(Protocol):
     def weakness(self) -> str: ...
 
     async def open(self) -> Seal:
-        """Open and return the seal. Raises SealUnavailable if it cannot be used yet, and the caller retries later."""
+        """Return a `Seal` that is ready to encrypt and decrypt.
+
+        Raises SealUnavailable if the caller should retry later.
+        """
 
 
 @dataclass(frozen=True, slots=True)

@@ -179,7 +179,7 @@ class Frozen:
             yield from zip(keys, values, strict=True)
 
     def discard(self) -> Iterator[None]:
-        """Release the data, a small piece per iteration. A reader that continues gets DiscardedError."""
+        """Free this point-in-time view, a small piece per iteration. Reading it afterwards raises DiscardedError."""
         leaves, self._leaves = self._leaves, None
         while leaves:
             del leaves[-_LEAVES_PER_RELEASE:]

@@ -30,7 +30,7 @@ class ReplacingError(Exception):
 
 
 def encode(proposals: Sequence[object]) -> bytes:
-    """Return the payload of a command that contains these proposals."""
+    """Encode a batch of write transactions as the payload of one Raft log entry."""
     packed: bytes = msgpack.packb(proposals)
     return packed
 
@@ -87,7 +87,7 @@ class State:
         return found[1] if found else 0
 
     def put(self, key: str, value: bytes, revision: int) -> None:
-        """Store one value."""
+        """Store `value` at `key` with the given revision, without going through a log entry."""
         self._items.put(key, (value, revision))
 
     def delete(self, key: str) -> None:
@@ -173,17 +173,26 @@ class Replacing(State):
         raise ReplacingError
 
     def get(self, key: str) -> Value | None:
-        """Return (value, revision) for a kept key. Raises ReplacingError for other keys."""
+        """Return (value, revision) for a key that stays readable while the state is replaced.
+
+        Other keys raise ReplacingError.
+        """
         self._check(key)
         return super().get(key)
 
     def children(self, prefix: str, after: str = "", limit: int = 0) -> list[str]:
-        """List the children of a kept prefix. Raises ReplacingError for other prefixes."""
+        """List the children of a prefix that stays readable while the state is replaced.
+
+        Other prefixes raise ReplacingError.
+        """
         self._check(prefix)
         return super().children(prefix, after, limit)
 
     def keys(self, prefix: str, after: str = "", limit: int = 0) -> list[str]:
-        """List the keys under a kept prefix. Raises ReplacingError for other prefixes."""
+        """List the keys under a prefix that stays readable while the state is replaced.
+
+        Other prefixes raise ReplacingError.
+        """
         self._check(prefix)
         return super().keys(prefix, after, limit)
 

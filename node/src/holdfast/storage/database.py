@@ -70,7 +70,10 @@ class Table(Protocol):
     async def close(self) -> None: ...
 
     def on_replaced(self, listener: Callable[[], None]) -> None:
-        """Register `listener` to be called, after `epoch` changes, if the table has lost acknowledged writes."""
+        """Register `listener` to be called if the database loses acknowledged writes, for example in a failover.
+
+        `epoch` has already changed when it is called.
+        """
 
     async def confirm(self) -> None:
         """Confirm that this process owned the table at some point after the call began.
@@ -155,7 +158,11 @@ class Cache:
         return found
 
     def reading(self, keys: Iterable[str]) -> dict[str, object]:
-        """Register the start of a database read of `keys`, and return the markers to pass to `read`."""
+        """Note that a database read of `keys` is starting, so that a concurrent write can keep its result out of the
+        cache.
+
+        Return one marker per key, to pass to `read` with the result.
+        """
         marks: dict[str, object] = {}
         for key in keys:
             if key not in self._writing:
@@ -164,7 +171,10 @@ class Cache:
         return marks
 
     def read(self, marks: Mapping[str, object], found: Mapping[str, Item] | None) -> None:
-        """Finish a read and cache the results that no write has overtaken. `found` is None if the read failed."""
+        """Cache the result of a database read, except for keys that were written during it.
+
+        `marks` is the result of `reading`. `found` is None if the read failed.
+        """
         for key, mark in marks.items():
             others = self._reading.get(key)
             if others is None or mark not in others:
@@ -256,13 +266,15 @@ class Database:
         await self._table.close()
 
     async def reserve(self, cluster_id: str) -> None:
-        """Do nothing, because this storage is not shared."""
+        """Do nothing, because only storage that several servers share has to be reserved for a cluster."""
 
     async def give_back(self, cluster_id: str) -> None:
-        """Do nothing, because this storage is not shared."""
+        """Do nothing, because only storage that several servers share has a reservation to release."""
 
     def on_replaced(self, listener: Callable[[], None]) -> None:
-        """Register `listener` to be called if the stored state is replaced without a STATE_REPLACED event."""
+        """Register `listener` to be called if the database reverts to an earlier state and so loses acknowledged
+        writes.
+        """
         self._listeners.append(listener)
 
     def _replaced(self) -> None:
@@ -328,7 +340,7 @@ class Database:
         return await self._table.children(prefix, after, limit)
 
     async def read_barrier(self) -> None:
-        """Confirm that this process owns the table. The first call claims it."""
+        """Confirm that this process is the database's only writer. The first call makes it the writer."""
         await self._table.confirm()
 
     async def transaction(

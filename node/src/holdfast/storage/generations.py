@@ -37,7 +37,10 @@ Change = tuple[Mapping[str, bytes], Collection[str]]  # puts and deletes
 
 
 class GenerationName(NamedTuple):
-    """The ID of a generation: its leadership number, and how often that leader has rewritten the state."""
+    """The ID of a generation, which is a state file and its change log in shared storage.
+
+    It consists of the number of the leader's term and of how often that leader has rewritten the state.
+    """
 
     leadership: int
     part: int
@@ -48,7 +51,7 @@ class GenerationName(NamedTuple):
 
 
 class LoadedGeneration(NamedTuple):
-    """A read position: the generation's whole state file, and its log up to offset `end`."""
+    """How much of the shared storage a server has loaded: a generation's state file, and its log up to offset `end`."""
 
     name: GenerationName | None
     end: int
@@ -58,7 +61,7 @@ NOTHING = LoadedGeneration(None, 0)
 
 
 class Generations:
-    """The generations in `folder`, which must already exist."""
+    """The reader and writer of the state files and change logs in the shared directory `folder`, which must exist."""
 
     def __init__(self, folder: Path) -> None:
         self._folder = folder
@@ -68,7 +71,7 @@ class Generations:
     # -- reading
 
     def latest(self) -> GenerationName | None:
-        """Return the current generation, or None if nothing has been written yet."""
+        """Return the name of the newest state file's generation, or None if nothing has been written yet."""
         found = (_STATE.fullmatch(name) for name in os.listdir(self._folder))
         return max((GenerationName(int(match[1]), int(match[2])) for match in found if match), default=None)
 
@@ -175,7 +178,7 @@ class Generations:
             ) from None
 
     def give_back(self, cluster_id: str) -> None:
-        """Release the reservation of a cluster that was not formed after all."""
+        """Release the directory's reservation for `cluster_id`, because forming that cluster failed."""
         if self.reserve(cluster_id) is not None:
             (self._folder / _CLUSTER).unlink()
 

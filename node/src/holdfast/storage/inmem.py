@@ -29,10 +29,10 @@ class InmemStorage:
         """Do nothing, because there is nothing to close."""
 
     async def reserve(self, cluster_id: str) -> None:
-        """Do nothing, because this storage is not shared."""
+        """Do nothing, because only storage that several servers share has to be reserved for a cluster."""
 
     async def give_back(self, cluster_id: str) -> None:
-        """Do nothing, because this storage is not shared."""
+        """Do nothing, because only storage that several servers share has a reservation to release."""
 
     def on_replaced(self, listener: Callable[[], None]) -> None:
         """Do nothing, because this storage is never replaced."""

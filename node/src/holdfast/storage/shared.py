@@ -34,7 +34,7 @@ class FencedTable(Table, Protocol):
         """Reserve the table for a Raft cluster that is about to be formed. Return False if another cluster owns it."""
 
     async def give_back(self, cluster_id: str) -> None:
-        """Release the reservation of a cluster that was not formed after all."""
+        """Release the table's reservation for `cluster_id`, because forming that cluster failed."""
 
     @property
     def rewriting(self) -> float:
@@ -164,11 +164,13 @@ class Shared:
             )
 
     async def give_back(self, cluster_id: str) -> None:
-        """Release the reservation of a cluster that was not formed after all. See `Backend.give_back`."""
+        """Release the database's reservation for `cluster_id`, because forming that cluster failed."""
         await self._table.give_back(cluster_id)
 
     def on_replaced(self, listener: Callable[[], None]) -> None:
-        """Register `listener` to be called if the stored state is replaced without a STATE_REPLACED event."""
+        """Register `listener` to be called if the database reverts to an earlier state and so loses acknowledged
+        writes.
+        """
         self._data.on_replaced(listener)
 
     async def get(self, key: str) -> Item | None:
@@ -198,6 +200,6 @@ class Shared:
         return await self._data.transaction(preconditions, puts, deletes)
 
     async def read_barrier(self) -> None:
-        """Confirm that this server is the leader and holds the fence. Raises NotLeader."""
+        """Confirm that this server is the leader and the database's only writer. Raises NotLeader."""
         await self._elector.read_barrier()
         await self._data.read_barrier()

@@ -166,7 +166,9 @@ class SharedFileTable:
         self._epoch += 1
 
     def _give_up(self) -> None:
-        """Give up ownership and force a reload, because memory may no longer match the files."""
+        """Stop acting as the shared directory's writer and force a reload, because memory may no longer match the
+        files.
+        """
         self._term, self._known = None, NOTHING
         self._epoch += 1
 
@@ -188,7 +190,7 @@ class SharedFileTable:
         return self._files.reserve(cluster_id)
 
     async def give_back(self, cluster_id: str) -> None:
-        """Release the reservation of a cluster that was not formed after all. See `FencedTable.give_back`."""
+        """Release the directory's reservation for `cluster_id`, because forming that cluster failed."""
         await self._run(lambda: self._files.give_back(cluster_id))
 
     async def _disk(self) -> tuple[int, int]:

@@ -357,9 +357,10 @@ class PortCertificates(Protocol):
         """
 
     def sign_with(self, sign: Callable[[str, str], str] | None) -> None:
-        """Set the leader's signer, `sign(node_id, request)`.
+        """Set the function with which the leader signs the servers' certificate requests, or None to sign nothing.
 
-        It is called after a server reports its status, and returns a new certificate (PEM) or "".
+        `sign(node_id, request)` is called after a server reports its certificate status, and returns a new certificate
+        (PEM) or "".
         """
 
     async def trust(self, ca: Sequence[str]) -> None:
@@ -505,10 +506,17 @@ class Backend(Storage, Protocol):
         """
 
     async def give_back(self, cluster_id: str) -> None:
-        """Release the reservation of a cluster that was not formed after all. Raises StorageError."""
+        """Release shared storage's reservation for `cluster_id`, because forming that cluster failed.
+
+        Raises StorageError.
+        """
 
     def on_replaced(self, listener: Callable[[], None]) -> None:
-        """Register `listener` to be called if the stored state is replaced without a STATE_REPLACED event."""
+        """Register `listener` to be called if the database reverts to an earlier state and so loses acknowledged
+        writes.
+
+        Restores and installed snapshots do not call it. They are reported with the STATE_REPLACED event.
+        """
 
     async def start(self) -> None:
         """Start the backend. Call this before any other method. Raises StorageError."""

@@ -82,7 +82,8 @@ def failure_tolerance(
 ) -> int:
     """Return how many more voters can fail, in the worst case, while a leader can still be elected.
 
-    A server can lead if it is healthy (`well`) and forms a quorum with the healthy voters that it is `linked` to.
+    `well` maps each node ID to whether that server is healthy. `linked(a, b)` says whether two servers are connected. A
+    server can lead if it is healthy and forms a quorum with the healthy voters that it is connected to.
     """
     voters = configuration.voters
     alive = frozenset(v for v in voters if well.get(v))
@@ -106,7 +107,10 @@ def reconcile(
     leader_since: float,
     settings: Settings,
 ) -> Promote | Cleanup | None:
-    """Return the next configuration change, or None. `servers` holds every member except the leader."""
+    """Return autopilot's next action: promote a learner, remove a dead server, or None.
+
+    `servers` holds the health of every member except the leader.
+    """
     fresh = now - leader_since < settings.server_stabilization_time
     for member in configuration.members:
         health = servers.get(member.node_id)

@@ -64,7 +64,9 @@ class Election:
         self.reset(now)
 
     def forget_leader(self) -> None:
-        """End stickiness, because the leader transferred leadership or this server stepped down."""
+        """Allow this server to grant votes at once, after the leader transferred leadership or this server stepped
+        down.
+        """
         self._heard = float("-inf")
 
     def sticky(self, now: float) -> bool:
@@ -76,7 +78,7 @@ class Election:
         return float("-inf") < self._heard < now - 2 * self.timeout
 
     def expired(self, now: float) -> bool:
-        """Return whether it is time to campaign."""
+        """Return whether the election timeout has passed, so that this server should start an election."""
         return now >= self.deadline
 
 

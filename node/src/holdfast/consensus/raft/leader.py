@@ -108,7 +108,7 @@ class Leadership:
         return quorum.reached(self.raft.history.latest.voters, alive | {self.raft.node_id})
 
     def change_refusal(self, voters: frozenset[str], now: float) -> str | None:
-        """Return the reason why a change to these voters could not be committed, or None.
+        """Return why it is unsafe to change the set of voters to `voters` now, or None if it is safe.
 
         A quorum of the new voters must have responded recently (etcd's strict reconfiguration check). A change takes
         effect as soon as it is appended, so otherwise the leader would step down and no leader could be elected until a
@@ -149,7 +149,7 @@ class Leadership:
                 self.raft.network.send(node_id, Removed(self.raft.history.latest_index, self.term))
 
     def replicate(self, now: float) -> None:
-        """Send everything that is due."""
+        """Send each follower the heartbeats, log entries and file chunks that are due at time `now`."""
         raft = self.raft
         self._begin_round(now)
         late = self.reads.round_seq is not None and now - self._asked_at >= raft.timing.patience
@@ -210,15 +210,14 @@ class Leadership:
         self.lease.sent(self.seq, now)
 
     def may_read(self, now: float) -> bool:
-        """Return whether reads can skip the heartbeat round.
+        """Return whether the leader can serve a read without first confirming its leadership with heartbeats.
 
-        They can if the lease holds or there are no other members, provided that the commit index covers every write
-        that may have been acknowledged.
+        It can if its lease is valid or it is the only member, provided that it has committed an entry in this term.
         """
         return (not self.progress or self.lease.valid(now)) and self.raft.commit >= self.noop_index
 
     def confirm_reads(self) -> None:
-        """Release the reads whose round a quorum has confirmed, and extend the lease."""
+        """Release the pending reads once a quorum has acknowledged their heartbeat, and extend the leader lease."""
         if self.lease.duration:
             answered = {peer: p.acked_seq for peer, p in self.progress.items()}
             answered[self.raft.node_id] = self.seq
@@ -309,7 +308,7 @@ class Leadership:
         return [] if quorum.reached(voters, voters - full) else sorted(full)
 
     def restore_progress(self) -> int:
-        """Return how many bytes of the restore file the slowest member of the fastest quorum holds."""
+        """Return how many bytes of the restore file have been copied to at least a quorum of servers."""
         acked = sorted((max(0, s.acked) for s in self._restores.values()), reverse=True)
         needed = quorum.majority(self.raft.history.latest.voters) - 1
         if needed == 0 or len(acked) < needed:
@@ -325,19 +324,19 @@ class Leadership:
         self._restores.clear()
 
     def installing(self, now: float) -> bool:
-        """Return whether a responsive follower is receiving a snapshot. It will need the entries logged since."""
+        """Return whether a responsive follower is receiving a snapshot, and so will need the log entries after it."""
         limit = self.raft.timing.quorum
         return any(now - self.progress[peer].acked_at < limit for peer in self._snapshots if peer in self.progress)
 
     def files_in_use(self) -> set[str]:
-        """Return the names of the files that are being sent."""
+        """Return the names of the snapshot and restore files that the leader is sending to followers."""
         names = {file for _, file in self._restores}
         return names | {snapshot.file for snapshot, _, _ in self._snapshots.values()}
 
     # --- responses ---
 
     def on_ack(self, peer: str, ack: Ack, now: float) -> None:
-        """Handle a response from this term to an Append or Install message."""
+        """Update a follower's replication progress from its response to an Append or Install message of this term."""
         progress = self.progress.get(peer)
         if progress is None or ack.seq < progress.from_seq:
             return
@@ -353,7 +352,8 @@ class Leadership:
             progress.on_reject(ack.prev, ack.index)
 
     def on_heartbeat_ack(self, peer: str, ack: HeartbeatAck, now: float) -> None:
-        """Handle a response from this term to a Heartbeat."""
+        """Record the health that a follower reports in a heartbeat response, and release the reads that this confirms.
+        """
         progress = self.progress.get(peer)
         if progress is None or ack.seq < progress.from_seq:
             return
@@ -404,7 +404,10 @@ class Leadership:
         return self.transfer_target
 
     def has_room(self, now: float, own: bool = True) -> bool:
-        """Return whether a quorum has disk space for client writes. `own` says whether this server has."""
+        """Return whether a quorum of responsive voters has disk space for client writes.
+
+        The leader counts toward that quorum only if `own` is True.
+        """
         limit = self.raft.timing.quorum
         roomy = {peer for peer, p in self.progress.items() if p.writable and now - p.acked_at < limit}
         return quorum.reached(self.raft.history.latest.voters, roomy | ({self.raft.node_id} if own else set()))

@@ -63,7 +63,7 @@ class RaftLog(JournalBase):
         self.bytes_since_snapshot = max(0, self.bytes_since_snapshot - size)
 
     def deleteEntriesTo(self, entryTo: int) -> None:
-        """Forget entries before position `entryTo`, which becomes the sentinel (memory only)."""
+        """Drop the entries before position `entryTo` from memory, but not from disk. That entry becomes the first."""
         self.bytes -= sum(len(entry.command) for entry in self._entries[:entryTo])
         del self._entries[:entryTo]
 
@@ -88,17 +88,17 @@ class RaftLog(JournalBase):
         return self._commit
 
     def setCurrentTerm(self, term: int, votedForNodeId: str | None) -> None:
-        """Record term and vote."""
+        """Store the current election term and the server that this server voted for in it."""
         if (term, votedForNodeId) != (self._term, self._voted_for):
             self._term, self._voted_for = term, votedForNodeId
             self.wal.meta(term, votedForNodeId)
 
     def getCurrentTerm(self) -> int:
-        """Return the recorded term."""
+        """Return the current election term, as stored in the log."""
         return self._term
 
     def getVotedForNodeId(self) -> str | None:
-        """Return the recorded vote in the current term."""
+        """Return the ID of the server that this server voted for in the current term, or None."""
         return self._voted_for
 
     def onOneSecondTimer(self) -> None:
@@ -111,7 +111,7 @@ class RaftLog(JournalBase):
 
     @property
     def first(self) -> int:
-        """Return the index of the sentinel."""
+        """Return the index of the log's first entry, a placeholder for the entries that a snapshot has replaced."""
         return self._entries[0].index
 
     @property
@@ -166,7 +166,7 @@ class RaftLog(JournalBase):
         return self._commit > self._commit_logged
 
     def take(self) -> Batch:
-        """Return a batch of everything that needs to be flushed."""
+        """Remove and return the buffered write-ahead log records, as one batch to write to disk."""
         if self.commit_unlogged:
             self._commit_logged = self._commit
             self.wal.commit(self._commit)
@@ -180,7 +180,7 @@ class RaftLog(JournalBase):
         return batch
 
     def durable(self, lsn: int) -> None:
-        """Record that everything up to `lsn` is on disk."""
+        """Record that the write-ahead log is on disk up to the log sequence number `lsn`."""
         while self._flushes and self._flushes[0][0] <= lsn:
             self.durable_index = max(self.durable_index, self._flushes.popleft()[1])
         self.durable_lsn = max(self.durable_lsn, lsn)

@@ -79,22 +79,25 @@ def change_error(old: Configuration, new: Configuration, leader: str) -> str | N
 
 
 def finished(old: Configuration) -> Configuration:
-    """Return `old` with its data format raised to the highest that all members can read.
+    """Return the cluster configuration `old` with its data format raised to the highest that all members can read.
 
-    From then on that format may be written, and older versions can no longer be members.
+    This finishes an upgrade: that format may then be written, and older versions can no longer be members.
     """
     return replace(old, format=max(old.format, min(m.format for m in old.members)))
 
 
 def with_format(old: Configuration, node_id: str, reads: int) -> Configuration:
-    """Return `old` with `reads` as the highest format that `node_id` can read. Raises RefusedError for an unknown ID."""
+    """Return a copy of the configuration in which server `node_id` can read data formats up to `reads`.
+
+    Raises RefusedError for an unknown ID.
+    """
     return _with(old, node_id, format=reads)
 
 
 def add(old: Configuration, member: Member) -> Configuration:
-    """Return `old` with a new learner or non-voter, which replaces any member with the same ID.
+    """Return a copy of the configuration with `member` added, replacing any member with the same ID.
 
-    Raises RefusedError if another server uses the address.
+    `member` is a learner or non-voter. Raises RefusedError if another server uses its address.
     """
     taken = next((m for m in old.members if m.address == member.address and m.node_id != member.node_id), None)
     if taken is not None:
@@ -106,22 +109,23 @@ def add(old: Configuration, member: Member) -> Configuration:
 
 
 def with_address(old: Configuration, node_id: str, address: str) -> Configuration:
-    """Return `old` with the address at which `node_id` was found. Raises RefusedError for an unknown ID.
+    """Return a copy of the configuration in which server `node_id` has a new cluster address.
 
-    Duplicate addresses are allowed here. Another member may still be listed with this address, for example if it is
-    dead or the two swapped addresses, but it is no longer there.
+    Raises RefusedError for an unknown ID. Duplicate addresses are allowed, because the configuration may still list
+    this address for a server that is dead or has moved.
     """
     return _with(old, node_id, address=address)
 
 
 def remove(old: Configuration, node_id: str) -> Configuration:
-    """Return `old` with `node_id` moved from the members to the list of removed servers."""
+    """Return a copy of the configuration with `node_id` moved from the members to the removed servers."""
     removed = (*(r for r in old.removed if r != node_id), node_id)
     return replace(old, members=tuple(m for m in old.members if m.node_id != node_id), removed=removed[-256:])
 
 
 def with_role(old: Configuration, node_id: str, role: Role) -> Configuration:
-    """Return `old` with a new role for `node_id`. Raises RefusedError for an unknown ID."""
+    """Return a copy of the configuration in which server `node_id` has `role`. Raises RefusedError for an unknown ID.
+    """
     return _with(old, node_id, role=role)
 
 

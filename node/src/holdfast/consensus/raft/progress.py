@@ -91,7 +91,7 @@ class Progress:
         self._apply_began = float("-inf")
 
     def seen(self, now: float, seq: int) -> None:
-        """Record that a response arrived in this term."""
+        """Record that the follower responded at time `now` to the leader's message number `seq`."""
         self.acked_at = now
         self.answered = True
         self.acked_seq = max(self.acked_seq, seq)
@@ -124,7 +124,10 @@ class Progress:
             self._apply_end, self._apply_began = commit, now
 
     def on_reject(self, prev: int, hint: int) -> None:
-        """Rewind after the follower rejected an append at `prev`. A rejection at or below `match` is stale and ignored."""
+        """Move back the next index to send, because the follower's log did not match the leader's at index `prev`.
+
+        `hint` is the index at which the follower suggests retrying. A late or duplicate rejection is ignored.
+        """
         if prev <= self.match:
             return
         if self.mode is Mode.PROBE and prev != self.next - 1:
@@ -155,7 +158,7 @@ class Progress:
         self.sent_at = float("-inf")
 
     def due(self, last_index: int, now: float, timing: Timing) -> bool:
-        """Return whether an append should be sent now."""
+        """Return whether the leader should send this follower an Append message now."""
         if self.mode is Mode.SNAPSHOT:
             return False
         if self.mode is Mode.PROBE:

@@ -80,7 +80,7 @@ class _NullPoller:
     """A poller that does nothing, because all input arrives through `Raft.receive`."""
 
     def poll(self, timeout: float) -> None:
-        """Return at once."""
+        """Return at once without polling any socket."""
 
 
 def _disarm() -> None:
@@ -128,10 +128,10 @@ class _Outbox(transport.Transport):
         return True
 
     def addNode(self, peer: Any) -> None:
-        """Do nothing, because `Transport` manages the connections."""
+        """Ignore pysyncobj's request to connect to a server, because holdfast's `Transport` manages the connections."""
 
     def dropNode(self, peer: Any) -> None:
-        """Do nothing, because `Transport` manages the connections."""
+        """Ignore pysyncobj's request to disconnect a server, because holdfast's `Transport` manages the connections."""
 
     def destroy(self) -> None:
         """Do nothing, because there is nothing to close."""
@@ -212,7 +212,7 @@ class SyncObjAdapter(syncobj.SyncObj):
         """Handle pysyncobj's request to replicate entries."""
 
     def on_parse_configuration(self, command: bytes) -> Any:
-        """Return None unless `command` is a configuration change."""
+        """Return the cluster configuration in a log command, or None if the command is not a configuration change."""
 
     def on_configuration_proposed(self, request: Any) -> bool:
         """Return whether pysyncobj may append the proposed configuration."""
@@ -230,7 +230,7 @@ class SyncObjAdapter(syncobj.SyncObj):
         self._checkCommandsToApply()
 
     def transfer_to(self, peer: str) -> None:
-        """Have pysyncobj send TimeoutNow to `peer`. It refuses unless `peer` is a voter and fully caught up."""
+        """Have pysyncobj tell `peer` to start an election at once. It does so only for a fully caught-up voter."""
         self.transferLeadership(Peer(peer))
 
 

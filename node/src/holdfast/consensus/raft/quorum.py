@@ -17,9 +17,9 @@ def reached(voters: Collection[str], who: Collection[str]) -> bool:
 
 
 def nth(voters: Collection[str], numbers: Mapping[str, int]) -> int:
-    """Return the highest number that a majority of `voters` has reached, or 0 if there are no voters.
+    """Return the highest value, such as a log index, that a majority of `voters` has reached.
 
-    A voter that is missing from `numbers` counts as 0.
+    `numbers` maps each voter to its value; a missing voter counts as 0. Without voters, the result is 0.
     """
     ranked = sorted((numbers.get(voter, 0) for voter in voters), reverse=True)
     return ranked[majority(voters) - 1] if ranked else 0

@@ -60,7 +60,10 @@ class Raft(StateFiles):
         self._configuration_changed()
 
     def step(self) -> None:
-        """Do everything that is due now. Call it after every other call, and every few milliseconds."""
+        """Do the Raft work that is due: elections, commits, applying entries, replication and log compaction.
+
+        Call this after every other method, and every few milliseconds.
+        """
         if self.stopped:
             return
         use_clock(self.clock)
@@ -164,7 +167,9 @@ class Raft(StateFiles):
             self.leadership.read(done, self.clock())
 
     def ask_index(self, done: Callable[[bool], None]) -> None:
-        """Act like `read_index` on a follower. Call `done(False)` if the leader does not supply a read index."""
+        """Call `done(True)` once a read on this follower is linearizable, or `done(False)` if the leader does not
+        confirm that.
+        """
         self.questions.add(done)
         self._ask(self.clock())
 

@@ -34,12 +34,13 @@ class PendingReads:
         self._confirmed: list[tuple[int, Done]] = []
 
     def add(self, done: Done) -> None:
-        """Queue a read for the next round."""
+        """Queue a read until the next round of heartbeats confirms the leader."""
         self._waiting.append(done)
 
     @property
     def wants_round(self) -> bool:
-        """Return whether reads are waiting and no round is in flight."""
+        """Return whether reads are waiting for a round of heartbeats to confirm the leader, and no round is in flight.
+        """
         return bool(self._waiting) and self._round is None
 
     @property
@@ -48,7 +49,8 @@ class PendingReads:
         return self._round[0] if self._round else None
 
     def covered(self, index: int, done: Done) -> None:
-        """Add a read that the lease covers. It is released once `index` is applied."""
+        """Queue a read that needs no heartbeat round, as the leader lease is valid. Release it once `index` is applied.
+        """
         self._confirmed.append((index, done))
 
     def start(self, seq: int, commit: int) -> None:
@@ -57,7 +59,10 @@ class PendingReads:
         self._waiting = []
 
     def confirm(self, index: int = 0) -> None:
-        """Mark the current round as confirmed. Pass `index` if the response supplies the read index."""
+        """Record that the leader is confirmed for the reads of the current round.
+
+        Each read is released once its read index is applied. A follower passes the `index` that the leader sent.
+        """
         if self._round is not None:
             _, commit, reads = self._round
             self._confirmed.extend((index or commit, done) for done in reads)
@@ -100,14 +105,14 @@ class ReadIndexRequests(PendingReads):
         return not (self._waiting or self._round or self._confirmed)
 
     def ask(self, now: float) -> int:
-        """Start a round and return the number of the request to send."""
+        """Group the waiting reads into one ReadIndex request to the leader, and return that request's number."""
         self._number = (self._number or int(self._random.random() * _NUMBERS)) + 1
         self._asked_at = now
         self.start(self._number, 0)
         return self._number
 
     def repeat(self, now: float, after: float) -> None:
-        """Requeue the round's reads if its request is unanswered after `after` seconds, because it may be lost."""
+        """Queue the reads for a new ReadIndex request if the leader has not responded within `after` seconds."""
         if self._round is not None and now - self._asked_at >= after:
             self._waiting = self._round[2] + self._waiting
             self._round = None
@@ -132,7 +137,7 @@ class Lease:
         )  # (seq, time when it was first sent) for each unconfirmed sequence number
 
     def sent(self, seq: int, now: float) -> None:
-        """Record the time at which messages with `seq` start to be sent."""
+        """Record when the leader first sent messages with sequence number `seq`. The lease counts from that time."""
         if self.duration:
             self._sent.append((seq, now))
 

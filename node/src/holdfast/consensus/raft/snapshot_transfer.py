@@ -34,7 +34,7 @@ class Sender:
         self._lower_ack: int | None = None  # a lower offset than before: the receiver restarted, or the ack is stale
 
     def due(self, disk: Disk, now: float, timing: Timing) -> list[Chunk]:
-        """Return the chunks to send now."""
+        """Return the chunks of the file that should be sent to the receiver now."""
         if self.complete:
             return []
         stalled = now - self._sent_at >= timing.resend * 2
@@ -119,14 +119,18 @@ class Receiver:
         return self._left > 0
 
     def find(self, disk: Disk) -> None:
-        """Look for a partial file to resume. Only whole blocks of `sync_bytes` before the last one are trusted."""
+        """Look for a partial file from an interrupted transfer, and prepare to resume from it.
+
+        Only whole blocks of `sync_bytes` are kept, and never the last one, which may not have been synced.
+        """
         held = disk.size(self.part) if disk.exists(self.part) else 0
         if 0 < held <= self.size:
             self._left = (held - 1) // self._sync_bytes * self._sync_bytes
             self._created = self._left > 0
 
     def resume(self, disk: Disk) -> None:
-        """Hash the next piece of the existing partial file."""
+        """Hash the next piece of the partial file that an interrupted transfer left, so that the transfer can resume.
+        """
         data = disk.read(self.part, self.offset, min(self._left, _REHASH_BYTES))
         if not data:  # the file is shorter than expected
             self._left = 0

@@ -308,7 +308,7 @@ class StateFiles(Voting):
         self.machine.begin_install(snapshot)
 
     def installed(self, snapshot: Snapshot) -> None:
-        """Finish an installation after the state machine has loaded the snapshot."""
+        """Resume applying log entries after the state machine has loaded a snapshot that the leader sent."""
         self.applied = max(self.applied, snapshot.index)
         self._replacing = False
         self.observer.state_changed()

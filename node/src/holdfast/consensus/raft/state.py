@@ -154,7 +154,7 @@ class RaftState(SyncObjAdapter):
 
     @property
     def is_leader(self) -> bool:
-        """Return whether this server is the leader. It may still be catching up; see `Leadership.ready`."""
+        """Return whether this server is the leader, even if it has not yet applied the entries of earlier terms."""
         return self.leadership is not None
 
     def fail(self, reason: str) -> None:
@@ -169,7 +169,7 @@ class RaftState(SyncObjAdapter):
         return configuration.format <= self.reads
 
     def raise_commit(self, index: int) -> None:
-        """Mark everything up to `index` as committed."""
+        """Advance the commit index to `index`, in memory and in the log."""
         self.commit = index
         self.log.setRaftCommitIndex(index)
 

@@ -110,7 +110,7 @@ class Voting(RaftState):
             self.stock_receive(Peer(voter), {"type": "response_vote", "term": self.current_term})
 
     def _stranger_to_all(self) -> bool:
-        """Return whether this server knows of no members.
+        """Return whether this server's cluster configuration is empty, in which case it must not vote.
 
         It is then either joining or was wiped, and a wiped server may have forgotten a vote or an acknowledgement.
         """

@@ -20,7 +20,7 @@ class Deadlines:
         self._timer: asyncio.TimerHandle | None = None
 
     def __len__(self) -> int:
-        """Return the number of tracked futures."""
+        """Return the number of futures whose timeouts are being tracked."""
         return len(self._waiting)
 
     def future(self) -> asyncio.Future[Any]:

@@ -69,7 +69,7 @@ class Driver:
             self.post()
 
     def post(self) -> None:
-        """Schedule a step, unless one is already scheduled."""
+        """Schedule a call of `Raft.step` on the event loop, unless one is already scheduled."""
         if not self._scheduled and not self._stopped:
             self._scheduled = True
             self._loop.call_soon(self._step)
@@ -196,7 +196,8 @@ class Driver:
 
 
 def _failure(action: Callable[..., None], *arguments: Batch) -> str:
-    """Run `action` and return its error message, or "" on success. After any error, nothing may be acknowledged."""
+    """Run a write-ahead log operation and return its error message, or "" on success or a temporary resource shortage.
+    """
     try:
         action(*arguments)
     except ResourceExhaustedError:  # raised by `note_end`, which is retried later

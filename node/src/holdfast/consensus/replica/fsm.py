@@ -80,7 +80,7 @@ class StateMachine:
         self.state = State.load(files.read(self._disk.path / snapshot.file), self._kept)
 
     def apply(self, index: int, term: int, payload: bytes) -> object:
-        """Apply one entry and return the results of its proposals."""
+        """Apply one committed log entry to the key-value state, and return the result of each write in it."""
         return self.state.apply(index, payload)
 
     def freeze(self) -> Frozen:
@@ -95,7 +95,7 @@ class StateMachine:
         return not self._whole.is_set()
 
     async def whole(self) -> None:
-        """Wait briefly for a replacement of the state to finish. Raises ReplacingError on timeout."""
+        """Wait up to a second for a snapshot or restore file to finish loading. Raises ReplacingError on timeout."""
         try:
             async with asyncio.timeout(_REPLACE_WAIT_S):
                 await self._whole.wait()
@@ -165,7 +165,8 @@ class StateMachine:
         )
 
     def begin_restore(self, index: int, term: int, restore: RestoreFile) -> None:
-        """Load a restore file; every value gets the revision of the RESTORE entry."""
+        """Start replacing the state with a restore file. Every key gets `index`, the RESTORE entry's, as its revision.
+        """
         path = self._disk.path / restore.file
         load: _Load = lambda pause: _read_records(path, index, pause)  # noqa: E731
         self._run(self._replace(load, lambda: self.raft.restored(index), restore.file))
@@ -210,7 +211,7 @@ class StateMachine:
 
 
 def release(frozen: Frozen) -> None:
-    """Release a point-in-time view, in a thread of its own: freeing what only it still holds may take a while."""
+    """Free a point-in-time view of the state in a separate thread, because freeing a large one is slow."""
     threading.Thread(target=_discard, args=(frozen, Pace()), name="release", daemon=True).start()
 
 

@@ -67,7 +67,7 @@ class PeerHealth:
         }
 
     def note(self, peer: str, well: bool) -> None:
-        """Record whether `peer` is healthy, keeping the time at which it became so."""
+        """Record whether `peer` is healthy. For a healthy peer, also track since when it has been healthy."""
         leading = self._raft.leadership
         if leading is not None and peer in leading.progress:
             progress = leading.progress[peer]
@@ -84,7 +84,9 @@ class PeerHealth:
         return leading is not None and node_id in leading.progress and leading.progress[node_id].eligible
 
     def said(self, node_id: str) -> Hello | None:
-        """Return the hello that a server last sent, or this server's own. Return None if there is none."""
+        """Return the latest hello (self-description) of server `node_id`, which may be this server, or None if it is
+        unknown.
+        """
         hello = self._transport.hello
         return hello if node_id == hello.node_id else self._transport.peers.get(node_id)
 

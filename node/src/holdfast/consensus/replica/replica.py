@@ -57,7 +57,7 @@ _MIN_RECLAIM_BYTES = 4 * 1024 * 1024  # bytes that a snapshot must free to be wr
 
 @dataclass(frozen=True, slots=True)
 class Addresses:
-    """The details that this server advertises to its peers.
+    """The addresses, version and seals that this server advertises to its peers.
 
     `advertise` is its cluster address as host:port. For `seals`, see `ServerHealth`.
     """
@@ -235,7 +235,9 @@ class Replica:
     # --- Raft's observer ---
 
     def state_changed(self) -> None:
-        """Schedule a call to `changed` after the current step."""
+        """Note that the leader, term or configuration changed, so that the `changed` callback runs after this Raft
+        step.
+        """
         self._changes = True
 
     def was_removed(self) -> None:
@@ -326,7 +328,7 @@ class Replica:
 
     @property
     def lacking(self) -> str:
-        """Return the resource shortage that blocks writes, or "" if there is none.
+        """Return the error text of a resource shortage that blocks writes, such as "Too many open files", or "".
 
         A full disk is not reported here. Neither is a shortage on a leader whose followers can commit without it.
         """
@@ -352,7 +354,9 @@ class Replica:
 
     @property
     def written(self) -> int:
-        """Return the index of the last entry that wrote a key with a prefix in `kept`."""
+        """Return the index of the last log entry that wrote a watched key: one with a prefix in the constructor's
+        `kept`.
+        """
         return self.machine.state.written
 
     @property
@@ -366,7 +370,7 @@ class Replica:
         return self.machine.replacing
 
     async def whole(self) -> None:
-        """Wait briefly for a replacement of the state to finish. Raises ReplacingError on timeout."""
+        """Wait up to a second for a snapshot or restore file to finish loading. Raises ReplacingError on timeout."""
         await self.machine.whole()
 
     def on_request(self, serve: Callable[[str, bytes], Awaitable[bytes]]) -> None:
@@ -400,7 +404,7 @@ class Replica:
         return quorum.reached(voters, {v for v in voters if v == self.node_id or self.transport.connected(v)})
 
     async def flushed(self) -> None:
-        """Make the commit index durable now."""
+        """Wait until everything logged so far, including the commit index, is on disk."""
         await self.driver.flushed()
 
     @property
@@ -465,7 +469,10 @@ class Replica:
             self.raft.leadership.restart(member.node_id, clock.now())
 
     def _dated(self, old: Configuration, member: Member) -> Member:
-        """Return `member` with `since` set to the next log index, or to its old value if ID and key are unchanged."""
+        """Return `member` with `since`, the log index at which it joins, filled in.
+
+        A member that is already listed with the same ID and certificate key keeps its old index.
+        """
         known = old.member(member.node_id)
         same = known is not None and known.key == member.key
         return replace(member, since=known.since if known is not None and same else self.raft.log.last + 1)
@@ -511,7 +518,8 @@ class Replica:
 
     @property
     def leader_answers(self) -> bool:
-        """Return whether `ask_index` can be used: the leader is connected and its version supports it."""
+        """Return whether this follower can request a read index: the leader is connected and its version supports that.
+        """
         leader = self.raft.leader_id
         if leader is None or not self.transport.connected(leader):
             return False

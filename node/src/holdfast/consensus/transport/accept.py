@@ -71,7 +71,7 @@ class Handshakes:
         return victim
 
     def leave(self, item: Any) -> None:
-        """Unregister a handshake that has ended."""
+        """Stop tracking a TLS handshake that has finished or failed."""
         self._open.pop(item, None)
 
 

@@ -48,7 +48,7 @@ def fingerprints(pem: str) -> tuple[str, ...]:
 
 
 class Port(Protocol):
-    """The transport that uses the certificates for its connections."""
+    """The methods of the cluster transport that `Certificates` calls after a TLS certificate or CA changes."""
 
     def use(self, contexts: Contexts) -> None:
         """Use these TLS contexts for new connections."""
@@ -95,7 +95,7 @@ class Certificates:
             self._port.renew()
 
     async def replace(self, certificate: str) -> None:
-        """Store this certificate (PEM) and present it from now on.
+        """Store a new cluster certificate (PEM) for this server, and use it for new connections.
 
         Raises ValueError if it is for another server or from an untrusted CA. Also raises OSError or WalError.
         """

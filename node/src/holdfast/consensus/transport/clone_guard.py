@@ -27,19 +27,19 @@ Incarnations = Mapping[str, tuple[int, float]]  # node_id -> (incarnation, secon
 
 
 def pack(met: Incarnations) -> bytes:
-    """Return the payload of a LIVES frame."""
+    """Encode the report (a LIVES frame) of which process of each peer this server is connected to, and for how long."""
     packed: bytes = msgpack.packb({name: [life, int(age * 1000)] for name, (life, age) in met.items()})
     return packed
 
 
 class CloneGuard:
-    """The reports from peers about which server incarnations they are connected to."""
+    """A detector of two processes with the same node ID, based on the peers' reports of their connections."""
 
     def __init__(self) -> None:
         self._told: dict[str, tuple[float, Incarnations]] = {}
 
     def heard(self, peer: str, payload: bytes) -> None:
-        """Store a peer's report. Raises WireError for a malformed frame."""
+        """Store a peer's report of which server processes it is connected to. Raises WireError if it is malformed."""
         said = unpack(payload)
         if (
             not isinstance(said, dict)
@@ -54,8 +54,9 @@ class CloneGuard:
         self._told.pop(peer, None)
 
     def other(self, name: str, life: int, age: float = 0.0) -> bool:
-        """Return whether a peer has been connected to an incarnation of `name` other than `life` for over `age`
-        seconds.
+        """Return whether a peer reports a connection to a different process with the node ID `name`.
+
+        `life` is the incarnation number of the expected process. Only connections older than `age` seconds count.
         """
         now = clock.now()
         return any(

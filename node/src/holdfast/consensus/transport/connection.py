@@ -27,7 +27,7 @@ log = logging.getLogger("holdfast.cluster")
 
 
 class Owner(Protocol):
-    """The object that manages connections and receives their events."""
+    """The interface through which a cluster connection reports its frames and its closing to the transport."""
 
     hello: Hello
 
@@ -35,10 +35,10 @@ class Owner(Protocol):
         """Register a connection that is waiting for its hello. Return False if the peer has too many of them."""
 
     def on_frame(self, connection: Connection, kind: int, payload: bytes) -> None:
-        """Handle a frame. Raise WireError to reject it and close the connection."""
+        """Handle a frame that `connection` received. Raise WireError to reject it and close the connection."""
 
     def on_lost(self, connection: Connection) -> None:
-        """Clean up after a closed connection."""
+        """Stop tracking `connection`, which has closed."""
 
 
 class Connection(asyncio.Protocol):
@@ -116,7 +116,7 @@ class Connection(asyncio.Protocol):
             self.transport.abort()
 
     def say_hello(self) -> None:
-        """Send the hello."""
+        """Send this server's hello, the first frame of a connection, which identifies it to the peer."""
         self.send(HELLO, self._owner.hello.pack())
 
     def hand_over(self, protocol: StreamConnection) -> None:
@@ -125,7 +125,9 @@ class Connection(asyncio.Protocol):
         self._next = protocol
 
     def greeted(self, hello: Hello) -> None:
-        """Store the peer's accepted hello and allow full-size frames."""
+        """Complete the handshake: store the peer's validated hello, and lift the small frame size limit that applied
+        until now.
+        """
         self.hello, self.since = hello, asyncio.get_running_loop().time()
         self._cutter.limit = codec.MAX_FRAME
         self._stop_timer()
@@ -135,7 +137,7 @@ class Connection(asyncio.Protocol):
             self._timer.cancel()
 
     def send(self, kind: int, payload: bytes) -> None:
-        """Queue a frame."""
+        """Queue a frame of type `kind` for sending to the peer."""
         self.transport.write(frames.frame(kind, payload))
 
     def read_over(self, what: str) -> None:
@@ -163,6 +165,6 @@ class Connection(asyncio.Protocol):
         asyncio.get_running_loop().call_later(_CLOSE_GRACE_S, self.transport.abort)
 
     def connection_lost(self, exc: Exception | None) -> None:
-        """Notify the owner that the connection is closed."""
+        """Tell the transport that owns this connection that it has closed."""
         self._stop_timer()
         self._owner.on_lost(self)

@@ -28,7 +28,11 @@ _NO_CHECK_TIME = ssl.VerifyFlags(0x200000)
 
 @dataclass(frozen=True, slots=True)
 class Credentials:
-    """The stored credentials. `addresses` lists the members at join time, to dial until the configuration is known."""
+    """A server's identity and TLS files for the cluster port.
+
+    `addresses` holds the members' addresses from when the server joined. They are dialled until it receives a
+    configuration.
+    """
 
     cluster_id: str
     node_id: str
@@ -68,7 +72,10 @@ class Credentials:
 def save(
     folder: Path, cluster_id: str, node_id: str, ca_pem: str, cert_pem: str, key_pem: str, addresses: dict[str, str]
 ) -> None:
-    """Durably write unconfirmed credentials, replacing any earlier ones file by file. Call `confirm` afterwards."""
+    """Write a server's cluster certificate, key and CA to `folder`, replacing any earlier ones.
+
+    The files are durable but count as leftovers until `confirm` is called.
+    """
     folder.mkdir(mode=0o700, parents=True, exist_ok=True)
     about = {"format": 1, "cluster_id": cluster_id, "node_id": node_id, "ca": ca_pem, "addresses": addresses}
     revoke(folder)
@@ -111,7 +118,10 @@ def _changed(folder: Path) -> Credentials:
 
 
 def confirm(folder: Path) -> None:
-    """Mark the server as having data, once its first write-ahead log is complete. Raises OSError."""
+    """Confirm the saved credentials once the server's first write-ahead log is complete.
+
+    From then on, the server refuses to start without that log. Raises OSError.
+    """
     os.rename(folder / _NEW, folder / NAME)
     _sync(folder)
 
@@ -124,13 +134,16 @@ def revoke(folder: Path) -> None:
 
 
 def is_confirmed(folder: Path) -> bool | None:
-    """Return whether the server is marked as having data, or None if there are no identity files."""
+    """Return whether the credentials in `folder` are confirmed, which means that the server has Raft data.
+
+    Return None if there are no credentials.
+    """
     names = {name for name in _names(folder) if not name.endswith(_PART)}
     return None if not names else NAME in names or _NEW not in names
 
 
 def discard(folder: Path) -> None:
-    """Delete unconfirmed credentials. Raises OSError."""
+    """Delete the credentials that an unfinished initialization or join left in `folder`. Raises OSError."""
     for name in sorted(_names(folder), key=_NEW.__eq__):  # delete the "unconfirmed" marker last
         (folder / name).unlink()
     if folder.is_dir():

@@ -40,7 +40,7 @@ class Hello:
     seals: tuple[str, ...] = ()
 
     def pack(self) -> bytes:
-        """Return the payload of a hello frame."""
+        """Encode this server description as the payload of a hello frame."""
         packed: bytes = msgpack.packb(
             [
                 self.format,
@@ -78,7 +78,9 @@ class Hello:
         return Hello(node_id, cluster_id, address, api_addr, version, fields[0], since, life, answers, known)
 
     def check(self, peer: str, cluster_id: str) -> None:
-        """Raise WireError unless this hello matches `peer`, the name in the certificate, and the cluster ID."""
+        """Raise WireError unless this hello has the node ID `peer`, taken from the certificate, and the given
+        `cluster_id`.
+        """
         if self.node_id != peer:
             raise codec.WireError(f"a peer calls itself {self.node_id}, but has the certificate of {peer}")
         if self.cluster_id != cluster_id:

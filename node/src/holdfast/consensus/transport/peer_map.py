@@ -52,7 +52,11 @@ class PeerMap:
         return other in links[0] and (one in links[1] or self._node_id == one)
 
     def where(self, peer: str, committed: str) -> str:
-        """Return the next address (host:port) to dial for `peer`, cycling through the committed and the reported ones."""
+        """Return the next address (host:port) at which to dial `peer`.
+
+        Successive calls cycle through `committed`, its address in the configuration, and the addresses that other peers
+        report.
+        """
         places = [committed, *sorted({said[peer] for said in self._places.values() if peer in said} - {committed})]
         self._tries[peer] = self._tries.get(peer, -1) + 1
         return places[self._tries[peer] % len(places)]

@@ -52,7 +52,7 @@ class ResponseBody:
 
 
 class ClientConnection(StreamConnection):
-    """An outbound stream connection."""
+    """An outbound connection that forwards requests to another server, one at a time."""
 
     def __init__(self, peer: str, pool: Pool) -> None:
         super().__init__(peer)
@@ -77,7 +77,7 @@ class ClientConnection(StreamConnection):
         self.put(frames.FORWARD, self._pool.hello.pack())
 
     def on_frame(self, kind: int, payload: bytes) -> None:
-        """Handle a frame of the greeting or of a response. Raises WireError for an invalid one."""
+        """Handle a frame of the opening handshake or of a response. Raises WireError for an invalid frame."""
         if not self.ready.done():
             self._on_greeting(kind, payload)
         elif kind == frames.ABORT and self._incoming is not None:
@@ -183,7 +183,7 @@ class ClientConnection(StreamConnection):
             self.transport.abort()
 
     def connection_lost(self, exc: Exception | None) -> None:
-        """Fail the current request and leave the pool."""
+        """Fail the request in progress, and remove this closed connection from its pool."""
         super().connection_lost(exc)
         self.fail(StreamError(f"the connection to {self.peer} broke", sent=True))
         self._pool.gone(self)
@@ -207,7 +207,9 @@ class Pool:
         self._outdated: set[ClientConnection] = set()
 
     def renew(self) -> None:
-        """Stop using the current connections for new requests."""
+        """Retire the current connections after a certificate change: close idle ones now, and busy ones after their
+        request.
+        """
         self._outdated = self._connections - set(self._idle)
         for connection in list(self._idle):
             connection.transport.abort()

@@ -78,7 +78,7 @@ class StreamServer:
                 connection.transport.abort()
 
     def renew(self) -> None:
-        """Schedule all current connections to close, leaving time for their requests to finish."""
+        """Close all current connections within an hour, because their certificates may no longer be trusted."""
         until = asyncio.get_running_loop().time() + _RENEWAL_GRACE_S
         for connection in self._connections:
             connection.until = until

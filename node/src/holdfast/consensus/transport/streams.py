@@ -175,7 +175,7 @@ class StreamConnection(asyncio.BufferedProtocol, abc.ABC):
         self.idle_since: float | None = None  # event loop time; None while a request is in progress
 
     def connection_made(self, transport: Any) -> None:
-        """Set the connection's limits."""
+        """Set the buffer limits and TCP keepalive options of a new connection."""
         self.transport = transport
         transport.set_write_buffer_limits(_HIGH_WATER_BYTES)
         if hasattr(transport, "set_read_buffer_limits"):
@@ -221,7 +221,7 @@ class StreamConnection(asyncio.BufferedProtocol, abc.ABC):
         """Handle a frame. Raise WireError to reject it and close the connection."""
 
     def out_of_turn(self, kind: int) -> None:
-        """Raise WireError for an unexpected frame, but ignore frame types from newer versions."""
+        """Raise WireError for a known frame type that is not expected now. Ignore frame types from newer versions."""
         if kind <= frames.ABORT:
             raise WireError(f"frame of kind {kind} out of turn")
 

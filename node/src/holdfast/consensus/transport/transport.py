@@ -211,9 +211,9 @@ class Transport:
         return names | {name[0] for name in connected if name}
 
     def _close_stale(self, now: float) -> None:
-        """Close stalled connections, and those of peers that were already not admitted at the previous check.
+        """Close stalled connections, and disconnect peers that were rejected at both this check and the previous one.
 
-        The delay of one check lets responses in flight arrive.
+        Waiting for the second check lets responses in flight arrive.
         """
         out = {
             peer
@@ -344,7 +344,9 @@ class Transport:
         return None
 
     def _disconnect_clones(self) -> None:
-        """Disconnect each peer for which other servers have been connected to a different incarnation for longer."""
+        """Disconnect each peer whose node ID is in use by another process that has been connected to the cluster for
+        longer.
+        """
         for peer, connections in list(self._connections.items()):
             life, age = self._incarnation_of(peer)
             if life and self._lives.other(peer, life, age):

@@ -151,6 +151,6 @@ class FileDisk:
         return stat.f_blocks * stat.f_frsize
 
     def close(self) -> None:
-        """Close every file."""
+        """Close all file descriptors that this object holds open."""
         for name in list(self._open):
             self._forget(name)

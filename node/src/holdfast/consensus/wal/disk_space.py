@@ -27,7 +27,8 @@ _SNAPSHOT_SPACE_GRACE_S = (
 
 
 def spare(free: int, total: int) -> int:
-    """Return the usable part of `free` bytes after the reserve. The result is negative if the reserve is in use."""
+    """Return how many of the disk's `free` bytes may be used after keeping a safety margin. The result can be negative.
+    """
     return free - min(_RESERVE_BYTES, total // 20)
 
 
@@ -83,7 +84,10 @@ class DiskSpace:
         return self._open and self._take(size, DELETION_RESERVE_BYTES)
 
     def last(self, size: int) -> bool:
-        """Grant `size` bytes like `__call__`, but also from the space that is kept for deletions."""
+        """Reserve `size` bytes for a log entry, using even the space that is kept for deletions.
+
+        Return whether they fit.
+        """
         if clock.now() - self.asked > _CHECK_INTERVAL_S:
             self._look()
         return self._take(size, 0)
@@ -95,7 +99,9 @@ class DiskSpace:
         return self._roomy and self._left > DELETION_RESERVE_BYTES
 
     def stepped(self) -> None:
-        """Record a Raft step. Everything granted before the previous step is now in the log."""
+        """Stop counting the space granted before the previous Raft step as pending, because those entries are now
+        logged.
+        """
         self._waiting, self._granted = self._granted, 0
 
     def _take(self, size: int, kept: int) -> bool:

@@ -34,7 +34,10 @@ def is_disk_full(error: OSError) -> bool:
 
 
 def is_shortage(error: OSError) -> bool:
-    """Return whether the failed call may succeed later. Never use this for a failed sync."""
+    """Return whether `error` is a temporary lack of disk space, file descriptors or memory.
+
+    Do not use this to retry a failed sync, which may have lost data.
+    """
     return is_disk_full(error) or error.errno in _OTHER_SHORTAGE_ERRNOS
 
 

@@ -45,7 +45,10 @@ class TailMarkerFile:
         self.said: TailMarker | None = None
 
     def read(self) -> TailMarker:
-        """Return the most recent marker. Raises CorruptionError if the file is missing, unreadable or damaged."""
+        """Return the last recorded end of the write-ahead log.
+
+        Raises CorruptionError if the marker file is missing, unreadable or damaged.
+        """
         try:
             data = self._disk.read(NAME)
         except FileNotFoundError:
@@ -64,7 +67,10 @@ class TailMarkerFile:
         return self.said
 
     def write(self, newest: TailMarker) -> None:
-        """Write and sync the marker, unless it is unchanged. An OSError is fatal, as in `Wal.write`."""
+        """Durably record `newest` as the end of the write-ahead log, unless it is unchanged.
+
+        An OSError is fatal, as in `Wal.write`.
+        """
         if newest == self.said:
             return
         packed = msgpack.packb([newest.sequence, newest.end, newest.size])

@@ -95,7 +95,7 @@ class Head:
         return packed
 
     def copy(self) -> Head:
-        """Return an independent copy."""
+        """Return an independent copy of this segment header."""
         return Head(
             self.cluster_id,
             self.node_id,
@@ -184,7 +184,7 @@ class Wal:
         return self.lsn
 
     def entry(self, entry: Entry) -> int:
-        """Buffer an entry."""
+        """Buffer a Raft log entry for the next flush, and return its log sequence number."""
         self._head.prev_index, self._head.prev_term = entry.index, entry.term
         return self.append(ENTRY, ENTRY_HEAD.pack(entry.index, entry.term) + entry.command)
 
@@ -238,7 +238,7 @@ class Wal:
     # --- called in the WAL thread ---
 
     def try_write(self, batch: Batch) -> bool:
-        """Write a batch like `write`. The result is False if a resource is temporarily short.
+        """Write and sync one batch of records. Return False if disk space, file descriptors or memory ran out.
 
         `lacking` then describes the shortage, and the caller must retry the same batch later.
         """
@@ -315,7 +315,7 @@ class Wal:
             self._prepared = segment.sequence
 
     def keep_reserve(self) -> None:
-        """Create the reserve file if it is missing and at least as much space would remain free.
+        """Create the reserve file, which holds disk space for emergencies, if it is missing and twice its size is free.
 
         Call this in the WAL thread, or before that thread starts.
         """
@@ -326,7 +326,7 @@ class Wal:
                 self._disk.create(RESERVE, size)
 
     def _spare(self, size: int) -> str | None:
-        """Return the name of a spare file of at least `size` bytes, or None."""
+        """Return the name of an unused, preallocated segment file of at least `size` bytes, or None."""
         return next((n for n in self._disk.list() if n.startswith(SPARE) and self._disk.size(n) >= size), None)
 
     def _new(self, size: int) -> str:
@@ -406,5 +406,5 @@ def create(
 
 
 def exists(disk: Disk) -> bool:
-    """Return whether the directory contains a log."""
+    """Return whether the directory contains a write-ahead log."""
     return any(name.startswith("wal-") for name in disk.list())

@@ -73,7 +73,7 @@ class Election:
         return self
 
     async def start(self) -> None:
-        """Start polling the lock. The tables must already exist."""
+        """Start polling the leader lock in the database. The tables must already exist."""
         self._task = asyncio.get_running_loop().create_task(self._run())
 
     async def stop(self) -> None:
@@ -88,7 +88,7 @@ class Election:
             await self._connection.close()
 
     async def read_barrier(self) -> None:
-        """Do nothing, because `PostgresTable.confirm` checks the fence instead."""
+        """Do nothing, because `PostgresTable.confirm` already checks in the database that this server is the leader."""
 
     # -- HighAvailability
 
@@ -97,7 +97,9 @@ class Election:
         return self._leads
 
     def leads(self) -> tuple[str, int] | None:
-        """Return the group ID and term for `PostgresTable` while this server leads, otherwise None."""
+        """Return the (cluster ID, term) with which this server claims write access to the table, or None unless it
+        leads.
+        """
         return (GROUP, self.term) if self._leads else None
 
     def leader(self) -> Leader | None:

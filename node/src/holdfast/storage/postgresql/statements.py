@@ -45,7 +45,10 @@ def named(table: str) -> tuple[str, str]:
 
 
 def names_collide(table: str, ha_table: str) -> bool:
-    """Return whether `ha_table` collides with `table` or one of its companions. Raises ValueError like `named`."""
+    """Return whether `ha_table` has the same name as `table`, or as an index or fence table that is created for it.
+
+    Raises ValueError for an invalid name.
+    """
     (schema, name), (ha_schema, ha_name) = named(table), named(ha_table)
     public = quoted("public") + "."
     return (schema or public) == (ha_schema or public) and ha_name in {name + suffix for suffix in _RELATION_SUFFIXES}

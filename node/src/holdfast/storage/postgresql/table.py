@@ -129,7 +129,7 @@ class PostgresTable:
         return self._epoch
 
     def on_replaced(self, listener: Callable[[], None]) -> None:
-        """Register `listener` to be called, after `epoch` changes, if the table has lost acknowledged writes."""
+        """Register `listener` to be called if the database loses acknowledged writes. See `Table.on_replaced`."""
         self._listener = listener
 
     # -- connections
@@ -277,7 +277,10 @@ class PostgresTable:
     # -- the fence
 
     async def confirm(self) -> None:
-        """Claim or verify the fence. Callers that arrive during one check share the next one."""
+        """Claim or verify the fence, the database row that names the only process that may write.
+
+        Callers that arrive during one check share the next one.
+        """
         look = self._look
         if look is None:
             look = self._look = asyncio.get_running_loop().create_task(self._check_fence())
@@ -335,13 +338,14 @@ class PostgresTable:
         return bool(await self._ask(self._sql.reserve, (cluster_id, self._me)))
 
     async def give_back(self, cluster_id: str) -> None:
-        """Release the reservation of a cluster that was not formed after all."""
+        """Release the table's reservation for `cluster_id`, because forming that cluster failed."""
         await self._ask(self._sql.give_back, (cluster_id,))
 
     def _on_fence_mismatch(self, rows: Rows, known: str, epoch: int) -> StorageError:
-        """Handle an unexpected fence, which means a takeover or lost writes, and return the error to raise.
+        """Return the error to raise when the fence row, which names the table's writer, is not as this process left it.
 
-        `rows` is the fence. `known` and `epoch` are this process's name and epoch from before the query.
+        Either another process took over or the database lost writes, and this process gives up its claim. `rows` is the
+        fence. `known` and `epoch` are this process's name and epoch from before the query.
         """
         term = self._term
         if epoch != self._epoch or term is None:
@@ -359,7 +363,8 @@ class PostgresTable:
         return Unavailable(STORAGE_REVERTED)
 
     def _ended(self) -> StorageError:
-        """Return the error for a call that started in an earlier epoch."""
+        """Return the error for a call during which this process lost, or had to renew, its claim to write to the table.
+        """
         if self._leads is not None:
             return NotLeader("this server does not lead")
         return TakenOver(self._replaced) if self._replaced else Unavailable(STORAGE_REVERTED)

@@ -85,7 +85,10 @@ class Autopilot:
         return {peer: replace(health, contact_age=self._silent[peer]) for peer, health in servers.items()}
 
     async def round(self, replica: Replica) -> None:
-        """Make one configuration change if one is due. Raises ConsensusError if the change is rejected."""
+        """Run autopilot once: update the servers' health, and make at most one change to the cluster configuration.
+
+        Raises ConsensusError if the change is rejected.
+        """
         servers = self._listen(self._observe(replica.watch))
         try:
             await self._step(replica, servers)

@@ -81,10 +81,10 @@ class RaftStorage:
             lock.release()
 
     async def reserve(self, cluster_id: str) -> None:
-        """Do nothing, because this storage is not shared."""
+        """Do nothing, because only storage that several servers share has to be reserved for a cluster."""
 
     async def give_back(self, cluster_id: str) -> None:
-        """Do nothing, because this storage is not shared."""
+        """Do nothing, because only storage that several servers share has a reservation to release."""
 
     @property
     def value_limit(self) -> int:
@@ -122,7 +122,10 @@ class RaftStorage:
                 await asyncio.sleep(0)
 
     async def list(self, prefix: str, after: str = "", limit: int = 0) -> list[str]:
-        """List the immediate children of `prefix`. Each run of up to PAGE children is consistent."""
+        """Return the sorted immediate children of `prefix`.
+
+        A long list is read in pages, and writes may happen between them.
+        """
         found: list[str] = []
         with TimeSlicer() as rest:
             while True:

@@ -32,7 +32,7 @@ def _sign_nothing(_node_id: str, _request: str) -> str:
 
 
 class Certificates:
-    """The implementation of `PortCertificates`, covering both the leader's side and every member's side."""
+    """Rotation of the cluster port's certificates: the leader signs new ones, and every member installs its own."""
 
     def __init__(self, life: RaftLifecycle, requests: Requests) -> None:
         self._life = life
@@ -77,17 +77,18 @@ class Certificates:
     # -- every server's part
 
     def attach(self, replica: Replica) -> None:
-        """Start following the CA list of `replica`."""
+        """Start keeping this server's certificate and trusted CAs in line with the cluster configuration of `replica`.
+        """
         self._replica, self._followed = replica, ()
 
     def detach(self) -> None:
-        """Cancel any update in progress, because Raft is about to stop."""
+        """Cancel any certificate update in progress, because Raft is about to stop."""
         self._replica = None
         if self._round is not None:
             self._round.cancel()
 
     def changed(self) -> None:
-        """Do nothing, because the next periodic check handles any change."""
+        """Ignore a change of leadership or membership, because the next periodic certificate check handles it."""
 
     def look(self) -> None:
         """Start updating the trusted CAs and the certificate if needed, unless an update is already running."""

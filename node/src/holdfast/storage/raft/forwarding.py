@@ -163,7 +163,7 @@ class Forwarding:
             ) from None
 
     def changed(self) -> None:
-        """Fail the requests to the previous leader if leadership has moved."""
+        """Fail the requests that were forwarded to the previous leader, if leadership has moved."""
         replica = self._replica
         if replica is None:
             return

@@ -41,10 +41,10 @@ async def _refuse(_peer: str, _body: bytes) -> bytes:
 
 
 class ReplicaListener(Protocol):
-    """A component that works with the replica while it is running."""
+    """A component that is notified when this server's Raft replica starts, changes or stops."""
 
     def attach(self, replica: Replica) -> None:
-        """Start using `replica`, which is now running."""
+        """Start using `replica`, this server's Raft instance, which has just started."""
 
     def detach(self) -> None:
         """Stop using the replica, which is about to stop."""
@@ -96,7 +96,7 @@ class RaftLifecycle:
         return self.replica is not None and self.replica.leads
 
     def attend(self, attendant: ReplicaListener) -> None:
-        """Register a listener for the replica's lifecycle."""
+        """Register a listener to be notified when the Raft replica starts, changes or stops."""
         self._replica_listeners.append(attendant)
 
     # -- events

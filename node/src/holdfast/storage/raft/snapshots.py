@@ -21,7 +21,10 @@ from holdfast.storage.types import NoSpace, Server, SnapshotSource, StorageError
 
 
 class Source:
-    """A `SnapshotSource` that shares its data with the live state, so it costs almost nothing until the state changes."""
+    """A point-in-time copy of the Raft state, from which a snapshot is saved.
+
+    It shares its data with the live state, so it costs almost nothing until the state changes.
+    """
 
     def __init__(
         self, view: Frozen, index: int, term: int, servers: tuple[Server, ...], configuration_index: int
@@ -35,7 +38,7 @@ class Source:
     def entries(self) -> Iterator[tuple[str, bytes]]:
         """Yield every key and value in byte order. For UTF-8, that is the same as the code point order of str.
 
-        Raises Unavailable if a restore replaces the state meanwhile, because both would not fit in memory.
+        Raises Unavailable if a restore replaces the state during the iteration, because both would not fit in memory.
         """
         try:
             for key, (value, _) in self._view:

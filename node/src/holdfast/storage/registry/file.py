@@ -49,7 +49,10 @@ class FileConfig:
         return FileStorage(self.path, DataLock(self.path))
 
     def beside_raft(self, path: Path) -> FileConfig:
-        """Return these settings, or raise ValueError if Raft's `path` is inside the shared storage directory."""
+        """Check that these settings can be combined with `ha_storage` whose Raft directory is `path`, and return them.
+
+        Raises ValueError if `path` is inside the shared storage directory.
+        """
         if path.resolve().is_relative_to(self.path.resolve()):
             raise ValueError(
                 f"{path} is in the directory of the storage, which all servers share: Raft needs one of its own"
