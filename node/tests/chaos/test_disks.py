@@ -41,7 +41,7 @@ def ended_by_its_disk(cluster: FaultCluster, server: Server, error: int, since: 
     assert "Traceback" not in said
     critical = [line for line in said.splitlines() if "Raft has stopped" in line]
     assert len(critical) == 1, said
-    assert f"the Raft journal cannot be written: {os.strerror(error)}" in critical[0]
+    assert f"the Raft write-ahead log cannot be written: {os.strerror(error)}" in critical[0]
     shim = cluster.shims[server.node_id]
     assert shim.get("seen_failures") == 1, "it tried again"
     assert shim.get("seen_after") == 0, "it went on writing after a sync had failed"
@@ -187,7 +187,11 @@ def test_a_full_disk_refuses_writes_and_loses_no_data(
                 lead(cluster, cluster.servers["n2"])
             filler = ballast(small_disk)
             TOTALS.faults += 1
-            wait_for(lambda: "no entries are accepted" in small.log.read_text()[-4000:], "the server notices", 30)
+            wait_for(
+                lambda: "writes are refused until space is freed" in small.log.read_text()[-4000:],
+                "the server notices",
+                30,
+            )
             if not leads:
                 load.progress(40)
             filler.unlink()

@@ -315,7 +315,7 @@ def test_a_first_frame_other_than_hello_is_rejected(host: Host, kind: int, paylo
         (RAFT, msgpack.packb([2, -1, 1]), "wrong type"),
         (RAFT, msgpack.packb([2, 2**64 - 1, 1]), "wrong type"),
         (RAFT, msgpack.packb([1, 5, 1, 3, 1, 1, [[b"\x00", 2**60, 1]]]), "not consecutive"),
-        (HELLO, b"x", "frame of kind 0 out of turn"),
+        (HELLO, b"x", "unexpected frame of kind 0"),
         (REQUEST, b"\xc1", "malformed request frame"),
         (REQUEST, bytes(65_537), "request of 65537 bytes"),
         (3, msgpack.packb(["x", b""]), "malformed request frame"),

@@ -347,7 +347,7 @@ def test_a_removal_that_would_need_a_full_disk_is_refused(
     wait_for(
         lambda: leader.get("sys/storage/raft/autopilot/state").data["failure_tolerance"] == 0, "n3 counts as failed"
     )
-    assert refusal() == "only 1 of 2 voters would have room on their disks: free some space on n3, or remove it first"
+    assert refusal() == "only 1 of 2 voters would have free disk space: free some space on n3, or remove it first"
     assert put(leader, "a", "still served") == 200
     filler.unlink()
     body = {"server_id": healthy}

@@ -168,7 +168,7 @@ def test_retry_until_a_leader_comes_up(tmp_path: Path, cluster: Callable[..., Lo
     found(group, second)
     log = second.log.read_text()
     assert f"https://127.0.0.1:{dead}: connection refused" in log
-    assert f"{first.address}: the server answered 503: Vault is sealed" in log
+    assert f"{first.address}: the server responded with 503: Vault is sealed" in log
     for server in (first, second):
         assert status(server) == NOT_PENDING
 

@@ -107,4 +107,4 @@ def test_upgrade_rollback_and_second_upgrade(make_cluster: Callable[[int], Local
         assert value_of(server, name) == name
     text = "".join(s.log.read_text() for s in cluster.servers.values())
     assert "Traceback" not in text
-    assert "not known to this version, left out" in text
+    assert "ignored a peer's message that this version does not know" in text

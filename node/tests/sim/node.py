@@ -327,7 +327,7 @@ class Node:
                     self.raft.log.wal.note_end()
         except OSError as error:
             self._batch = None
-            self.raft.fail(f"the Raft journal cannot be written: {error.strerror}")
+            self.raft.fail(f"the Raft write-ahead log cannot be written: {error.strerror}")
             return
         self._batch = None
         self.raft.durable(batch.lsn)

@@ -84,7 +84,7 @@ class Pilot:
             linked=lambda _one, _other: True,
         )
 
-        async def give_role(peer: str, role: Role) -> None:
+        async def set_role(peer: str, role: Role) -> None:
             self._check_promotion(node, peer)
             self.promoted += 1
             self._change(node, lambda old: membership.with_role(old, peer, role))
@@ -94,7 +94,7 @@ class Pilot:
             self.removed += 1
             self._change(node, lambda old: membership.remove(old, peer))
 
-        return SimpleNamespace(watch=PeerHealth(node.raft, transport), give_role=give_role, remove=remove)  # type: ignore[arg-type]
+        return SimpleNamespace(watch=PeerHealth(node.raft, transport), set_role=set_role, remove=remove)  # type: ignore[arg-type]
 
     def _change(self, node: Node, change: Callable[[Configuration], Configuration]) -> None:
         self.world.at(self.world.now, lambda: self.world.change(node, change))

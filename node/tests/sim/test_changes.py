@@ -277,7 +277,7 @@ def test_a_change_that_needs_a_full_disk_is_refused_unless_one_is_needed_already
     full(world.nodes[small])
     stage.run(1.0)
     with pytest.raises(
-        RefusedError, match=f"only 1 of 2 voters would have room on their disks: free some space on {small}"
+        RefusedError, match=f"only 1 of 2 voters would have free disk space: free some space on {small}"
     ):
         leader.raft.propose_change(lambda old: membership.remove(old, alive), lambda _result, _reason: None)
     full(world.nodes[alive])

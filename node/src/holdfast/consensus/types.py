@@ -103,7 +103,7 @@ class Member:
         node_id, address, role, reads, *beside = fields
         key, since, *more = beside or ("", 0)
         if not all(isinstance(text, str) for text in (node_id, address, key)) or {type(reads), type(since)} != {int}:
-            raise TypeError("a field of the wrong type")
+            raise TypeError("a field of the cluster configuration has the wrong type")
         return Member(node_id, address, Role(role), reads, key, since, tuple(more))
 
 
@@ -146,7 +146,7 @@ class Configuration:
         try:
             cluster_id, members, ca, removed, number, *more = msgpack.unpackb(data)
             if not all(isinstance(text, str) for text in (cluster_id, *ca, *removed)) or type(number) is not int:
-                raise TypeError("a field of the wrong type")
+                raise TypeError("a field of the cluster configuration has the wrong type")
             return Configuration(
                 cluster_id,
                 tuple(Member.unpack(member) for member in members),
@@ -156,7 +156,7 @@ class Configuration:
                 tuple(more),
             )
         except (TypeError, ValueError, LookupError, msgpack.UnpackException) as error:
-            raise ValueError(f"not a configuration: {error}") from None
+            raise ValueError(f"the cluster configuration cannot be decoded: {error}") from None
 
 
 class Entry(NamedTuple):
@@ -202,10 +202,10 @@ class Snapshot:
         try:
             index, term, file, size, sha256, configuration, configuration_index, *_ = fields
         except (TypeError, ValueError) as error:
-            raise ValueError(f"not a snapshot record: {error}") from None
+            raise ValueError(f"the snapshot's metadata cannot be decoded: {error}") from None
         ok = all(isinstance(n, int) for n in (index, term, size, configuration_index))
         if not (ok and isinstance(file, str) and isinstance(sha256, str) and isinstance(configuration, bytes)):
-            raise ValueError("not a snapshot record")
+            raise ValueError("the snapshot's metadata has a field of the wrong type")
         return Snapshot(
             index,
             term,

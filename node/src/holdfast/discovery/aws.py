@@ -82,7 +82,9 @@ class Instances:
                 or ""
             )
             if not region:
-                raise DiscoveryError("the AWS region is not known here: give region, for instance region=eu-central-1")
+                raise DiscoveryError(
+                    "the AWS region cannot be determined: set region, for instance region=eu-central-1"
+                )
             check()
             client = session.client(
                 "ec2",
@@ -110,10 +112,12 @@ class Instances:
         except (ConnectionError, HTTPClientError) as error:
             where = self.endpoint or f"EC2 in the region {region}"
             raise DiscoveryError(
-                f"{where} does not answer ({type(error).__name__}): check region, endpoint and the network"
+                f"{where} does not respond ({type(error).__name__}): check region, endpoint and the network"
             ) from None
         except ResponseParserError:
-            raise DiscoveryError(f"{self.endpoint or 'EC2'} does not answer like the EC2 API: check endpoint") from None
+            raise DiscoveryError(
+                f"{self.endpoint or 'EC2'} does not respond like the EC2 API: check endpoint"
+            ) from None
         except (BotoCoreError, ValueError) as error:
             raise DiscoveryError(
                 f"the request to AWS failed ({type(error).__name__}): check the settings of the AWS provider"
@@ -141,7 +145,7 @@ def _error_message(code: str) -> str:
     if code in _CREDENTIALS:
         return f"AWS does not accept the credentials ({code}): check access_key_id, secret_access_key, session_token and the clock"
     shown = code if re.fullmatch(r"[A-Za-z.]{1,64}", code) else "an error"
-    return f"AWS answered {shown} to DescribeInstances: check region, endpoint and tag_key"
+    return f"AWS responded with {shown} to DescribeInstances: check region, endpoint and tag_key"
 
 
 class Aws:
@@ -166,7 +170,7 @@ class Aws:
         get = {key: settings.get(key, "") for key in self.keys}
         if get["service"] == "ecs":
             raise DiscoveryError(
-                "service=ecs is not offered: leave service out to find EC2 instances, or use the provider srv"
+                "service=ecs is not supported: leave service out to find EC2 instances, or use the provider srv"
             )
         if get["service"] not in ("", "ec2"):
             raise DiscoveryError("service must be ec2, or be left out")
@@ -185,7 +189,7 @@ class Aws:
             # choice.
             raise DiscoveryError(
                 "endpoint needs access_key_id and secret_access_key beside it: "
-                "for the credentials of the host set AWS_ENDPOINT_URL_EC2 in its environment"
+                "to use the host's own credentials, set AWS_ENDPOINT_URL_EC2 in its environment instead"
             )
         if get["endpoint"] and not _is_url(get["endpoint"]):
             raise DiscoveryError(

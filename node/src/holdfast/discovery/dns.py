@@ -48,7 +48,7 @@ class Dns:
         """Return the search for these settings. Raise DiscoveryError if `host` is missing."""
         host = settings.get("host")
         if not host:
-            raise DiscoveryError("the provider dns needs host, the name whose addresses are asked for")
+            raise DiscoveryError("the provider dns needs host, the DNS name to resolve")
         return Addresses(host)
 
 

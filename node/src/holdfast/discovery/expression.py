@@ -89,7 +89,7 @@ class _Tokens:
         """Read and return the value that follows `key=`. Raise DiscoveryError if it is missing or badly quoted."""
         match = self._next()
         if match is None and self._at < len(self._text):
-            raise DiscoveryError(f"the double quotes around the value of {key} do not end")
+            raise DiscoveryError(f"the value of {key} has no closing double quote")
         if match is None or match["equal"]:
             raise DiscoveryError(f'the value of {key} is missing: write {key}="" for none')
         return _word(match, key)

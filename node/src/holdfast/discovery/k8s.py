@@ -56,7 +56,7 @@ class Pods:
             items = page.get("items") or []
             if page.get("kind") != "PodList" or not isinstance(items, list):
                 raise DiscoveryError(
-                    "the Kubernetes API did not answer with a list of pods: check the server of the kubeconfig"
+                    "the Kubernetes API did not respond with a list of pods: check the server of the kubeconfig"
                 )
             yield from (item for item in items if isinstance(item, dict))
             more = _part(page, "metadata").get("continue")
@@ -106,11 +106,12 @@ class _Api:
             raise DiscoveryError(
                 f"the certificate of the Kubernetes API at {self._to.server} is not trusted: check the CA and the name in it"
                 if untrusted
-                else f"the Kubernetes API at {self._to.server} ends the TLS connection: check the client certificate"
+                else f"the Kubernetes API at {self._to.server} closed the TLS connection: check the client certificate"
             ) from None
         except (urllib3.exceptions.HTTPError, OSError) as error:
             raise DiscoveryError(
-                f"the Kubernetes API at {self._to.server} does not answer ({type(error).__name__}): check the address and the network"
+                f"the Kubernetes API at {self._to.server} does not respond ({type(error).__name__}): "
+                "check the address and the network"
             ) from None
         if response.status != 200:
             raise DiscoveryError(_error_message(response.status, namespace))
@@ -127,7 +128,7 @@ class _Api:
             pieces += piece
             if len(pieces) > _MAX_RESPONSE_BYTES:
                 raise DiscoveryError(
-                    "the answer of the Kubernetes API is too long: narrow it with label_selector or field_selector"
+                    "the response of the Kubernetes API is too large: narrow it with label_selector or field_selector"
                 )
         return bytes(pieces)
 
@@ -139,7 +140,7 @@ def _error_message(status: int, namespace: str) -> str:
         return f"the Kubernetes API refuses to list the pods of {namespace} (403): allow the account the verb list on pods there"
     if status == 400:
         return "the Kubernetes API rejects the request (400): check label_selector and field_selector"
-    return f"the Kubernetes API answered {status} when asked for the pods of {namespace}"
+    return f"the Kubernetes API responded with {status} when asked for the pods of {namespace}"
 
 
 def pod_address(pod: Mapping[str, Any], host_network: bool) -> str:

@@ -62,7 +62,7 @@ def _from_pod() -> Access:
     host, port = os.environ.get("KUBERNETES_SERVICE_HOST", ""), os.environ.get("KUBERNETES_SERVICE_PORT", "443")
     if not host:
         raise DiscoveryError(
-            "no kubeconfig was found, and this server runs in no pod: give kubeconfig, the path of a file"
+            "no kubeconfig was found, and this server does not run in a pod: set kubeconfig to a file path"
         )
     token = _text(ACCOUNT / "token", "the pod's service account").strip()
     context = _context(_text(ACCOUNT / "ca.crt", "the pod's service account"), "ca.crt of the pod's service account")

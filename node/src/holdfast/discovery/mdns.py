@@ -138,7 +138,7 @@ class Mdns:
             raise DiscoveryError("the provider mdns needs service, for instance service=_vault._tcp")
         name = f"{service}.{domain}."
         if len(name) > 255 or any(not 0 < len(label.encode()) < 64 for label in name[:-1].split(".")):
-            raise DiscoveryError("service and domain do not make a domain name")
+            raise DiscoveryError("service and domain do not form a valid DNS name")
         try:
             seconds = values.duration(settings.get("timeout", "5s"))
         except ValueError:

@@ -122,7 +122,7 @@ async def search(expression: str, *, configured: bool = True) -> Search:
         for key in guarded:
             if settings.get(key):
                 raise DiscoveryError(
-                    f"the key {key} of the provider {name} is taken from the configuration only (retry_join)"
+                    f"the key {key} of the provider {name} may be set only in retry_join, not in a join request"
                 )
         given = {key: value for key, value in settings.items() if value}
         return Search(name, keys, given, found.parse(given))

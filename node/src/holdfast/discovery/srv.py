@@ -36,7 +36,9 @@ class Records:
         except (dns.resolver.NXDOMAIN, dns.resolver.NoAnswer):
             raise DiscoveryError(f"there is no SRV record {self.name}: check service, proto and domain") from None
         except dns.exception.Timeout:
-            raise DiscoveryError(f"no DNS server answered about {self.name} within {SEARCH_TIMEOUT_S:g} s") from None
+            raise DiscoveryError(
+                f"no DNS server responded to the query for {self.name} within {SEARCH_TIMEOUT_S:g} s"
+            ) from None
         except (dns.exception.DNSException, OSError) as error:
             raise DiscoveryError(
                 f"the SRV record {self.name} cannot be resolved ({type(error).__name__}): check the DNS servers in /etc/resolv.conf"
@@ -67,7 +69,7 @@ class Srv:
         try:
             dns.name.from_text(name)
         except (dns.exception.DNSException, UnicodeError):
-            raise DiscoveryError("service, proto and domain do not make a domain name") from None
+            raise DiscoveryError("service, proto and domain do not form a valid DNS name") from None
         return Records(name)
 
 

@@ -77,5 +77,5 @@ async def in_thread(call: Callable[[Check], T], subject: str) -> T:
         ended.set()
         future.cancel()  # Otherwise a late exception would be logged as never retrieved.
     if not done:
-        raise DiscoveryError(f"{subject} gave no answer within {SEARCH_TIMEOUT_S:g} s")
+        raise DiscoveryError(f"{subject} did not respond within {SEARCH_TIMEOUT_S:g} s")
     return future.result()

@@ -52,7 +52,7 @@ class StepWatchdog:
         self._stack = ""
         self.watching = False  # False during startup
         gc.callbacks.append(self._garbage)
-        threading.Thread(target=self._look, name="steps", daemon=True).start()
+        threading.Thread(target=self._sample_stacks, name="steps", daemon=True).start()
 
     def run(self, callback: Callable[..., Any], *args: Any) -> Any:
         """Run an event loop callback, and log it if it uses too much CPU time.
@@ -93,7 +93,7 @@ class StepWatchdog:
         else:
             self._collected += time.thread_time() - self._collecting
 
-    def _look(self) -> None:
+    def _sample_stacks(self) -> None:
         """Keep sampling the stack of any step that has used more than half of its limit."""
         while True:
             time.sleep(self._limit / 4)

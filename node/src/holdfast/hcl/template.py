@@ -89,7 +89,7 @@ def _calls(text: str) -> list[list[str]]:
     while position < len(text):
         match = _WORD.match(text, position)
         if match is None:
-            raise ValueError("an address template cannot be read")
+            raise ValueError("an address template has invalid syntax")
         position = match.end()
         quoted, raw, word, pipe = match.groups()
         if pipe:

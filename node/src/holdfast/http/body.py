@@ -12,7 +12,7 @@ from urllib.parse import parse_qsl
 from holdfast.core.request import MAX_FIELDS
 from holdfast.eventloop.time_slice import TimeSlicer
 from holdfast.http import stepwise
-from holdfast.http.complexity import JsonLimits, TooComplex, TooDeep, check, is_plain
+from holdfast.http.complexity import JsonLimits, TooComplex, TooDeep, check, is_clearly_within_limits
 from holdfast.http.message import Receive
 from holdfast.http.stepwise import MAX_SPACE, JsonSyntaxError
 from holdfast.logical import numbers
@@ -58,7 +58,7 @@ def decode_form(body: bytes) -> dict[str, Any]:
     Repeated fields are joined with commas, as in OpenBao. Raise ApiError 400 if it is invalid.
     """
     if len(body) > _DIRECT_DECODE_BYTES:
-        raise ApiError(400, f"error parsing form data: it may have {_DIRECT_DECODE_BYTES} bytes; send JSON")
+        raise ApiError(400, f"error parsing form data: it may have at most {_DIRECT_DECODE_BYTES} bytes; send JSON")
     found: dict[str, Any] = {}
     try:
         pairs = parse_qsl(body.decode(), keep_blank_values=True, errors="strict", max_num_fields=MAX_FIELDS)
@@ -82,7 +82,7 @@ async def decode_object(body: bytes, limits: JsonLimits) -> dict[str, Any]:
     if not body or (body[0] in _SPACE and len(body) <= MAX_SPACE and body.isspace()):
         return {}
     try:
-        if not is_plain(body, limits):
+        if not is_clearly_within_limits(body, limits):
             await _run_in_slices(check(body, limits))
         if len(body) <= _DIRECT_DECODE_BYTES or (
             len(body) <= 4 * _DIRECT_DECODE_BYTES and body.count(b",") + body.count(b"[") < _DIRECT_DECODE_VALUES

@@ -44,7 +44,7 @@ class TooDeep(ValueError):
     """The document is nested more than MAX_DEPTH levels deep."""
 
 
-def is_plain(body: bytes, limits: JsonLimits) -> bool:
+def is_clearly_within_limits(body: bytes, limits: JsonLimits) -> bool:
     """Return whether a JSON body is so small and flat that it cannot exceed the limits on memory, strings or depth.
 
     This only counts bytes, quotes and brackets. If it returns False, `check` must examine the body.

@@ -67,7 +67,7 @@ class ApiCycle(RequestResponseCycle):
         else:
             self.expected_content_length -= len(body)
             if self.expected_content_length < 0 or (not more and self.expected_content_length):
-                raise RuntimeError("the body's length is not the announced one")
+                raise RuntimeError("the response body's length differs from its Content-Length")
         if head or body:
             self.transport.write(head + body)
         if not more:

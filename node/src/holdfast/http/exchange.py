@@ -116,7 +116,7 @@ class Exchange:
         self._taken += size
         return True
 
-    def judge(self) -> None:
+    def start_admission(self) -> None:
         """Pause reading the request body, and have the application check the request's route and token first."""
         if self._admission is None and not self.refused:
             self._flow.pause_reading()

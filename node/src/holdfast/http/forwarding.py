@@ -173,7 +173,7 @@ async def _run_on_leader(
                 raise
             if loop.time() >= end:
                 raise ApiError(
-                    503, f"no leader answered within {context.max_request_duration:g} s (max_request_duration)"
+                    503, f"no leader responded within {context.max_request_duration:g} s (max_request_duration)"
                 ) from None
             deadline = loop.time() + context.election_wait
         if loop.time() >= deadline:
@@ -265,7 +265,7 @@ def _pack(context: Context, request: Request) -> bytes:
 def _unpack_response(head: bytes) -> tuple[int, list[tuple[bytes, bytes]]]:
     fields = _unpacked(head, 2)
     if fields is None or type(fields[0]) is not int or not 200 <= fields[0] <= 599:
-        raise OutcomeUnknown("the leader's answer is malformed")
+        raise OutcomeUnknown("the leader's response is malformed")
     return fields[0], _headers(fields[1])
 
 

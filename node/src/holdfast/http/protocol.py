@@ -82,7 +82,7 @@ class ApiProtocol(HttpToolsProtocol):
         self._behind: Any = None  # the earlier request that must be answered first
         self._made = 0.0
         self._active = 0.0  # loop time of the last received data or sent response
-        self._gives_way = False
+        self._evicted = False
         self._idle_since: float | None = None  # loop time, or None during a request
         self._stuck_since: float | None = None  # loop time at which the client stopped reading a response
 
@@ -98,7 +98,7 @@ class ApiProtocol(HttpToolsProtocol):
         A client that has stopped reading a response, or stopped sending a request, counts as idle after a while. This
         also applies if the connection is due to close after that response.
         """
-        if self._gives_way:
+        if self._evicted:
             return None
         begun = not self._between and not self.flow.read_paused
         since = self._stuck_since or (self._active if begun or self.transport.is_closing() else None)
@@ -110,12 +110,12 @@ class ApiProtocol(HttpToolsProtocol):
             return False, self._made
         return None if self._idle_since is None else (True, self._idle_since)
 
-    def give_way(self) -> None:
+    def evict(self) -> None:
         """Abort the connection and free its slot.
 
         A normal TLS close would hold the descriptor while it waits for the peer.
         """
-        self._gives_way = True
+        self._evicted = True
         self.released()
         self.transport.abort()
 
@@ -199,7 +199,7 @@ class ApiProtocol(HttpToolsProtocol):
                     self._rest_if_idle()
                 return
             if self._exchange is not None:
-                self._exchange.judge()
+                self._exchange.start_admission()
             if self._body_timer is None and (self._exchange is not None or self._answered_early()):
                 self._start_body_timer()
             return

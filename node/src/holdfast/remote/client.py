@@ -205,7 +205,7 @@ class _Sockets:
     def add(self, sock: socket.socket) -> None:
         """Track a new connection. Raises OSError if the call has already ended."""
         if self._cut:
-            raise OSError("the call has ended")
+            raise OSError("the request was cancelled or timed out before the connection was established")
         self._open.append(sock.dup())
 
     def cut(self) -> None:
@@ -319,7 +319,7 @@ class RemoteClient:
             async with asyncio.timeout(DEADLINE):
                 return await loop.run_in_executor(_THREADS, self._post, path, body, headers or {}, sockets)
         except TimeoutError:
-            raise RemoteError(f"no answer within {DEADLINE:g} s") from None
+            raise RemoteError(f"no response within {DEADLINE:g} s") from None
         finally:
             sockets.cut()
 
@@ -404,10 +404,12 @@ def _document(status: int, text: bytes, trusted: bool) -> dict[str, Any]:
     if status != 200:
         errors, transient = document.get("errors"), status in (412, 429) or status >= 500
         if not isinstance(errors, list):
-            raise RemoteError(f"the server answered {status}, not in the form of this API", transient=transient)
+            raise RemoteError(
+                f"the server responded with {status}, but not with a Vault API error", transient=transient
+            )
         shown = "; ".join(str(error).strip() for error in errors)[:_MAX_TEXT]
         raise RemoteError(
-            f"the server answered {status}" + (f": {shown}" if shown else ""),
+            f"the server responded with {status}" + (f": {shown}" if shown else ""),
             status,
             trusted=trusted,
             transient=transient,

@@ -147,7 +147,7 @@ class AwsKms:
             )
         except TimeoutError:
             raise SealUnavailable(
-                f"{self._where} gave no answer within {_CALL_TIMEOUT_S:g} s: check region, endpoint and the network"
+                f"{self._where} did not respond within {_CALL_TIMEOUT_S:g} s: check region, endpoint and the network"
             ) from None
 
     def _call(self, what: str, values: Mapping[str, Any], wanted: Sequence[str]) -> list[Any]:
@@ -167,7 +167,7 @@ class AwsKms:
             status = error.response.get("ResponseMetadata", {}).get("HTTPStatusCode", 0)
             if code in _TRANSIENT_CODES or status == 429 or status >= 500:
                 raise Transient(
-                    f"{self._where} answered {shown} to {what}: AWS is busy or failing; try again"
+                    f"{self._where} responded with {shown} to {what}: AWS is busy or failing; try again"
                 ) from None
             self._client = None  # Make the next call read the credentials again.
             if code == "InvalidCiphertextException":  # KMS is reachable and has rejected the ciphertext itself.
@@ -175,7 +175,7 @@ class AwsKms:
                     f"no key of {self._where} can decrypt the value: it is damaged, or from another region"
                 ) from None
             way = _ERROR_HINTS.get(code, "check the credentials, region and the clock")
-            raise SealUnavailable(f"{self._where} answered {shown} to {what}: {way}") from None
+            raise SealUnavailable(f"{self._where} responded with {shown} to {what}: {way}") from None
         except (NoCredentialsError, PartialCredentialsError):
             self._client = None
             raise SealUnavailable(
@@ -206,7 +206,7 @@ def connect(settings: AwsKmsSettings) -> Any:
     session = boto3.session.Session(access_key, secret_key, session_token, core)
     region = settings.region or session.region_name or IMDSRegionProvider(core).provide()
     if not region:
-        raise SealUnavailable("the AWS region is not known here: give region, for instance eu-central-1")
+        raise SealUnavailable("the AWS region cannot be determined: set region, for instance eu-central-1")
     return session.client(
         "kms",
         region_name=region,

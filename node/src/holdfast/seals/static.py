@@ -202,7 +202,7 @@ def parse(block: Block, environ: Mapping[str, str], warnings: list[str]) -> Stat
             source = replace(source, mark=_fingerprint(keys[-1]))
         sources.append(source)
     if len(keys) == 2 and (keys[0] == keys[1]) != (sources[0].key_id == sources[1].key_id):
-        same = "are one key with two names" if keys[0] == keys[1] else "are two keys with one name"
+        same = "are the same key with different IDs" if keys[0] == keys[1] else "are different keys with the same ID"
         raise ConfigError(f"{block.where()}: current_key and previous_key {same}: each key needs an id of its own")
     weakness = _weakness(sources[0])
     if weakness:

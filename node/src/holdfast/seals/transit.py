@@ -109,7 +109,9 @@ class TransitSettings:
         """
         for path in self.tls_files:
             if not os.access(path, os.R_OK):
-                raise SealUnavailable(f"{path} can no longer be read, and the next start needs it")
+                raise SealUnavailable(
+                    f"{path} can no longer be read, and the transit seal needs it when the server restarts"
+                )
         try:
             if self.address.startswith(_UNIX):
                 client = await RemoteClient.open("http://localhost", self.tls, self.address.removeprefix(_UNIX))
@@ -145,7 +147,7 @@ class Transit:
         answer = await self._ask("encrypt", {"plaintext": base64.b64encode(data).decode()}, aad)
         text = answer.get("ciphertext")
         if not isinstance(text, str) or text.count(":") != 2:
-            raise SealUnavailable(f"{self._settings.address} answered with no ciphertext")
+            raise SealUnavailable(f"{self._settings.address} responded without a ciphertext")
         return blob.encode(text.encode(), mark, key_id=self._settings.key_id_prefix + text.split(":")[1])
 
     async def unwrap(self, sealed: bytes, aad: bytes = b"") -> Key:
@@ -166,7 +168,7 @@ class Transit:
         try:
             return Key.from_base64(str(answer["plaintext"])) if answer["plaintext"] else Key()
         except (LookupError, ValueError):
-            raise SealUnavailable(f"{self._settings.address} answered with no plaintext") from None
+            raise SealUnavailable(f"{self._settings.address} responded without a plaintext") from None
 
     async def current(self, sealed: bytes) -> bool:
         """Return whether the value was sealed with the latest version of the transit key, which may have been rotated."""
@@ -191,7 +193,7 @@ class Transit:
         try:
             answer = await retried(call, DEADLINE)
         except TimeoutError:
-            raise SealUnavailable(f"{settings.address}: no answer within {DEADLINE:g} s") from None
+            raise SealUnavailable(f"{settings.address}: no response within {DEADLINE:g} s") from None
         data = answer.get("data")
         return data if isinstance(data, dict) else {}
 
@@ -200,7 +202,7 @@ class Transit:
         text = f"{settings.address}: {error}"
         # The other cluster is reachable and has rejected the ciphertext itself.
         if error.status == 400 and what == "decrypt":
-            return SealError(f"the key {self.kind}/{settings.key_name} does not open it: {error}")
+            return SealError(f"the key {self.kind}/{settings.key_name} cannot decrypt the sealed value: {error}")
         if error.status == 400 and aad and "associated_data" in str(error):
             return _NoAssociatedData(text)
         if error.status == 403 and not settings.token.text:

@@ -94,9 +94,11 @@ def read(path: Path, pause: Callable[[], None] = lambda: None) -> Iterator[tuple
             length, crc = _HEAD.unpack(head)
             if length == 0:
                 if crc != count & 0xFFFFFFFF:
-                    raise StateFileError(f"{path.name} lacks entries before its end at offset {file.tell()}")
+                    raise StateFileError(
+                        f"{path.name} does not have the number of entries that its end marker at offset {file.tell()} states"
+                    )
                 if file.tell() != whole:
-                    raise StateFileError(f"{path.name} goes on after its end at offset {file.tell()}")
+                    raise StateFileError(f"{path.name} has extra data after its end at offset {file.tell()}")
                 return
             if length > whole - file.tell():  # check before allocating that much memory
                 raise StateFileError(f"{path.name} is damaged near offset {file.tell()}, or cut off")

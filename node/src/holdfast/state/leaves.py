@@ -170,7 +170,7 @@ class Frozen:
             found = leaves[number : number + 1] if leaves is not None else []
             # Check after reading. Another thread may be emptying this list, and a partial view must not look complete.
             if self._leaves is None:
-                raise DiscardedError("the state was replaced meanwhile")
+                raise DiscardedError("the stored data was replaced while it was being read")
             if not found:
                 return
             keys, values = found[0]

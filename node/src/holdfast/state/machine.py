@@ -73,7 +73,7 @@ class State:
                 elif op[0] == DELETE:
                     items.delete(op[1])
                 else:
-                    raise ValueError(f"operation {op[0]} is not known")
+                    raise ValueError(f"the log entry has an unknown storage operation {op[0]}")
             results.append(index)
         return results
 

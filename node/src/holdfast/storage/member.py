@@ -36,7 +36,7 @@ class RetryJoin:
     leader_client_key: str = field(default="", repr=False)
 
     @property
-    def asks_somebody(self) -> bool:
+    def has_target(self) -> bool:
         """Return whether the stanza has an address or an auto-join expression."""
         return bool(self.leader_api_addr or self.auto_join)
 

@@ -24,7 +24,7 @@ log = logging.getLogger("holdfast.storage")
 _CHECK_INTERVAL_S = 2.0  # interval of the storage health check, and its timeout
 _KEY = "core/seal-config"  # any key will do for the test read
 _STEP_DOWN_AFTER_S = 8.0  # how long a leader may be unable to write before it steps down
-_NO_RESPONSE = "it does not answer in time"
+_NO_RESPONSE = "the storage does not respond in time"
 
 
 class FencedTable(Table, Protocol):
@@ -117,12 +117,12 @@ class Shared:
                 continue
             good = now  # if the storage itself is down, leadership rotates at this interval
             log.warning(
-                "this server leads and cannot use the storage: it hands over", extra={"fields": {"reason": why}}
+                "this leader cannot use the storage and is transferring leadership", extra={"fields": {"reason": why}}
             )
             try:
                 await ha.transfer_leadership(timeout=_CHECK_INTERVAL_S)
             except StorageError as error:
-                log.warning("no other server has taken over", extra={"fields": {"reason": str(error)}})
+                log.warning("no other server has taken over as leader", extra={"fields": {"reason": str(error)}})
 
     async def _check_storage(self) -> str:
         """Return why this leader cannot claim, write or read the storage, or "" if it can."""

@@ -153,13 +153,13 @@ class SharedFileTable:
     async def _claim(self, cluster_id: str, term: int) -> None:
         after = await self._run(lambda: self._reserve(cluster_id))
         if after is None:
-            raise NotLeader("the directory belongs to another cluster")
+            raise NotLeader("the shared storage directory belongs to another cluster")
         await self._refresh()
         latest = self._known.name
         name = GenerationName(after + term, 0)
         if latest is not None and latest >= name:
             if latest.leadership > name.leadership:
-                raise NotLeader("another server leads")
+                raise NotLeader("another server has since become the leader of the shared storage")
             name = GenerationName(latest.leadership, latest.part + 1)
         self._known = await self._run(lambda: self._files.begin(name, self._state))
         self._term = term

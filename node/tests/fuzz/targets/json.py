@@ -11,7 +11,7 @@ from typing import Any
 
 from holdfast.http import stepwise
 from holdfast.http.body import decode_form, decode_object
-from holdfast.http.complexity import JsonLimits, TooComplex, TooDeep, check, is_plain
+from holdfast.http.complexity import JsonLimits, TooComplex, TooDeep, check, is_clearly_within_limits
 from holdfast.logical import numbers
 from holdfast.logical.response import ApiError
 
@@ -49,7 +49,7 @@ def one(data: bytes) -> None:
         for _ in check(data, LIMITS):
             pass
     except (TooComplex, TooDeep):
-        assert not is_plain(data, LIMITS) or _whole(data) is REFUSED
+        assert not is_clearly_within_limits(data, LIMITS) or _whole(data) is REFUSED
         return
     value = _whole(data)
     other = _in_steps(data)

@@ -80,7 +80,7 @@ def changes_are_done_when_they_are_appended(patch: Patch) -> None:
 
     patch.setattr(Raft, "propose_change", hasty)
     patch.setattr(Raft, "read_index", _yes_to_changes(Raft.read_index))
-    patch.setattr(Raft, "_stranger_to_all", lambda _self: False)
+    patch.setattr(Raft, "_knows_no_members", lambda _self: False)
 
 
 def _yes_to_changes(plain: Any) -> Any:

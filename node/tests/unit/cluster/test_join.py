@@ -26,7 +26,7 @@ async def test_a_sealed_leader_is_named(new_node: NewNode, tmp_path: Path) -> No
         join = {"leader_api_addr": server.url, "leader_ca_cert": pem}
         status, body = await second.call("POST", "sys/storage/raft/join", join)
     assert status == 500
-    assert body["errors"] == [f"{GENERIC}: {server.url}: the server answered 503: Vault is sealed"]
+    assert body["errors"] == [f"{GENERIC}: {server.url}: the server responded with 503: Vault is sealed"]
 
 
 async def test_join_as_recorded(cluster: Any, new_node: NewNode) -> None:

@@ -76,7 +76,7 @@ async def test_status_until_a_leader_comes_up(new_node: NewNode, caplog: Any) ->
         address = server.url.removeprefix("http://")
         assert found["candidates"] == [{"address": address, "class": "no_answer"}]
         assert reasons(caplog) == (
-            f"join failed, trying again: {server.url}: the server answered 503: Vault is sealed"
+            f"join failed, trying again: {server.url}: the server responded with 503: Vault is sealed"
         ), "once, and only here"
         await first.init()
         await first.unseal()
@@ -199,7 +199,7 @@ async def test_a_join_without_retry_reports_failure_to_the_key_holder(cluster: A
             500,
             [
                 "failed to join raft cluster: failed to send answer to raft leader node: "
-                f"{server.url}: the server answered 500: {NO_LEADER}"
+                f"{server.url}: the server responded with 500: {NO_LEADER}"
             ],
         )
         assert (await status(node))["pending"] is True

@@ -170,7 +170,12 @@ async def test_the_number_of_probed_servers_is_limited(network: Network, finds: 
     ("scheme", "answer", "kind", "told"),
     [
         ("https", RemoteError("connection refused"), "no_answer", "no usable answer"),
-        ("https", RemoteError("the server answered 404, not in the form of this API"), "no_answer", "no usable answer"),
+        (
+            "https",
+            RemoteError("the server responded with 404, but not with a Vault API error"),
+            "no_answer",
+            "no usable answer",
+        ),
         ("https", RemoteError("sealed", 503, trusted=True), "sealed", "sealed"),
         ("https", RemoteError("no leader", 500, trusted=True), "sealed", "no leader"),
         ("https", RemoteError("in use", 400, trusted=True), "refused", "in use"),

@@ -36,7 +36,7 @@ def test_a_field_with_a_default_may_be_missing(monkeypatch: pytest.MonkeyPatch) 
 
     monkeypatch.setitem(codec._KINDS, 7, (Vote, (int, bool, int)))
     assert tuple(codec.decode(msgpack.packb([7, 1, True]))) == (1, True, 7)
-    with pytest.raises(codec.WireError, match="Vote with 1 fields"):
+    with pytest.raises(codec.WireError, match=r"Vote message has too few fields \(1\)"):
         codec.decode(msgpack.packb([7, 1]))
 
 

@@ -153,7 +153,7 @@ async def test_region_and_credentials_of_the_environment(
     monkeypatch.setenv("AWS_ACCESS_KEY_ID", "test")
     monkeypatch.setenv("AWS_SECRET_ACCESS_KEY", "test")
     with pytest.raises(
-        DiscoveryError, match="the AWS region is not known here: give region, for instance region=eu-central-1"
+        DiscoveryError, match="the AWS region cannot be determined: set region, for instance region=eu-central-1"
     ):
         await provider("aws").parse(bare).addresses()
     monkeypatch.setenv("AWS_REGION", "eu-central-1")
@@ -254,12 +254,12 @@ def refusal(code: str) -> str:
         (
             400,
             refusal("InvalidParameterValue"),
-            "AWS answered InvalidParameterValue to DescribeInstances: check region, endpoint",
+            "AWS responded with InvalidParameterValue to DescribeInstances: check region, endpoint",
         ),
-        (400, refusal(f"{SECRET}"), "AWS answered an error to DescribeInstances"),
-        (503, refusal("RequestLimitExceeded"), "AWS answered RequestLimitExceeded to DescribeInstances"),
-        (200, f"<broken {SECRET}", r"http://127\.0\.0\.1:\d+ does not answer like the EC2 API: check endpoint"),
-        (500, f"<broken {SECRET}", r"http://127\.0\.0\.1:\d+ does not answer like the EC2 API: check endpoint"),
+        (400, refusal(f"{SECRET}"), "AWS responded with an error to DescribeInstances"),
+        (503, refusal("RequestLimitExceeded"), "AWS responded with RequestLimitExceeded to DescribeInstances"),
+        (200, f"<broken {SECRET}", r"http://127\.0\.0\.1:\d+ does not respond like the EC2 API: check endpoint"),
+        (500, f"<broken {SECRET}", r"http://127\.0\.0\.1:\d+ does not respond like the EC2 API: check endpoint"),
     ],
 )
 async def test_aws_errors_show_no_secret(
@@ -287,7 +287,7 @@ async def test_an_unreachable_endpoint_is_reported(settings: dict[str, str], ans
     url = answers(lambda _method, _path: (200, ""))
     free = url.replace(url.rpartition(":")[2], "1")
     with pytest.raises(
-        DiscoveryError, match=rf"{free} does not answer \(EndpointConnectionError\): check region, endpoint"
+        DiscoveryError, match=rf"{free} does not respond \(EndpointConnectionError\): check region, endpoint"
     ):
         await provider("aws").parse(settings | {"endpoint": free}).addresses()
 
@@ -305,7 +305,7 @@ async def test_no_secret_is_shown_by_the_expression(settings: dict[str, str]) ->
     [
         (
             {"service": "ecs"},
-            "service=ecs is not offered: leave service out to find EC2 instances, or use the provider srv",
+            "service=ecs is not supported: leave service out to find EC2 instances, or use the provider srv",
         ),
         ({"service": "eks"}, "service must be ec2, or be left out"),
         ({"tag_key": ""}, "the provider aws needs tag_key"),
@@ -319,7 +319,8 @@ async def test_no_secret_is_shown_by_the_expression(settings: dict[str, str]) ->
         ),
         (
             {"access_key_id": "", "secret_access_key": ""},
-            "endpoint needs access_key_id and secret_access_key beside it: for the credentials of the host set AWS_ENDPOINT_URL_EC2",
+            "endpoint needs access_key_id and secret_access_key beside it: "
+            "to use the host's own credentials, set AWS_ENDPOINT_URL_EC2",
         ),
         ({"endpoint": "ec2.example.test"}, "endpoint must be a URL like"),
         ({"endpoint": "ftp://ec2.example.test"}, "endpoint must be a URL like"),

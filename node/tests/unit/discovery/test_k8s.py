@@ -192,7 +192,7 @@ async def test_where_the_kubeconfig_is_looked_for(
 ) -> None:
     api.pods = [pod("a", "10.1.0.1")]
     with pytest.raises(
-        DiscoveryError, match="no kubeconfig was found, and this server runs in no pod: give kubeconfig"
+        DiscoveryError, match="no kubeconfig was found, and this server does not run in a pod: set kubeconfig"
     ):
         await found()
     path = configure(api.url)
@@ -276,7 +276,9 @@ async def test_a_token_does_not_follow_a_redirect(api: KubeApi, configure: Confi
     other_url = other.start(None)
     try:
         api.answer, api.location = (307, b""), f"{other_url}/api/v1/namespaces/default/pods"
-        with pytest.raises(DiscoveryError, match="the Kubernetes API answered 307 when asked for the pods of default"):
+        with pytest.raises(
+            DiscoveryError, match="the Kubernetes API responded with 307 when asked for the pods of default"
+        ):
             await found(kubeconfig=configure(api.url))
         assert other.authorizations == []
     finally:
@@ -286,15 +288,15 @@ async def test_a_token_does_not_follow_a_redirect(api: KubeApi, configure: Confi
 @pytest.mark.parametrize(
     ("answer", "text"),
     [
-        ((500, b"{}"), "the Kubernetes API answered 500"),
-        ((410, b"{}"), "the Kubernetes API answered 410"),
-        ((200, b"not JSON"), "did not answer with a list of pods"),
-        ((200, b"[]"), "did not answer with a list of pods"),
+        ((500, b"{}"), "the Kubernetes API responded with 500"),
+        ((410, b"{}"), "the Kubernetes API responded with 410"),
+        ((200, b"not JSON"), "did not respond with a list of pods"),
+        ((200, b"[]"), "did not respond with a list of pods"),
         ((200, b'{"kind": "PodList", "items": {}}'), None),
         ((200, b'{"kind": "PodList", "metadata": null, "items": null}'), None),
-        ((200, b'{"kind": "PodList", "items": 5}'), "did not answer with a list of pods"),
-        ((200, b'{"kind": "Status"}'), "did not answer with a list of pods"),
-        ((200, b"[" * 100_000), "did not answer with a list of pods"),
+        ((200, b'{"kind": "PodList", "items": 5}'), "did not respond with a list of pods"),
+        ((200, b'{"kind": "Status"}'), "did not respond with a list of pods"),
+        ((200, b"[" * 100_000), "did not respond with a list of pods"),
     ],
 )
 async def test_responses_that_are_not_a_pod_list(
@@ -314,7 +316,7 @@ async def test_an_oversized_response_is_refused(
 ) -> None:
     monkeypatch.setattr(k8s, "_MAX_RESPONSE_BYTES", 1000)
     api.pods = [pod(f"p{number}", "10.1.0.1") for number in range(10)]
-    with pytest.raises(DiscoveryError, match="is too long: narrow it with label_selector or field_selector"):
+    with pytest.raises(DiscoveryError, match="is too large: narrow it with label_selector or field_selector"):
         await found(kubeconfig=configure(api.url))
 
 
@@ -327,7 +329,7 @@ async def test_api_errors_are_explained(api: KubeApi, configure: Configure) -> N
         await found(kubeconfig=path, namespace="forbidden")
     with pytest.raises(DiscoveryError, match=r"rejects the request \(400\): check label_selector and field_selector"):
         await found(kubeconfig=path, label_selector="((")
-    with pytest.raises(DiscoveryError, match="answered 404 when asked for the pods of default"):
+    with pytest.raises(DiscoveryError, match="responded with 404 when asked for the pods of default"):
         await found(kubeconfig=configure(f"{api.url}/prefix"))
 
 
@@ -337,7 +339,7 @@ async def test_an_unreachable_api_is_reported(certificates: Certificates, config
     api.stop()
     with pytest.raises(
         DiscoveryError,
-        match=rf"the Kubernetes API at {api.url} does not answer \(NewConnectionError\): check the address",
+        match=rf"the Kubernetes API at {api.url} does not respond \(NewConnectionError\): check the address",
     ):
         await found(kubeconfig=path)
 

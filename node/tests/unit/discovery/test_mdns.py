@@ -206,8 +206,8 @@ async def test_a_host_without_ipv6_asks_on_ipv4(service: str, monkeypatch: pytes
     [
         ({}, "the provider mdns needs service"),
         ({"service": "."}, "the provider mdns needs service"),
-        ({"service": "_a._tcp", "domain": "a..b"}, "do not make a domain name"),
-        ({"service": "_" + "a" * 70}, "do not make a domain name"),
+        ({"service": "_a._tcp", "domain": "a..b"}, "do not form a valid DNS name"),
+        ({"service": "_" + "a" * 70}, "do not form a valid DNS name"),
         ({"service": "_a._tcp", "timeout": "soon"}, "timeout must be a duration such as 5s, of at most 60s"),
         ({"service": "_a._tcp", "timeout": "0s"}, "timeout must be a duration"),
         ({"service": "_a._tcp", "timeout": "-1s"}, "timeout must be a duration"),

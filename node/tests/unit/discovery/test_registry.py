@@ -181,8 +181,8 @@ async def test_another_package_can_register_a_provider(tmp_path: Path, monkeypat
 async def test_sensitive_keys_are_accepted_only_from_the_configuration(expression: str) -> None:
     """`join` needs no token, so only the configuration may set keys that read files or contact arbitrary addresses."""
     await search(expression)
-    with pytest.raises(DiscoveryError, match="is taken from the configuration only"):
+    with pytest.raises(DiscoveryError, match="may be set only in retry_join"):
         await search(expression, configured=False)
-    with pytest.raises(JoinError, match="is taken from the configuration only"):
+    with pytest.raises(JoinError, match="may be set only in retry_join"):
         await parse({"auto_join": expression}).search()
     await parse({"auto_join": expression}, configured=True).search()

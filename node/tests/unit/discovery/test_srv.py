@@ -146,7 +146,9 @@ async def test_no_record(zone: Zone, records: list[str] | None) -> None:
 async def test_servers_that_fail_or_are_silent(zone: Zone, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(srv, "SEARCH_TIMEOUT_S", 0.2)
     zone.silent.add(NAME)
-    with pytest.raises(DiscoveryError, match=r"no DNS server answered about _vault\._tcp\.example\.test within 0.2 s"):
+    with pytest.raises(
+        DiscoveryError, match=r"no DNS server responded to the query for _vault\._tcp\.example\.test within 0.2 s"
+    ):
         await provider("srv").parse(SETTINGS).addresses()
     zone.silent.clear()
     zone.failing.add(NAME)
@@ -180,8 +182,8 @@ async def test_it_can_be_cancelled(zone: Zone) -> None:
         ({}, "the provider srv needs service and domain"),
         ({"service": "vault"}, "the provider srv needs domain"),
         ({"domain": "example.test"}, "the provider srv needs service"),
-        ({"service": "vault", "domain": "a..b"}, "do not make a domain name"),
-        ({"service": "v" * 63, "domain": "example.test"}, "do not make a domain name"),
+        ({"service": "vault", "domain": "a..b"}, "do not form a valid DNS name"),
+        ({"service": "v" * 63, "domain": "example.test"}, "do not form a valid DNS name"),
     ],
 )
 def test_invalid_settings_are_refused(settings: dict[str, str], text: str) -> None:

@@ -44,7 +44,7 @@ async def test_results_and_exceptions_reach_the_caller() -> None:
 async def test_a_slow_search_times_out_and_its_thread_then_stops(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(threads, "SEARCH_TIMEOUT_S", 0.05)
     slow = Slow()
-    with pytest.raises(DiscoveryError, match=r"the API gave no answer within 0\.05 s"):
+    with pytest.raises(DiscoveryError, match=r"the API did not respond within 0\.05 s"):
         await in_thread(slow, "the API")
     slow.go.set()
     assert await asyncio.to_thread(slow.ended.wait, 20)
@@ -65,7 +65,7 @@ async def test_searches_that_never_end_do_not_pile_up(monkeypatch: pytest.Monkey
     monkeypatch.setattr(threads, "SEARCH_TIMEOUT_S", 0.01)
     monkeypatch.setattr(threads, "_THREAD_SLOTS", {False: threading.BoundedSemaphore(1)})
     slow = Slow()
-    with pytest.raises(DiscoveryError, match="no answer"):
+    with pytest.raises(DiscoveryError, match="did not respond"):
         await in_thread(slow, "the API")
     with pytest.raises(DiscoveryError, match="the API was not queried, because earlier searches are still running"):
         await in_thread(slow, "the API")

@@ -59,7 +59,7 @@ def test_expand(text: str, address: str) -> None:
         ('{{ GetAllInterfaces | sort "colour" | attr "address" }}', 'sorted by "colour"'),
         ('{{ GetAllInterfaces | attr "colour" }}', 'no attribute "colour"'),
         ("{{ GetAllInterfaces | }}", "not complete"),
-        ('{{ GetInterfaceIP "eth0 }}', "cannot be read"),
+        ('{{ GetInterfaceIP "eth0 }}', "has invalid syntax"),
     ],
 )
 def test_invalid_templates_are_refused(text: str, reason: str) -> None:

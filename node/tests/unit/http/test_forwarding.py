@@ -243,7 +243,7 @@ async def test_a_read_ends_with_its_deadline_when_no_leader_answers(serve: Any) 
         answer = await (await standby.connect()).ask("GET", "/v1/secret/x")
         assert (answer.status, answer.json()["errors"]) == (
             503,
-            ["no leader answered within 0.2 s (max_request_duration)"],
+            ["no leader responded within 0.2 s (max_request_duration)"],
         )
 
 

@@ -58,9 +58,9 @@ async def test_targets_differ_by_address_and_tls_settings() -> None:
 @pytest.mark.parametrize(
     ("answers", "reason", "status", "trusted"),
     [
-        ([(503, {}, {"errors": ["Vault is sealed"]})], "the server answered 503: Vault is sealed", 503, True),
-        ([(400, {}, {"errors": []})], "the server answered 400", 400, True),
-        ([(404, {}, "no page")], "the server answered 404, not in the form of this API", 0, False),
+        ([(503, {}, {"errors": ["Vault is sealed"]})], "the server responded with 503: Vault is sealed", 503, True),
+        ([(400, {}, {"errors": []})], "the server responded with 400", 400, True),
+        ([(404, {}, "no page")], "the server responded with 404, but not with a Vault API error", 0, False),
         ([(200, {}, {"joined": True})], "the response does not come from a Vault-compatible server", 0, False),
         (
             [(307, {"Location": "http://n2.test/v1/x"}, {})],
@@ -72,11 +72,11 @@ async def test_targets_differ_by_address_and_tls_settings() -> None:
         ([(307, {}, {})], "the server redirects to no usable address", 0, False),
         (
             [(307, {"Location": "https://n2.test/v1/x"}, {}), (400, {}, {"errors": ["in use"]})],
-            "the server answered 400: in use",
+            "the server responded with 400: in use",
             400,
             True,
         ),
-        ([(500, {}, {"errors": ["x" * 5000]})], "the server answered 500: " + "x" * 500, 500, True),
+        ([(500, {}, {"errors": ["x" * 5000]})], "the server responded with 500: " + "x" * 500, 500, True),
     ],
 )
 async def test_bad_responses_are_reported_with_status_and_trust(

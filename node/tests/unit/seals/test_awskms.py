@@ -110,10 +110,13 @@ async def test_the_alias_may_point_to_a_new_key(kms: Kms, seal: Seal) -> None:
 @pytest.mark.parametrize(
     ("failure", "text"),
     [
-        (refusal("AccessDeniedException"), "answered AccessDeniedException to encrypt: allow this server kms:Encrypt"),
-        (refusal("NotFoundException"), "answered NotFoundException to encrypt: check kms_key_id and region"),
-        (refusal("ExpiredTokenException"), "answered ExpiredTokenException to encrypt: check the credentials"),
-        (refusal(f"<{SECRET}>"), "answered an error to encrypt: check the credentials"),
+        (
+            refusal("AccessDeniedException"),
+            "responded with AccessDeniedException to encrypt: allow this server kms:Encrypt",
+        ),
+        (refusal("NotFoundException"), "responded with NotFoundException to encrypt: check kms_key_id and region"),
+        (refusal("ExpiredTokenException"), "responded with ExpiredTokenException to encrypt: check the credentials"),
+        (refusal(f"<{SECRET}>"), "responded with an error to encrypt: check the credentials"),
         (NoCredentialsError(), "there are no AWS credentials here: give the instance a role, or set AWS_ACCESS"),
         (BotoCoreError(), f"{ENDPOINT} cannot be called (BotoCoreError): check region, endpoint, the cred"),
         (RuntimeError(SECRET), f"{ENDPOINT} cannot be called (RuntimeError)"),
@@ -132,7 +135,7 @@ async def test_kms_failures_raise_seal_unavailable(kms: Kms, seal: Seal, failure
 
 async def test_a_timeout_raises_seal_unavailable(kms: Kms, seal: Seal, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(awskms, "_CALL_TIMEOUT_S", 0.0)
-    with pytest.raises(SealUnavailable, match=f"{ENDPOINT} gave no answer within 0 s"):
+    with pytest.raises(SealUnavailable, match=f"{ENDPOINT} did not respond within 0 s"):
         await seal.wrap(b"x")
 
 
@@ -220,7 +223,9 @@ async def test_with_the_api_of_kms(monkeypatch: pytest.MonkeyPatch, tmp_path: Pa
         assert not await seal.current(sealed)
         assert await seal.unwrap(sealed, b"for n1") == b"root key"
         unknown = await settings(endpoint=url, kms_key_id="alias/other").open()
-        with pytest.raises(SealUnavailable, match=f"{url} answered NotFoundException to encrypt: check kms_key_id"):
+        with pytest.raises(
+            SealUnavailable, match=f"{url} responded with NotFoundException to encrypt: check kms_key_id"
+        ):
             await unknown.wrap(b"x")
     finally:
         server.stop()

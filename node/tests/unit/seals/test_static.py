@@ -98,11 +98,11 @@ async def test_a_credential_of_systemd(tmp_path: Path) -> None:
         ({"current_key_id": "a", "current_key": KEY.hex(), "previous_key": OTHER.hex()}, "needs previous_key_id"),
         (
             {"current_key_id": "a", "current_key": KEY.hex(), "previous_key_id": "b", "previous_key": KEY.hex()},
-            "are one key with two names",
+            "are the same key with different IDs",
         ),
         (
             {"current_key_id": "a", "current_key": KEY.hex(), "previous_key_id": "a", "previous_key": OTHER.hex()},
-            "are two keys with one name",
+            "are different keys with the same ID",
         ),
     ],
 )

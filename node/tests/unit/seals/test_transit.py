@@ -107,7 +107,9 @@ async def test_wrap_and_unwrap(other: Other, seal: Seal) -> None:
     assert blob.parse(sealed).key_id == "v1"
     assert blob.parse(sealed).ciphertext.startswith(b"vault:v1:")
     assert await seal.unwrap(sealed, b"for n1") == b"root key"
-    with pytest.raises(SealError, match=r"the key transit/unseal does not open it: .* message authentication failed"):
+    with pytest.raises(
+        SealError, match=r"the key transit/unseal cannot decrypt the sealed value: .* message authentication failed"
+    ):
         await seal.unwrap(sealed)
     assert {token for _, token in other.asked} == {"s.1"}
 
@@ -124,7 +126,9 @@ async def test_server_errors_raise_seal_unavailable(other: Other, seal: Seal) ->
     sealed = await seal.wrap(b"x")
     for other.refusal in ((503, "Vault is sealed"), (403, "permission denied"), (500, "internal error")):
         for ask in (seal.wrap(b"x"), seal.unwrap(sealed)):
-            with pytest.raises(SealUnavailable, match=f"{other.address}: the server answered {other.refusal[0]}: "):
+            with pytest.raises(
+                SealUnavailable, match=f"{other.address}: the server responded with {other.refusal[0]}: "
+            ):
                 await ask
     other.refusal = None
     assert await seal.unwrap(sealed) == b"x"

@@ -73,14 +73,14 @@ def test_every_flipped_bit_is_refused(saved: Path) -> None:
 def test_bytes_after_the_end_and_repeated_blocks_are_refused(saved: Path) -> None:
     data = saved.read_bytes()
     saved.write_bytes(data + b"\x00")
-    with pytest.raises(files.StateFileError, match="goes on after its end"):
+    with pytest.raises(files.StateFileError, match="has extra data after its end"):
         dict(files.read(saved))
     body, end = data[len(files.MAGIC) : -8], data[-8:]
     saved.write_bytes(files.MAGIC + end)
-    with pytest.raises(files.StateFileError, match="lacks entries"):
+    with pytest.raises(files.StateFileError, match="does not have the number of entries"):
         dict(files.read(saved))
     saved.write_bytes(files.MAGIC + body + struct.pack("<II", 0, len(ITEMS) + 1))
-    with pytest.raises(files.StateFileError, match="lacks entries"):
+    with pytest.raises(files.StateFileError, match="does not have the number of entries"):
         dict(files.read(saved))
 
 

@@ -55,7 +55,7 @@ async def test_a_failed_flush_is_fatal_and_never_repeated(
     monkeypatch.setattr(running.disk, call, failing)
     task = asyncio.create_task(storage.transaction({}, {"bad": b"1"}))
     await until(lambda: group.fatal)
-    assert group.fatal == [f"the Raft journal cannot be written: {os.strerror(error)}"]
+    assert group.fatal == [f"the Raft write-ahead log cannot be written: {os.strerror(error)}"]
     running.driver.post()
     for _ in range(20):
         await asyncio.sleep(0.01)
@@ -242,7 +242,7 @@ async def test_a_segment_that_cannot_be_begun_is_fatal(
     monkeypatch.setattr(running.disk, call, failing)
     task = asyncio.create_task(storage.transaction({}, {"bad": bytes(300)}))
     await until(lambda: group.fatal)
-    assert "the Raft journal cannot be written" in group.fatal[0]
+    assert "the Raft write-ahead log cannot be written" in group.fatal[0]
     assert failing.calls == 1
     assert await storage.get("bad") is None
     task.cancel()

@@ -143,7 +143,7 @@ async def test_the_deadline_ends_both_sides(pair: Pair) -> None:
     leader.high_availability.on_forward(echo)
     await whole(await two.high_availability.forward(b"", BufferedBody(b"x"), 10.0))  # now there is a connection
     leader.high_availability.on_forward(log.never)
-    with pytest.raises(OutcomeUnknown, match="its answer was lost"):
+    with pytest.raises(OutcomeUnknown, match="its response was lost"):
         await two.high_availability.forward(b"", BufferedBody(b"x"), 0.2)
     await until(lambda: log.ended == ["cancelled"])
 
@@ -157,7 +157,7 @@ async def test_the_deadline_ends_both_sides(pair: Pair) -> None:
     leader.high_availability.on_forward(slow)
     _, answer = await two.high_availability.forward(b"", BufferedBody(), 0.3)
     assert await anext(answer) == b"first"
-    with pytest.raises(OutcomeUnknown, match="its answer was lost"):
+    with pytest.raises(OutcomeUnknown, match="its response was lost"):
         await anext(answer)
 
 
@@ -206,7 +206,7 @@ async def test_an_answer_that_breaks_off_is_seen(pair: Pair) -> None:
 
     leader.high_availability.on_forward(breaks)
     _, answer = await two.high_availability.forward(b"", BufferedBody(), None)
-    with pytest.raises(OutcomeUnknown, match="its answer was lost"):
+    with pytest.raises(OutcomeUnknown, match="its response was lost"):
         await whole((b"", answer))
 
 
@@ -326,7 +326,7 @@ async def test_a_leader_that_stops_breaks_a_download(pair: Pair) -> None:
     _, answer = await two.high_availability.forward(b"", BufferedBody(), None)
     assert await anext(answer)
     await leader.stop()
-    with pytest.raises(OutcomeUnknown, match="its answer was lost"):
+    with pytest.raises(OutcomeUnknown, match="its response was lost"):
         await whole((b"", answer))
 
 

@@ -174,7 +174,7 @@ async def test_a_journal_beside_another_identity_is_refused(group: Group) -> Non
     await leader.stop()
     shutil.rmtree(group.folder / "n1" / "raft")
     shutil.copytree(group.folder / "n2" / "raft", group.folder / "n1" / "raft")
-    with pytest.raises(StorageError, match=r"journal belongs to server n2 .* identity beside it to n1"):
+    with pytest.raises(StorageError, match=r"log belongs to server n2 .* identity files belong to n1"):
         await group.storage("n1").start()
 
 

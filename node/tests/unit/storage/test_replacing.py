@@ -279,7 +279,7 @@ async def test_a_restore_for_which_a_majority_has_no_room_is_refused(
         monkeypatch.setattr(server._life.need().raft, "has_space", lambda _size: True)  # entries still fit
     leader, refusal = await restored(group, tmp_path, content)
     assert isinstance(refusal, NoSpace)
-    assert "have no room for the 30" in str(refusal)
+    assert "lack space for the 30" in str(refusal)
     left = {file.name for file in (group.folder / leader.membership.node_id / "raft").glob("restore-*")}
     assert left <= {name for _, name in leader._life.need().raft._garbage}  # it goes with the next flush of the journal
     free = len(content)

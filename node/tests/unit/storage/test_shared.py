@@ -91,7 +91,7 @@ async def test_a_leader_that_reads_and_cannot_write_hands_over_and_says_why(
             await asyncio.sleep(0.01)
     storage._task.cancel()  # type: ignore[union-attr]
     (record,) = [record for record in caplog.records if record.levelno == logging.WARNING]
-    assert record.fields == {"reason": str(error) if error else "it does not answer in time"}  # type: ignore[attr-defined]
+    assert record.fields == {"reason": str(error) if error else "the storage does not respond in time"}  # type: ignore[attr-defined]
 
 
 async def test_a_leader_alone_goes_on_trying(caplog: pytest.LogCaptureFixture) -> None:

@@ -127,7 +127,7 @@ class Leadership:
         able = here & roomy
         if quorum.reached(voters, able) or not quorum.reached(raft.history.latest.voters, able):
             return None
-        room = f"only {len(voters & able)} of {len(voters)} voters would have room on their disks"
+        room = f"only {len(voters & able)} of {len(voters)} voters would have free disk space"
         return f"{room}: free some space on {', '.join(sorted(voters - able))}, or remove it first"
 
     def advance_commit(self) -> None:
@@ -301,7 +301,7 @@ class Leadership:
         holders = {peer for (peer, file), sender in self._restores.items() if file == name and sender.complete}
         return quorum.reached(self.raft.history.latest.voters, holders | {self.raft.node_id})
 
-    def without_room(self) -> list[str]:
+    def voters_without_space(self) -> list[str]:
         """Return the voters without disk space for the restore file, or [] if the others form a quorum."""
         voters = self.raft.history.latest.voters
         full = {peer for (peer, _), sender in self._restores.items() if sender.full} & voters
@@ -352,8 +352,7 @@ class Leadership:
             progress.on_reject(ack.prev, ack.index)
 
     def on_heartbeat_ack(self, peer: str, ack: HeartbeatAck, now: float) -> None:
-        """Record the health that a follower reports in a heartbeat response, and release the reads that this confirms.
-        """
+        """Record the health that a follower reports in a heartbeat response, and release the reads that this confirms."""
         progress = self.progress.get(peer)
         if progress is None or ack.seq < progress.from_seq:
             return

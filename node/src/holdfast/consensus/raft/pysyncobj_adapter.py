@@ -206,7 +206,7 @@ class SyncObjAdapter(syncobj.SyncObj):
 
     def on_stock_send(self, peer: str, message: dict[str, Any]) -> None:
         """Handle a message that pysyncobj wants to send."""
-        raise AssertionError("no handler for stock messages")
+        raise AssertionError("a subclass must handle the messages that pysyncobj sends")
 
     def on_stock_replicate(self) -> None:
         """Handle pysyncobj's request to replicate entries."""
@@ -220,7 +220,7 @@ class SyncObjAdapter(syncobj.SyncObj):
 
     def on_never(self, *_args: object) -> None:
         """Raise AssertionError, because pysyncobj's own code to snapshot, load and apply must never run."""
-        raise AssertionError("a stock path of pysyncobj was used")
+        raise AssertionError("pysyncobj's own code to snapshot, load or apply was called, which must never happen")
 
     def drain_commands(self) -> None:
         """Append the commands that `_applyCommand` queued.

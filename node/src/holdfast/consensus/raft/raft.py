@@ -350,7 +350,7 @@ class Raft(StateFiles):
                 try:
                     result = self.machine.apply(entry.index, entry.term, entry.command[1:])
                 except Exception as error:  # an entry must never be skipped, so stop the server
-                    self.fail(f"entry {entry.index} cannot be applied: {type(error).__name__}")
+                    self.fail(f"Raft log entry {entry.index} cannot be applied: {type(error).__name__}")
                     return
             elif kind == t.RESTORE:
                 file, sha256, size = msgpack.unpackb(entry.command[1:])

@@ -109,7 +109,7 @@ class Voting(RaftState):
             # pysyncobj assumes that the candidate is a voter, so it requires one vote too many.
             self.stock_receive(Peer(voter), {"type": "response_vote", "term": self.current_term})
 
-    def _stranger_to_all(self) -> bool:
+    def _knows_no_members(self) -> bool:
         """Return whether this server's cluster configuration is empty, in which case it must not vote.
 
         It is then either joining or was wiped, and a wiped server may have forgotten a vote or an acknowledgement.
@@ -119,7 +119,7 @@ class Voting(RaftState):
     def _on_pre_vote(self, peer: str, m: t.PreVote, now: float) -> None:
         granted = (
             m.term > self.current_term
-            and not self._stranger_to_all()
+            and not self._knows_no_members()
             and self.leadership is None
             and not self.election.sticky(now)
             and up_to_date(m.last_term, m.last_index, self.log.term_at(self.log.last), self.log.last)
@@ -141,7 +141,7 @@ class Voting(RaftState):
         # A leader transfers leadership only to voters, whose configuration is never older than its own.
         stranger = self.leadership is not None and peer not in self.history.latest.voters
         if (
-            self._stranger_to_all()
+            self._knows_no_members()
             or stranger
             or (not m.transfer and (self.election.sticky(now) or self.leadership is not None))
         ):

@@ -87,7 +87,7 @@ class Driver:
             self.raft.step()
         # the step is half done; retrying forever would leave a leader that makes no progress
         except Exception as error:
-            self.raft.fail(f"a step failed: {type(error).__name__}: {error}")
+            self.raft.fail(f"Raft failed with an unexpected error: {type(error).__name__}: {error}")
             return
         self._flush()
         self._after_step()
@@ -157,7 +157,7 @@ class Driver:
                 return
         if self._waits:
             self._waits = False
-            log.warning("the Raft journal goes on")
+            log.warning("writes to the Raft write-ahead log have resumed")
 
     def _tell(self, lsn: int, error: str) -> bool:
         """Report a flush result to the event loop. Return False if the loop is closed because the process is exiting."""
@@ -171,12 +171,12 @@ class Driver:
         self._flushing = False
         self._idle.set()
         if error:
-            self.raft.fail(f"the Raft journal cannot be written: {error}")
+            self.raft.fail(f"the Raft write-ahead log cannot be written: {error}")
             return
         try:
             self.raft.durable(lsn)
         except Exception as failure:  # the work that waited for the flush is half done; see `_step`
-            self.raft.fail(f"a step after a flush failed: {type(failure).__name__}: {failure}")
+            self.raft.fail(f"Raft failed after syncing its write-ahead log: {type(failure).__name__}: {failure}")
             return
         self.post()
 
@@ -196,8 +196,7 @@ class Driver:
 
 
 def _failure(action: Callable[..., None], *arguments: Batch) -> str:
-    """Run a write-ahead log operation and return its error message, or "" on success or a temporary resource shortage.
-    """
+    """Run a write-ahead log operation and return its error message, or "" on success or a temporary resource shortage."""
     try:
         action(*arguments)
     except ResourceExhaustedError:  # raised by `note_end`, which is retried later

@@ -165,8 +165,7 @@ class StateMachine:
         )
 
     def begin_restore(self, index: int, term: int, restore: RestoreFile) -> None:
-        """Start replacing the state with a restore file. Every key gets `index`, the RESTORE entry's, as its revision.
-        """
+        """Start replacing the state with a restore file. Every key gets `index`, the RESTORE entry's, as its revision."""
         path = self._disk.path / restore.file
         load: _Load = lambda pause: _read_records(path, index, pause)  # noqa: E731
         self._run(self._replace(load, lambda: self.raft.restored(index), restore.file))

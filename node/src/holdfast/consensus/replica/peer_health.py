@@ -83,7 +83,7 @@ class PeerHealth:
         leading = self._raft.leadership
         return leading is not None and node_id in leading.progress and leading.progress[node_id].eligible
 
-    def said(self, node_id: str) -> Hello | None:
+    def hello_of(self, node_id: str) -> Hello | None:
         """Return the latest hello (self-description) of server `node_id`, which may be this server, or None if it is
         unknown.
         """

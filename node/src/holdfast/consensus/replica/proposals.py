@@ -128,7 +128,7 @@ async def _within(future: asyncio.Future[Any], timeout: float) -> Any:
 
 
 def _unconfirmed() -> Exception:
-    return UnknownOutcomeError("the write was not confirmed in time")
+    return UnknownOutcomeError("the write was not confirmed by a quorum in time")
 
 
 def _failure(reason: int) -> Exception:

@@ -131,23 +131,23 @@ class Replica:
         credentials = self._credentials
         if credentials is None:
             raise t.WalError(
-                f"there is a Raft journal in {self.disk.path} but no {transport_credentials.NAME} "
-                "in the directory identity beside it: "
+                f"there is a Raft write-ahead log in {self.disk.path}, but "
+                f"{self._identity / transport_credentials.NAME} is missing: "
                 f"restore it; {repair_hint(self.node_id, None)}"
             )
         if credentials.node_id != self.node_id:
             raise t.WalError(
                 f"the data directory belongs to server {credentials.node_id}, not to {self.node_id}: "
-                "set node_id to that, or use another path"
+                f"set node_id to {credentials.node_id}, or use another path"
             )
         journal, recovered = await asyncio.to_thread(replay.recover, self.disk, SEGMENT)
         await asyncio.to_thread(journal.keep_reserve)
         for warning in recovered.warnings:
-            log.warning("journal recovered", extra={"fields": {"detail": warning}})
+            log.warning("write-ahead log recovered", extra={"fields": {"detail": warning}})
         if (recovered.cluster_id, recovered.node_id) != (credentials.cluster_id, self.node_id):
             raise t.WalError(
-                f"the Raft journal belongs to server {recovered.node_id} of cluster {recovered.cluster_id}, the identity beside "
-                f"it to {self.node_id} of {credentials.cluster_id}: restore the directory as it was"
+                f"the Raft write-ahead log belongs to server {recovered.node_id} of cluster {recovered.cluster_id}, but the identity "
+                f"files belong to {self.node_id} of {credentials.cluster_id}: restore the data directory as it was"
             )
         self.machine = StateMachine(self.disk, self.fatal, lambda: self.replaced(), self._kept)
         kept = {recovered.snapshot.file} if recovered.snapshot else set()
@@ -289,7 +289,7 @@ class Replica:
     def _lost(self, peer: str) -> None:
         self.raft.disconnected(peer)
 
-    def look(self) -> None:
+    def check_directory(self) -> None:
         """Check the data directory. Call this a few times per second.
 
         If the directory has disappeared or was replaced, Raft stops, because its writes would be lost. If space is low,
@@ -322,7 +322,7 @@ class Replica:
         return leading is not None and bool(raft.applied >= leading.noop_index)  # `ready`, inlined for speed
 
     @property
-    def holds_office(self) -> bool:
+    def is_elected(self) -> bool:
         """Return whether this server is the leader, even if its state is not up to date yet."""
         return self.raft.is_leader
 
@@ -481,11 +481,11 @@ class Replica:
         """Remove a server. Return False if the configuration is unchanged. Raises like `Proposals.change`."""
         return await self.proposals.change(lambda old: membership.remove(old, node_id))
 
-    async def give_role(self, node_id: str, role: Role) -> bool:
+    async def set_role(self, node_id: str, role: Role) -> bool:
         """Set a server's role. Return False if it already has that role. Raises like `Proposals.change`."""
         return await self.proposals.change(lambda old: membership.with_role(old, node_id, role))
 
-    async def give_format(self, node_id: str, reads: int) -> bool:
+    async def set_format(self, node_id: str, reads: int) -> bool:
         """Record the highest data format that a server can read. Raises like `Proposals.change`."""
         return await self.proposals.change(lambda old: membership.with_format(old, node_id, reads))
 
@@ -503,7 +503,7 @@ class Replica:
         """
         return await self.proposals.change(membership.finished)
 
-    async def give_address(self, node_id: str, address: str) -> bool:
+    async def set_address(self, node_id: str, address: str) -> bool:
         """Change a server's address. Raises like `Proposals.change`."""
         return await self.proposals.change(lambda old: membership.with_address(old, node_id, address))
 
@@ -518,8 +518,7 @@ class Replica:
 
     @property
     def leader_answers(self) -> bool:
-        """Return whether this follower can request a read index: the leader is connected and its version supports that.
-        """
+        """Return whether this follower can request a read index: the leader is connected and its version supports that."""
         leader = self.raft.leader_id
         if leader is None or not self.transport.connected(leader):
             return False
@@ -554,7 +553,7 @@ class Replica:
         while self.raft.leadership is leading:
             if time.monotonic() >= deadline or leading.transfer_target is None:
                 leading.transfer_target = None
-                raise t.RefusedError(f"server {target} did not take over")
+                raise t.RefusedError(f"server {target} did not take over as leader")
             await asyncio.sleep(0.005)
         while self.raft.leader_id is None and time.monotonic() < deadline:
             await asyncio.sleep(0.005)

@@ -59,16 +59,16 @@ async def _wait_until_copied(raft: Raft, driver: Driver, leading: Leadership, si
     while not leading.restore_held():
         if raft.leadership is not leading:
             raise t.NotLeaderError("leadership was lost while the snapshot was copied; nothing was changed")
-        if full := leading.without_room():
+        if full := leading.voters_without_space():
             raise t.NoSpaceError(
-                f"the disks of {', '.join(full)} have no room for the {size:,} bytes of the snapshot; make room there and "
+                f"the disks of {', '.join(full)} lack space for the {size:,} bytes of the snapshot; free some space and "
                 "restore it again; nothing was changed"
             )
         if (now := leading.restore_progress()) != held:
             held, since = now, clock.now()
         elif clock.now() - since > STALL_TIMEOUT_S:
             raise t.RefusedError(
-                f"the servers have received no snapshot data for {STALL_TIMEOUT_S:.0f} s: see that a majority of them can be "
+                f"the servers have received no snapshot data for {STALL_TIMEOUT_S:.0f} s: check that a quorum of them can be "
                 "reached and has working disks, and restore it again; nothing was changed"
             )
         progress("copying", held, size)

@@ -67,9 +67,9 @@ class Certificates:
         self._port = port
         self.trusted: tuple[str, ...]  # fingerprints of the CAs
         self.issuer: str  # fingerprint of the CA that signed this server's certificate, or "" if it is not trusted
-        self._look()
+        self._read_fingerprints()
 
-    def _look(self) -> None:
+    def _read_fingerprints(self) -> None:
         authorities = x509.load_pem_x509_certificates(self._credentials.ca_pem.encode())
         own = x509.load_pem_x509_certificate(self._credentials.certificate.read_bytes())
         self.trusted = fingerprints(self._credentials.ca_pem)
@@ -111,7 +111,7 @@ class Certificates:
     async def _change(self, write: Callable[[], transport_credentials.Credentials]) -> None:
         self._credentials = await asyncio.to_thread(write)
         self._port.use(contexts(self._credentials))
-        self._look()
+        self._read_fingerprints()
 
 
 def _signed(certificate: x509.Certificate, authority: x509.Certificate) -> bool:

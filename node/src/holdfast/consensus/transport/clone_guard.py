@@ -46,7 +46,7 @@ class CloneGuard:
             or len(said) > MAX_PEERS
             or not all(_is_valid_report(*item) for item in said.items())
         ):
-            raise WireError("malformed lives frame")
+            raise WireError("the peer's report of its connected server processes is malformed")
         self._told[peer] = (clock.now(), {name: (life, age / 1000) for name, (life, age) in said.items()})
 
     def forget(self, peer: str) -> None:

@@ -56,19 +56,19 @@ def decode(data: bytes | memoryview) -> t.Message:
     try:
         fields = msgpack.unpackb(data)
     except (ValueError, msgpack.UnpackException, TypeError, OverflowError) as error:
-        raise WireError(f"not msgpack: {type(error).__name__}") from None
+        raise WireError(f"the Raft message is not msgpack: {type(error).__name__}") from None
     if not isinstance(fields, list) or not fields or type(fields[0]) is not int:
-        raise WireError("not a message")
+        raise WireError("the Raft message is not a list that starts with its kind")
     kind = _KINDS.get(fields[0])
     if kind is None:
         raise UnknownKindError(f"message of kind {fields[0]}")
     cls, kinds = kind
     values = fields[1 : len(kinds) + 1]
     if len(values) < len(kinds) - len(cls._field_defaults):
-        raise WireError(f"{cls.__name__} with {len(values)} fields")
+        raise WireError(f"the {cls.__name__} message has too few fields ({len(values)})")
     for value, wanted in zip(values, kinds, strict=False):
         if type(value) is not wanted or (isinstance(value, int) and not 0 <= value <= MAX_NUMBER):
-            raise WireError(f"{cls.__name__} with a field of the wrong type")
+            raise WireError(f"the {cls.__name__} message has a field of the wrong type or out of range")
     if cls is t.Append:
         values[5] = _entries(values[5], values[0], values[2])
     message: t.Message = cls(*values)
@@ -80,10 +80,10 @@ def _entries(raw: list[Any], leader_term: int, prev_index: int) -> list[t.Entry]
     entries = []
     for number, item in enumerate(raw, prev_index + 1):
         if type(item) is not list or len(item) < 3:
-            raise WireError("Append with a malformed entry")
+            raise WireError("an Append message has a malformed log entry")
         command, index, term = item[:3]
         if type(command) is not bytes or not command or type(index) is not int or type(term) is not int:
-            raise WireError("Append with a malformed entry")
+            raise WireError("an Append message has a malformed log entry")
         if index != number or not 0 <= term <= leader_term:
             raise WireError("an Append message has entries that are not consecutive")
         entries.append(t.Entry(command, index, term))

@@ -53,7 +53,7 @@ class Connection(asyncio.Protocol):
         self._next: StreamConnection | None = None  # the protocol that takes over this connection
         self.peer = self.key = ""  # node_id and key fingerprint from the peer's certificate
         self.hello: Hello | None = None
-        self._read_over: set[str] = set()
+        self._unknown_logged: set[str] = set()
         self._half_since: float | None = None  # loop time at which the current partial frame began
         self.since = self.heard = 0.0  # loop times of the accepted hello and of the last received byte
         self.until: float | None = None  # loop time at which it closes, because it is being replaced
@@ -65,7 +65,9 @@ class Connection(asyncio.Protocol):
         self.peer = names[0] if len(names) == 1 else ""
         self.key = peer_key_fingerprint(transport)
         if not self.peer or (self.dialled is not None and self.peer != self.dialled):
-            self.refuse(f"certificate names {self.peer or 'nobody'}, expected {self.dialled or 'a node_id'}")
+            self.refuse(
+                f"the peer's certificate names {self.peer or 'no server'}, expected {self.dialled or 'a node_id'}"
+            )
             return
         raw = transport.get_extra_info("socket")
         if raw is not None:
@@ -105,13 +107,13 @@ class Connection(asyncio.Protocol):
         elif self._half_since is None:
             self._half_since = asyncio.get_running_loop().time()
 
-    def look(self, now: float) -> None:
+    def close_if_stale(self, now: float) -> None:
         """Close the connection if it has expired or a partial frame has timed out. Call this periodically.
 
         A partial frame holds memory and blocks the frames behind it.
         """
         if self._half_since is not None and now - self._half_since > _PARTIAL_FRAME_TIMEOUT_S:
-            self.refuse("a frame was not finished in time")
+            self.refuse("the peer sent part of a frame, but not the rest in time")
         elif self.until is not None and now > self.until:
             self.transport.abort()
 
@@ -140,11 +142,14 @@ class Connection(asyncio.Protocol):
         """Queue a frame of type `kind` for sending to the peer."""
         self.transport.write(frames.frame(kind, payload))
 
-    def read_over(self, what: str) -> None:
+    def log_unknown(self, what: str) -> None:
         """Log, once per kind, that an unknown frame or message from a newer version was ignored."""
-        if what not in self._read_over and len(self._read_over) < _MAX_KINDS:
-            self._read_over.add(what)
-            log.info("not known to this version, left out", extra={"fields": {"peer": self.peer, "what": what}})
+        if what not in self._unknown_logged and len(self._unknown_logged) < _MAX_KINDS:
+            self._unknown_logged.add(what)
+            log.info(
+                "ignored a peer's message that this version does not know",
+                extra={"fields": {"peer": self.peer, "what": what}},
+            )
 
     @property
     def backlog(self) -> int:

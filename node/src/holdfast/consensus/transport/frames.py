@@ -45,7 +45,7 @@ class FrameSplitter:
             while len(buffer) - position >= HEADER.size:
                 length, kind = HEADER.unpack_from(buffer, position)
                 if length > self.limit:
-                    raise WireError(f"frame of {length} bytes")
+                    raise WireError(f"a frame of {length} bytes exceeds the size limit")
                 end = position + HEADER.size + length
                 if len(buffer) < end:
                     break

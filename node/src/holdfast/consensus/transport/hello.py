@@ -63,13 +63,13 @@ class Hello:
         try:
             fields = msgpack.unpackb(payload)
         except (ValueError, TypeError, msgpack.UnpackException):
-            raise codec.WireError("hello is not msgpack") from None
+            raise codec.WireError("the peer's hello message is not msgpack") from None
         if not isinstance(fields, list) or len(fields) < 6 or type(fields[0]) is not int:
-            raise codec.WireError("hello of an unknown form")
+            raise codec.WireError("the peer's hello message has an unknown format")
         if not BASE <= fields[0] <= codec.MAX_NUMBER:
             raise codec.WireError("the peer runs a version from before the first release: upgrade it")
         if not all(isinstance(f, str) for f in fields[1:6]):
-            raise codec.WireError("hello with a field of the wrong type")
+            raise codec.WireError("the peer's hello message has a field of the wrong type")
         node_id, cluster_id, address, api_addr, version = fields[1:6]
         numbers = [n if type(n) is int and 0 <= n <= codec.MAX_NUMBER else 0 for n in (*fields[6:9], 0, 0, 0)]
         seals = fields[9] if len(fields) > 9 and isinstance(fields[9], list) else []
@@ -84,7 +84,7 @@ class Hello:
         if self.node_id != peer:
             raise codec.WireError(f"a peer calls itself {self.node_id}, but has the certificate of {peer}")
         if self.cluster_id != cluster_id:
-            raise codec.WireError("hello of another cluster")
+            raise codec.WireError("the peer belongs to another cluster")
 
 
 def key_fingerprint(public_key: bytes) -> str:

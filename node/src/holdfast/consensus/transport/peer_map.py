@@ -31,14 +31,14 @@ class PeerMap:
         """Store the list of servers that `peer` is connected to. Raises WireError unless it is a list of strings."""
         names = unpack(payload)
         if not isinstance(names, list) or not _all_strings(names):
-            raise WireError("malformed links frame")
+            raise WireError("the peer's report of its connections is malformed")
         self._links[peer] = frozenset(names)
 
     def heard_addresses(self, peer: str, payload: bytes) -> None:
         """Store the addresses of the servers that `peer` is connected to. Raises WireError unless it is a string map."""
         places = unpack(payload)
         if not isinstance(places, dict) or not _all_strings(places) or not _all_strings(places.values()):
-            raise WireError("malformed addresses frame")
+            raise WireError("the peer's report of server addresses is malformed")
         self._places[peer] = places
 
     def forget(self, peer: str) -> None:

@@ -48,7 +48,9 @@ class ResponseBody:
     async def aclose(self) -> None:
         """Discard the rest of the response, which cancels the request on the other server."""
         if not self._incoming.ended:
-            self._asking.fail(StreamError("the answer is no longer wanted", sent=True))
+            self._asking.fail(
+                StreamError("the forwarded request was cancelled before its response was complete", sent=True)
+            )
 
 
 class ClientConnection(StreamConnection):
@@ -97,7 +99,7 @@ class ClientConnection(StreamConnection):
                 self._sent()
             self._release_if_done()
         else:
-            self.out_of_turn(kind)
+            self.on_unexpected_frame(kind)
 
     def _on_greeting(self, kind: int, payload: bytes) -> None:
         if kind == frames.HELLO and not self._greeted:
@@ -106,7 +108,7 @@ class ClientConnection(StreamConnection):
         elif kind == frames.FORWARD and self._greeted:
             self.ready.set_result(None)
         else:
-            raise WireError(f"frame of kind {kind} instead of a greeting")
+            raise WireError(f"the peer sent a frame of kind {kind} before the handshake was complete")
 
     async def ask(self, head: bytes, body: AsyncIterator[bytes], time_left: float | None) -> tuple[bytes, ResponseBody]:
         """Send a request and return the head and body of the response.
@@ -131,7 +133,7 @@ class ClientConnection(StreamConnection):
         try:
             return await answered, ResponseBody(self, incoming)
         except asyncio.CancelledError:
-            self.fail(StreamError("the answer is no longer wanted", sent=True))
+            self.fail(StreamError("the forwarded request was cancelled before its response was complete", sent=True))
             raise
 
     async def _send(self, body: AsyncIterator[bytes]) -> None:
@@ -157,7 +159,7 @@ class ClientConnection(StreamConnection):
             self._pool.release(self)
 
     def _expire(self, seconds: float) -> None:
-        self.fail(StreamError(f"{self.peer} did not answer in {seconds:.0f} s", sent=True))
+        self.fail(StreamError(f"{self.peer} did not respond within {seconds:.0f} s", sent=True))
 
     def _stop_timer(self) -> None:
         if self._limit is not None:
@@ -306,7 +308,7 @@ class Pool:
         if not self._closed:
             self._dial_more()
 
-    def look(self) -> None:
+    def close_stale(self) -> None:
         """Close idle and stalled connections. Call this a few times per second."""
         now = asyncio.get_running_loop().time()
         for connection in list(self._connections):

@@ -70,7 +70,7 @@ class StreamServer:
         """Return the IDs of the connected servers."""
         return {connection.peer for connection in self._connections}
 
-    def look(self) -> None:
+    def close_stale(self) -> None:
         """Close idle and stalled connections. Call this a few times per second."""
         now = asyncio.get_running_loop().time()
         for connection in list(self._connections):
@@ -130,7 +130,7 @@ class _ServerConnection(StreamConnection):
         if kind == frames.HEAD and self._body is None and self._task is None:
             head, time_left = streams.unpack_request(payload)
             if len(head) > MAX_HEAD:
-                raise WireError(f"head of {len(head)} bytes")
+                raise WireError(f"the head of a forwarded request is too large ({len(head)} bytes)")
             self.idle_since = None
             self._body = IncomingBody(self.flow)
             self._task = self._owner.spawn(self._serve(head, self._body, time_left))
@@ -141,7 +141,7 @@ class _ServerConnection(StreamConnection):
             self._body = None
             self._update_idle()
         else:
-            self.out_of_turn(kind)
+            self.on_unexpected_frame(kind)
 
     def _update_idle(self) -> None:
         now = self._loop.time()

@@ -220,10 +220,10 @@ class StreamConnection(asyncio.BufferedProtocol, abc.ABC):
     def on_frame(self, kind: int, payload: bytes) -> None:
         """Handle a frame. Raise WireError to reject it and close the connection."""
 
-    def out_of_turn(self, kind: int) -> None:
+    def on_unexpected_frame(self, kind: int) -> None:
         """Raise WireError for a known frame type that is not expected now. Ignore frame types from newer versions."""
         if kind <= frames.ABORT:
-            raise WireError(f"frame of kind {kind} out of turn")
+            raise WireError(f"the peer sent an unexpected frame of kind {kind}")
 
     def flow(self, full: bool) -> None:
         """Pause reading if `full` is True, otherwise resume it."""

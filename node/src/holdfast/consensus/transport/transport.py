@@ -224,7 +224,7 @@ class Transport:
             if connection.peer in self._out & out:
                 connection.refuse(*(self._refusal(connection.peer, "", 0) or ("",)))
             else:
-                connection.look(now)
+                connection.close_if_stale(now)
         for peer in self._out & out:
             if self.streams is not None:
                 self.streams.drop(peer)
@@ -285,7 +285,7 @@ class Transport:
             elif kind == HELLO:
                 self._on_hello(connection, hello)
             elif self.streams is None:
-                raise codec.WireError("requests are not accepted yet")
+                raise codec.WireError("this server does not accept forwarded requests yet")
             else:
                 following = self.streams.connection(connection.peer)
                 connection.say_hello()
@@ -294,12 +294,12 @@ class Transport:
             try:
                 message = codec.decode(payload)
             except codec.UnknownKindError as error:
-                connection.read_over(str(error))
+                connection.log_unknown(str(error))
                 return
             self._receive(connection.peer, message)
         elif kind == REQUEST:
             if len(payload) > _MAX_REQUEST:
-                raise codec.WireError(f"request of {len(payload)} bytes")
+                raise codec.WireError(f"the peer's request of {len(payload)} bytes exceeds the size limit")
             task = asyncio.create_task(self._serve(connection, payload))
             self._tasks.add(task)
             task.add_done_callback(self._tasks.discard)
@@ -315,9 +315,9 @@ class Transport:
             self._lives.heard(connection.peer, payload)
             self._disconnect_clones()
         elif kind <= FORWARD:
-            raise codec.WireError(f"frame of kind {kind} out of turn")
+            raise codec.WireError(f"the peer sent an unexpected frame of kind {kind}")
         else:
-            connection.read_over(f"frame of kind {kind}")
+            connection.log_unknown(f"frame of kind {kind}")
 
     def _incarnation_of(self, peer: str) -> tuple[int, float]:
         """Return a connected peer's incarnation number and how many seconds it has been connected."""
@@ -458,7 +458,7 @@ class Transport:
             async with asyncio.timeout(timeout):
                 return await future
         except TimeoutError:
-            raise TransportError(f"{peer} did not answer in {timeout:.0f} s", sent=True) from None
+            raise TransportError(f"{peer} did not respond within {timeout:.0f} s", sent=True) from None
         finally:
             self._answers.pop(number, None)
             self._asked.pop(number, None)

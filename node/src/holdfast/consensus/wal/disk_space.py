@@ -27,8 +27,7 @@ _SNAPSHOT_SPACE_GRACE_S = (
 
 
 def spare(free: int, total: int) -> int:
-    """Return how many of the disk's `free` bytes may be used after keeping a safety margin. The result can be negative.
-    """
+    """Return how many of the disk's `free` bytes may be used after keeping a safety margin. The result can be negative."""
     return free - min(_RESERVE_BYTES, total // 20)
 
 
@@ -75,12 +74,12 @@ class DiskSpace:
         """
         first = not self._granted  # first grant since the last step; later ones join the same batch
         if clock.now() - self.asked > _CHECK_INTERVAL_S or (first and self._open and not self._reserved()):
-            self._look()
+            self._check_space()
         if self._open and self._take(size, DELETION_RESERVE_BYTES):
             return True
         if size == 0 or not self._open or clock.now() - self.asked < _RECHECK_INTERVAL_S:
             return False
-        self._look()  # earlier grants may have been written by now, and the next segment may exist
+        self._check_space()  # earlier grants may have been written by now, and the next segment may exist
         return self._open and self._take(size, DELETION_RESERVE_BYTES)
 
     def last(self, size: int) -> bool:
@@ -89,13 +88,13 @@ class DiskSpace:
         Return whether they fit.
         """
         if clock.now() - self.asked > _CHECK_INTERVAL_S:
-            self._look()
+            self._check_space()
         return self._take(size, 0)
 
     def roomy(self) -> bool:
         """Return whether this server itself has space for client writes."""
         if clock.now() - self.asked > _CHECK_INTERVAL_S:
-            self._look()
+            self._check_space()
         return self._roomy and self._left > DELETION_RESERVE_BYTES
 
     def stepped(self) -> None:
@@ -114,7 +113,7 @@ class DiskSpace:
         self._granted += size
         return True
 
-    def _look(self) -> None:
+    def _check_space(self) -> None:
         now = self.asked = clock.now()
         try:
             usable = spare(self._disk.free(), self._disk.total())
@@ -143,6 +142,6 @@ class DiskSpace:
         if there_is != self._was_there:
             self._was_there = there_is
             if there_is:
-                log.warning("there is room again: entries are accepted")
+                log.warning("there is free space again: writes are accepted")
             else:
-                log.error("%s nearly full: no entries are accepted until there is room", self.full)
+                log.error("%s nearly full: writes are refused until space is freed", self.full)

@@ -85,7 +85,9 @@ def _recover(disk: Disk, segment_size: int, scan: _Scan) -> tuple[Wal, Recovered
     names = sorted(name for name in disk.list() if name.startswith("wal-"))
     for name in names:
         if not _SEGMENT.fullmatch(name):
-            raise WalError(f"{name} is not a journal file, but its name begins like one: move it out of the directory")
+            raise WalError(
+                f"{name} is not a write-ahead log segment, but its name begins like one: move it out of the directory"
+            )
     unfinished = ""
     for name in names:
         try:
@@ -106,7 +108,7 @@ def _recover(disk: Disk, segment_size: int, scan: _Scan) -> tuple[Wal, Recovered
     result = scan.result
     file = TailMarkerFile(disk)
     if not names and NAME not in disk.list():
-        raise CorruptionError("the Raft journal has no segments: restore the files of its directory")
+        raise CorruptionError("the Raft write-ahead log has no segments: restore the files of its directory")
     _check_end(disk, scan.segments, file.read())
     latest = last_configuration(result)
     if latest is not None and latest.format > scan.reads:
@@ -144,7 +146,7 @@ def _check_end(disk: Disk, segments: list[Segment], newest: TailMarker) -> None:
     size = disk.size(name) if name in disk.list() else None
     if size is None:
         raise CorruptionError(
-            f"{name}, the newest segment of the Raft journal, is missing, and entries with it: restore it"
+            f"{name}, the newest segment of the Raft write-ahead log, is missing, and entries with it: restore it"
         )
     if size < newest.size:
         raise CorruptionError(
@@ -205,7 +207,9 @@ def _scan_segment(scan: _Scan, name: str, data: bytes) -> None:
     sequence = int(name[4:-4])
     if scan.segments and sequence != scan.segments[-1].sequence + 1:
         missing = segment_name(scan.segments[-1].sequence + 1)
-        raise CorruptionError(f"journal segment {missing} is missing (the next one found is {name}): restore it")
+        raise CorruptionError(
+            f"write-ahead log segment {missing} is missing (the next one found is {name}): restore it"
+        )
     end, prev_index = 0, 1
     scan.last_flush = 0
     for offset, kind, payload, after in _records(sequence, data):
@@ -273,7 +277,7 @@ def _on_head(scan: _Scan, name: str, payload: memoryview) -> int:
     result = scan.result
     term, voted = _vote(term, voted)
     if any(type(number) is not int for number in (prev_index, prev_term, commit, leader_commit)):
-        raise ValueError("a header with a field of the wrong type")
+        raise ValueError("the segment header has a field of the wrong type")
     if not result.entries:
         result.entries.append(Entry(b"\x01", prev_index, prev_term))
         result.cluster_id, result.node_id = cluster_id, node_id
@@ -295,7 +299,7 @@ def _on_head(scan: _Scan, name: str, payload: memoryview) -> int:
 
 def _vote(term: Any, voted_for: Any) -> tuple[int, str | None]:
     if type(term) is not int or not isinstance(voted_for, str | None):
-        raise ValueError("a term or a vote of the wrong type")
+        raise ValueError("the stored term or vote has the wrong type")
     return term, voted_for
 
 
@@ -304,7 +308,7 @@ def _apply(result: Recovered, kind: int, payload: memoryview) -> None:
     if kind == ENTRY:
         index, term = ENTRY_HEAD.unpack_from(payload)
         if index != entries[-1].index + 1:
-            raise ValueError(f"entry {index} follows entry {entries[-1].index}")
+            raise ValueError(f"log entries are not consecutive: entry {index} follows entry {entries[-1].index}")
         command = bytes(payload[ENTRY_HEAD.size :])
         if command[:1] == bytes([MEMBERSHIP]):
             Configuration.unpack(command[1:])  # validate now, while the error can still name the file and offset
@@ -336,7 +340,7 @@ def _check(result: Recovered, first: str) -> None:
     base = result.entries[0].index
     if base > 1 and (result.snapshot is None or result.snapshot.index < base):
         raise CorruptionError(
-            f"{first}: offset 0: the journal starts after entry {base} but no snapshot covers what was before"
+            f"{first}: offset 0: the write-ahead log starts after entry {base}, but no snapshot covers the earlier entries"
         )
     result.commit = max(1, min(result.commit, result.entries[-1].index))
     if result.snapshot is not None:

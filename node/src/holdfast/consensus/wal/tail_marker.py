@@ -42,7 +42,7 @@ class TailMarkerFile:
     def __init__(self, disk: Disk) -> None:
         self._disk = disk
         self._place = 0  # offset of the slot for the next write
-        self.said: TailMarker | None = None
+        self.recorded: TailMarker | None = None
 
     def read(self) -> TailMarker:
         """Return the last recorded end of the write-ahead log.
@@ -53,7 +53,7 @@ class TailMarkerFile:
             data = self._disk.read(NAME)
         except FileNotFoundError:
             raise CorruptionError(
-                f"{NAME} is missing (this file records where the Raft journal ends): restore it"
+                f"{NAME} is missing (this file records where the Raft write-ahead log ends): restore it"
             ) from None
         except OSError as error:
             raise CorruptionError(f"{NAME} cannot be read: {error.strerror or error}; repair the disk first") from None
@@ -61,23 +61,25 @@ class TailMarkerFile:
             (newest, place) for place in (0, _SLOT_BYTES) if (newest := _unpack(data[place : place + _SLOT_BYTES]))
         ]
         if not found:
-            raise CorruptionError(f"{NAME} is damaged (this file records where the Raft journal ends): restore it")
-        self.said, place = max(found)
+            raise CorruptionError(
+                f"{NAME} is damaged (this file records where the Raft write-ahead log ends): restore it"
+            )
+        self.recorded, place = max(found)
         self._place = _SLOT_BYTES - place
-        return self.said
+        return self.recorded
 
     def write(self, newest: TailMarker) -> None:
         """Durably record `newest` as the end of the write-ahead log, unless it is unchanged.
 
         An OSError is fatal, as in `Wal.write`.
         """
-        if newest == self.said:
+        if newest == self.recorded:
             return
         packed = msgpack.packb([newest.sequence, newest.end, newest.size])
         data = _FRAME.pack(len(packed), zlib.crc32(packed)) + packed
         with_reserve(self._disk, lambda: self._disk.write(NAME, self._place, data))
         self._disk.sync(NAME)
-        self.said, self._place = newest, _SLOT_BYTES - self._place
+        self.recorded, self._place = newest, _SLOT_BYTES - self._place
 
     def create(self, newest: TailMarker) -> None:
         """Create the marker file. Its name becomes durable with the next `sync_dir`."""

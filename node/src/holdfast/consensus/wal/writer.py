@@ -260,7 +260,7 @@ class Wal:
         segment = self._segments[-1]
         if segment.end + batch.size + _FLUSH_SIZE > segment.size:
             segment = self._roll(batch)
-        if self._newest.said is None or self._newest.said.sequence != segment.sequence:
+        if self._newest.recorded is None or self._newest.recorded.sequence != segment.sequence:
             self.note_end()
         parts = [record(segment.sequence, FLUSH, MAGIC + U64.pack(segment.end))]
         parts.extend(record(segment.sequence, kind, payload) for kind, payload in batch.records)

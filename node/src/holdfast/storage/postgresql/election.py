@@ -83,7 +83,7 @@ class Election:
             task.cancel()
             await asyncio.gather(task, return_exceptions=True)
         self.set_eligible(False)
-        await self._look()
+        await self._poll()
         if self._connection is not None:
             await self._connection.close()
 
@@ -129,7 +129,7 @@ class Election:
         if self._leads:
             self._rests_until = time.monotonic() + rest
             self._lose()
-            await self._look()
+            await self._poll()
 
     def subscribe(self, listener: Callable[[Event], None]) -> None:
         """Register `listener` for all future events. See `HighAvailability.subscribe`."""
@@ -153,12 +153,12 @@ class Election:
     async def _run(self) -> None:
         while True:
             self._wake.clear()
-            await self._look()
+            await self._poll()
             with contextlib.suppress(TimeoutError):
                 async with asyncio.timeout(_POLL_INTERVAL_S):
                     await self._wake.wait()
 
-    async def _look(self) -> None:
+    async def _poll(self) -> None:
         """Check the lock and take, renew or release it. Errors are logged."""
         async with self._poll_lock:
             why = ""

@@ -16,8 +16,8 @@ _CLASSES = {
     "42501": "the database user of this server lacks a permission; see the server's log",
     "42P01": "the tables of this server are missing from the database; see the server's log",
     "53300": "the database takes no more connections; raise its max_connections or lower max_parallel",
-    "55P03": "the database did not answer in time; try again",
-    "57014": "the database did not answer in time; try again",
+    "55P03": "the database did not respond in time; try again",
+    "57014": "the database did not respond in time; try again",
 }
 
 
@@ -41,7 +41,7 @@ def failure(error: Exception) -> StorageError:
     for length in (5, 2):
         if text := _CLASSES.get(state[:length]):
             return Unavailable(text)
-    return StorageError(f"the database answered with an error ({state or type(error).__name__}); see the server's log")
+    return StorageError(f"the database responded with an error ({state or type(error).__name__}); see the server's log")
 
 
 _PHRASES = (

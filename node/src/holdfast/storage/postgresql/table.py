@@ -50,7 +50,7 @@ _LOG_REPEAT_INTERVAL_S = 10.0  # before the same error is logged again
 _OPEN_RETRY_DELAY_S = 1.5  # between connection attempts at startup
 _CLUSTERS = (
     "this database belongs to servers with ha_storage or ha_enabled, so a server without it is not unsealed: "
-    "configure what the others have (docs/storage.md says how to leave a cluster for good)"
+    "use the same setting as the other servers (docs/storage.md says how to leave a cluster for good)"
 )
 _FOREIGN = (
     "the table {} is not empty and was not written by holdfast (OpenBao or Vault may have initialised it); "
@@ -58,7 +58,7 @@ _FOREIGN = (
 )
 _OLDER = (
     "the database holds less than it has acknowledged: a replica that lagged behind may have taken over, or an older copy was "
-    "restored. What was written since is lost, and the state is loaded anew"
+    "restored. What was written since is lost, and the server reloads its state"
 )
 _POOLER = (
     "the connection_url leads to a pooler that switches database sessions within a connection, as PgBouncer does with "
@@ -113,7 +113,7 @@ class PostgresTable:
         self._term: int | None = None  # the term that this process has claimed
         self._replaced = ""  # the error message once another process has taken over; all access then fails
         self._fence_lock = asyncio.Lock()  # one fence check at a time
-        self._look: asyncio.Task[None] | None = None  # the queued fence check that has not started yet
+        self._queued_check: asyncio.Task[None] | None = None  # the queued fence check that has not started yet
 
     @property
     def owned(self) -> bool:
@@ -264,7 +264,7 @@ class PostgresTable:
             return failure(error)
         self._told = why, now + _LOG_REPEAT_INTERVAL_S
         log.warning(
-            "the database failed",
+            "a database operation failed",
             extra={
                 "fields": {
                     "sqlstate": getattr(error, "sqlstate", None) or "",
@@ -281,15 +281,15 @@ class PostgresTable:
 
         Callers that arrive during one check share the next one.
         """
-        look = self._look
+        look = self._queued_check
         if look is None:
-            look = self._look = asyncio.get_running_loop().create_task(self._check_fence())
+            look = self._queued_check = asyncio.get_running_loop().create_task(self._check_fence())
             look.add_done_callback(lambda done: done.cancelled() or done.exception())  # all callers may be cancelled
         await asyncio.shield(look)
 
     async def _check_fence(self) -> None:
         async with self._fence_lock:
-            self._look = None  # later callers need a new check
+            self._queued_check = None  # later callers need a new check
             if self._replaced:
                 raise TakenOver(self._replaced)
             if self._leads is not None and not self.owned:
@@ -363,8 +363,7 @@ class PostgresTable:
         return Unavailable(STORAGE_REVERTED)
 
     def _ended(self) -> StorageError:
-        """Return the error for a call during which this process lost, or had to renew, its claim to write to the table.
-        """
+        """Return the error for a call during which this process lost, or had to renew, its claim to write to the table."""
         if self._leads is not None:
             return NotLeader("this server does not lead")
         return TakenOver(self._replaced) if self._replaced else Unavailable(STORAGE_REVERTED)

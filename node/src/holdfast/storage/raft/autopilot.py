@@ -103,7 +103,7 @@ class Autopilot:
         step = pure.reconcile(watch.configuration, servers, clock.now(), self._since, self._settings(watch))
         if isinstance(step, pure.Promote):
             _note("promote", step.node_id)
-            await replica.give_role(step.node_id, Role.VOTER)
+            await replica.set_role(step.node_id, Role.VOTER)
         elif isinstance(step, pure.Cleanup):
             _note("remove", step.node_id)
             await replica.remove(step.node_id)
@@ -112,13 +112,13 @@ class Autopilot:
         """Commit the new data format of one member that now runs another version. Return whether there was one."""
         watch = replica.watch
         for member in watch.configuration.members:
-            said = watch.said(member.node_id)
+            said = watch.hello_of(member.node_id)
             if said is not None and said.format != member.format and said.format >= watch.configuration.format:
                 log.info(
                     "autopilot",
                     extra={"fields": {"action": "note format", "server": member.node_id, "format": said.format}},
                 )
-                await replica.give_format(member.node_id, said.format)
+                await replica.set_format(member.node_id, said.format)
                 return True
         return False
 
@@ -148,7 +148,7 @@ class Autopilot:
                     )
                 continue
             _note("readdress", node_id, address)
-            await replica.give_address(node_id, address)
+            await replica.set_address(node_id, address)
             return True
         return False
 
@@ -186,7 +186,7 @@ class Autopilot:
             settled = watch.announced(member.node_id) == member.address
             well[member.node_id] = replica.has_space(0) and settled if here else stable is not None
             status = "leader" if here else ("voter" if member.role is Role.VOTER else "non-voter")
-            hello = watch.said(member.node_id)
+            hello = watch.hello_of(member.node_id)
             rows.append(
                 ServerHealth(
                     node_id=member.node_id,

@@ -44,7 +44,7 @@ class Certificates:
         self._holdings: dict[str, CertificateFingerprints] = {}
         self._sign: Callable[[str, str], str] = _sign_nothing
         requests.on(_VERB, self._on_report)
-        life.attend(self)
+        life.add_replica_listener(self)
         life.subscribe(self._forget)
 
     # -- the leader's part
@@ -77,8 +77,7 @@ class Certificates:
     # -- every server's part
 
     def attach(self, replica: Replica) -> None:
-        """Start keeping this server's certificate and trusted CAs in line with the cluster configuration of `replica`.
-        """
+        """Start keeping this server's certificate and trusted CAs in line with the cluster configuration of `replica`."""
         self._replica, self._followed = replica, ()
 
     def detach(self) -> None:
@@ -90,7 +89,7 @@ class Certificates:
     def changed(self) -> None:
         """Ignore a change of leadership or membership, because the next periodic certificate check handles it."""
 
-    def look(self) -> None:
+    def tick(self) -> None:
         """Start updating the trusted CAs and the certificate if needed, unless an update is already running."""
         replica = self._replica
         if replica is None or replica.removed or (self._round is not None and not self._round.done()):

@@ -72,7 +72,7 @@ class Forwarding:
         self._leader: str | None = None  # the last known leader
         requests.on(READ_INDEX, lambda _, arguments: self._read_index(arguments))
         requests.on(SMALL, lambda _, arguments: self._handle_small(*arguments[:3]))
-        life.attend(self)
+        life.add_replica_listener(self)
 
     def attach(self, replica: Replica) -> None:
         """Start accepting forwarded requests through `replica`."""
@@ -178,7 +178,7 @@ class Forwarding:
             if pool is not None:
                 asyncio.get_running_loop().call_later(_HANDOVER_GRACE_S, pool.close, why)
 
-    def look(self) -> None:
+    def tick(self) -> None:
         """Fail the requests to a silent leader, and cancel those from a silent standby.
 
         Call this a few times per second.
@@ -191,10 +191,10 @@ class Forwarding:
             replica.give_up(self._leader, why)
             self._give_up(self._leader, why)
         for pool in self._pools.values():
-            pool.look()
-        self._server.look()
+            pool.close_stale()
+        self._server.close_stale()
         asking = self._server.peers()
-        if asking and replica.holds_office:
+        if asking and replica.is_elected:
             for peer, health in replica.watch.health().items():
                 if peer in asking and health.contact_age > _STANDBY_SILENCE_S:
                     self._server.drop(peer)
@@ -252,4 +252,4 @@ class Forwarding:
 
 
 def _lost(leader: str, error: StreamError | TransportError) -> OutcomeUnknown:
-    return OutcomeUnknown(f"the leader {leader} was asked, but its answer was lost ({error})")
+    return OutcomeUnknown(f"the request was forwarded to the leader {leader}, but its response was lost ({error})")

@@ -48,7 +48,7 @@ class Leadership:
         if leader_id == self.node_id:
             return Leader(self.node_id, self._life.settings.cluster_addr, self._life.settings.api_addr)
         member = running.configuration.member(leader_id)
-        hello = running.watch.said(leader_id)
+        hello = running.watch.hello_of(leader_id)
         address = member.address if member else (hello.address if hello else "")
         return Leader(leader_id, address, hello.api_addr if hello else "")
 
@@ -63,7 +63,7 @@ class Leadership:
         if running is None:
             return
         running.set_eligible(eligible)
-        if not eligible and running.holds_office:
+        if not eligible and running.is_elected:
             if len(running.configuration.voters) == 1:
                 running.resign()
                 self._life.changed()
@@ -89,7 +89,7 @@ class Leadership:
     async def step_down(self) -> None:
         """Give up leadership, by transfer if possible. See `HighAvailability.step_down`."""
         running = self._life.need()
-        if not running.holds_office:
+        if not running.is_elected:
             return
         others = len(running.configuration.voters) > 1
         try:

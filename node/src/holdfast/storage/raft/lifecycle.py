@@ -52,7 +52,7 @@ class ReplicaListener(Protocol):
     def changed(self) -> None:
         """Handle a possible change of leadership or membership."""
 
-    def look(self) -> None:
+    def tick(self) -> None:
         """Do periodic work. This is called a few times per second."""
 
 
@@ -95,9 +95,9 @@ class RaftLifecycle:
         """Return whether this server is the leader and its state is up to date."""
         return self.replica is not None and self.replica.leads
 
-    def attend(self, attendant: ReplicaListener) -> None:
+    def add_replica_listener(self, listener: ReplicaListener) -> None:
         """Register a listener to be notified when the Raft replica starts, changes or stops."""
-        self._replica_listeners.append(attendant)
+        self._replica_listeners.append(listener)
 
     # -- events
 
@@ -115,8 +115,8 @@ class RaftLifecycle:
         running = self.replica
         if running is None:
             return
-        for attendant in self._replica_listeners:
-            attendant.changed()
+        for listener in self._replica_listeners:
+            listener.changed()
         leads = running.leads
         if leads != self._led:
             self._led = leads
@@ -169,8 +169,8 @@ class RaftLifecycle:
             self._task = None
         self._close_sockets()
         if self.replica is not None:
-            for attendant in self._replica_listeners:
-                attendant.detach()
+            for listener in self._replica_listeners:
+                listener.detach()
             await self.replica.stop()
             self.replica = None
 
@@ -202,8 +202,8 @@ class RaftLifecycle:
             remedy = f"; make room in {settings.path} and start the server again" if is_disk_full(error) else ""
             raise StorageError(f"Raft cannot start: {named}{error.strerror or error}{remedy}") from None
         self.replica = new
-        for attendant in self._replica_listeners:
-            attendant.attach(new)
+        for listener in self._replica_listeners:
+            listener.attach(new)
         new.on_request(self.serve)
         new.set_eligible(self.eligible)
         self.changed()
@@ -213,9 +213,9 @@ class RaftLifecycle:
         while True:
             await asyncio.sleep(self.settings.autopilot_update_interval)
             if self.replica is not None:
-                self.replica.look()
-                for attendant in self._replica_listeners:
-                    attendant.look()
+                self.replica.check_directory()
+                for listener in self._replica_listeners:
+                    listener.tick()
                 await self.periodic(self.replica)
 
     async def bootstrap(self, identity: Identity) -> None:

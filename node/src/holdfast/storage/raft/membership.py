@@ -155,7 +155,7 @@ class Membership:
     async def promote(self, node_id: str) -> None:
         """Make a server a learner, which autopilot promotes to voter once it has caught up."""
         running = self._life.need()
-        await translated(running.give_role(node_id, t.Role.LEARNER))
+        await translated(running.set_role(node_id, t.Role.LEARNER))
 
     async def demote(self, node_id: str) -> None:
         """Make a server a permanent non-voter. See `RaftMembership.demote`."""
@@ -163,7 +163,7 @@ class Membership:
 
     async def _demote_here(self, node_id: str) -> bool:
         running = self._life.need()
-        return await translated(running.give_role(node_id, t.Role.NON_VOTER))
+        return await translated(running.set_role(node_id, t.Role.NON_VOTER))
 
     async def _with_leader_moved(self, node_id: str, verb: str, act: Callable[[str], Awaitable[bool]]) -> bool:
         """Run `act(node_id)`. If `node_id` is this leader, transfer leadership and have the new leader do it."""
@@ -180,7 +180,7 @@ class Membership:
                 try:
                     ok, value = await self._requests.ask(leader, [verb, node_id])
                 except TransportError as error:
-                    raise OutcomeUnknown(f"leadership moved to {leader}, but it did not answer: {error}") from None
+                    raise OutcomeUnknown(f"leadership moved to {leader}, but it did not respond: {error}") from None
                 if ok:
                     return bool(value)
                 if ok is None:

@@ -104,5 +104,7 @@ def _adopt(path: Path, folder: Path, sha256: str) -> str:
             os.close(descriptor)
     except OSError as error:
         kind = NoSpace if is_disk_full(error) else StorageError
-        raise kind(f"the snapshot cannot be kept: {error.strerror}; nothing was changed") from None
+        raise kind(
+            f"the uploaded snapshot cannot be stored in the Raft directory: {error.strerror}; nothing was changed"
+        ) from None
     return name

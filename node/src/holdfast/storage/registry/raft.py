@@ -143,7 +143,7 @@ def parse(block: Block, environ: Mapping[str, str], warnings: list[str]) -> Raft
     if found.get("retry_join_as_non_voter") and not stanzas:
         where = block.where("retry_join_as_non_voter")
         raise ConfigError(f"{where}: retry_join_as_non_voter needs a retry_join stanza")
-    return RaftConfig(retry_join=tuple(stanza for stanza in stanzas if stanza.asks_somebody), **found)
+    return RaftConfig(retry_join=tuple(stanza for stanza in stanzas if stanza.has_target), **found)
 
 
 def _stanzas(block: Block) -> list[Block]:
@@ -174,7 +174,7 @@ def _retry_join(block: Block, warnings: list[str]) -> RetryJoin:
                 reason = error.strerror if isinstance(error, OSError) else "it is not a text file"
                 raise ConfigError(f"{block.where(key)}: cannot read {key} {block[key]}: {reason}") from None
     stanza = RetryJoin(**found)
-    if not stanza.asks_somebody:
+    if not stanza.has_target:
         warnings.append(f"{block.where()}: retry_join has neither leader_api_addr nor auto_join, so it has no effect")
     if stanza.auto_join_port >= 65536:
         where = block.where("auto_join_port")

@@ -86,7 +86,7 @@ def test_without_the_marker_the_wal_cannot_be_verified_as_complete() -> None:
     pristine = disk.read(NAME)
     disk.remove(NAME)
     with pytest.raises(
-        WalError, match=r"newest is missing \(this file records where the Raft journal ends\): restore it"
+        WalError, match=r"newest is missing \(this file records where the Raft write-ahead log ends\): restore it"
     ):
         replay.recover(disk, SEGMENT)
     disk.create(NAME, len(pristine))

@@ -404,7 +404,7 @@ def test_no_segments_and_stray_files() -> None:
         replay.recover(disk, SEGMENT)
     disk, names = several_segments()
     disk.create(names[0] + ".bak", 0)
-    with pytest.raises(WalError, match=r"\.bak is not a journal file"):
+    with pytest.raises(WalError, match=r"\.bak is not a write-ahead log segment"):
         replay.recover(disk, SEGMENT)
 
 
@@ -412,7 +412,7 @@ def test_a_log_whose_snapshot_is_missing_is_refused() -> None:
     disk, names = several_segments()
     for name in names[:2]:
         disk.remove(name)
-    with pytest.raises(WalError, match="no snapshot covers what was before"):
+    with pytest.raises(WalError, match="no snapshot covers the earlier entries"):
         replay.recover(disk, SEGMENT)
 
 
