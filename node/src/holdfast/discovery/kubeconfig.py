@@ -62,7 +62,7 @@ def _from_pod() -> Access:
     host, port = os.environ.get("KUBERNETES_SERVICE_HOST", ""), os.environ.get("KUBERNETES_SERVICE_PORT", "443")
     if not host:
         raise DiscoveryError(
-            "no kubeconfig was found, and this server runs in no pod: give kubeconfig, the path of a file"
+            "no kubeconfig was found, and this server does not run in a pod: set kubeconfig to a file path"
         )
     token = _text(ACCOUNT / "token", "the pod's service account").strip()
     context = _context(_text(ACCOUNT / "ca.crt", "the pod's service account"), "ca.crt of the pod's service account")
@@ -91,7 +91,7 @@ class _File:
     document: Mapping[str, Any] = field(repr=False)
 
     def entry(self, kind: str, name: object) -> Mapping[str, Any]:
-        """Return the context, user or cluster with this name."""
+        """Return the kubeconfig's entry of type `kind` ("context", "user" or "cluster") with this name."""
         if not name:
             raise DiscoveryError(f"{self.path} names no {kind} to use: choose one with kubectl config use-context")
         listed = self.document.get(f"{kind}s")

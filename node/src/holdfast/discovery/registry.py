@@ -86,7 +86,10 @@ class Search:
         self.shown = " ".join(f"{key}={value}" for key, value in words)
 
     async def addresses(self) -> list[str]:
-        """Run the search (see `Finder.addresses`). Any error of the provider is raised as DiscoveryError."""
+        """Return the server addresses that the `auto_join` expression finds.
+
+        Any provider error is raised as DiscoveryError.
+        """
         try:
             async with asyncio.timeout(SEARCH_TIMEOUT_S):
                 return [str(address) for address in await self._finder.addresses()]
@@ -119,7 +122,7 @@ async def search(expression: str, *, configured: bool = True) -> Search:
         for key in guarded:
             if settings.get(key):
                 raise DiscoveryError(
-                    f"the key {key} of the provider {name} is taken from the configuration only (retry_join)"
+                    f"the key {key} of the provider {name} may be set only in retry_join, not in a join request"
                 )
         given = {key: value for key, value in settings.items() if value}
         return Search(name, keys, given, found.parse(given))

@@ -52,10 +52,13 @@ class StepWatchdog:
         self._stack = ""
         self.watching = False  # False during startup
         gc.callbacks.append(self._garbage)
-        threading.Thread(target=self._look, name="steps", daemon=True).start()
+        threading.Thread(target=self._sample_stacks, name="steps", daemon=True).start()
 
     def run(self, callback: Callable[..., Any], *args: Any) -> Any:
-        """Run `callback` as one measured step. A nested call counts towards the outer step."""
+        """Run an event loop callback, and log it if it uses too much CPU time.
+
+        A nested call counts towards the outer one.
+        """
         if self._began is not None:
             return callback(*args)
         self._apart = self._stack = ""
@@ -70,7 +73,9 @@ class StepWatchdog:
                 self._report(took)
 
     def apart(self, reason: str) -> None:
-        """Mark the current step as expected to be slow, for `reason`."""
+        """Mark the running event loop callback as expected to be slow, so that it is logged with `reason` at debug
+        level.
+        """
         self._apart = reason
 
     def _report(self, took: float) -> None:
@@ -88,7 +93,7 @@ class StepWatchdog:
         else:
             self._collected += time.thread_time() - self._collecting
 
-    def _look(self) -> None:
+    def _sample_stacks(self) -> None:
         """Keep sampling the stack of any step that has used more than half of its limit."""
         while True:
             time.sleep(self._limit / 4)
@@ -105,7 +110,7 @@ _steps: StepWatchdog | None = None
 
 
 def watch() -> None:
-    """Start reporting slow steps. Call this once the server has started."""
+    """Start logging event loop callbacks that take too long, if the watchdog is enabled. Call this after startup."""
     if _steps is not None:
         _steps.watching = True
         _steps.apart("starting")
@@ -118,7 +123,7 @@ def expect_slow_step(reason: str) -> None:
 
 
 def watched(protocol: Any) -> Any:
-    """Return `protocol` with its callbacks measured, if the watchdog is enabled."""
+    """Return the asyncio `protocol`, changed so that the watchdog times its callbacks if the watchdog is enabled."""
     if _steps is not None:
         kind: Any = type(protocol)
         protocol.__class__ = _watched_class(kind)

@@ -101,7 +101,7 @@ async def send_to_leader(context: Context, request: Request, local: Local) -> Re
 
 
 def _report_gone(cluster: HighAvailability, request_id: str) -> None:
-    """Tell the leader, in the background, that nobody waits for this request."""
+    """Tell the leader, in the background, that the client of a forwarded request has disconnected."""
 
     async def report() -> None:
         with contextlib.suppress(StorageError):
@@ -115,7 +115,7 @@ def _report_gone(cluster: HighAvailability, request_id: str) -> None:
 
 
 def gone_request(head: bytes) -> str:
-    """Return the request ID in a notice from `_report_gone`, or "" for any other head."""
+    """Return the request ID if `head` is a standby's notice that a client has disconnected, and otherwise ""."""
     fields = _unpacked(head, 2) if head[:1] == b"\x92" else None  # an array of two
     return fields[1] if fields is not None and fields[0] == _GONE and isinstance(fields[1], str) else ""
 
@@ -173,7 +173,7 @@ async def _run_on_leader(
                 raise
             if loop.time() >= end:
                 raise ApiError(
-                    503, f"no leader answered within {context.max_request_duration:g} s (max_request_duration)"
+                    503, f"no leader responded within {context.max_request_duration:g} s (max_request_duration)"
                 ) from None
             deadline = loop.time() + context.election_wait
         if loop.time() >= deadline:
@@ -265,7 +265,7 @@ def _pack(context: Context, request: Request) -> bytes:
 def _unpack_response(head: bytes) -> tuple[int, list[tuple[bytes, bytes]]]:
     fields = _unpacked(head, 2)
     if fields is None or type(fields[0]) is not int or not 200 <= fields[0] <= 599:
-        raise OutcomeUnknown("the leader's answer is malformed")
+        raise OutcomeUnknown("the leader's response is malformed")
     return fields[0], _headers(fields[1])
 
 

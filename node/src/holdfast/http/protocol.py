@@ -82,7 +82,7 @@ class ApiProtocol(HttpToolsProtocol):
         self._behind: Any = None  # the earlier request that must be answered first
         self._made = 0.0
         self._active = 0.0  # loop time of the last received data or sent response
-        self._gives_way = False
+        self._evicted = False
         self._idle_since: float | None = None  # loop time, or None during a request
         self._stuck_since: float | None = None  # loop time at which the client stopped reading a response
 
@@ -93,13 +93,12 @@ class ApiProtocol(HttpToolsProtocol):
 
     @property
     def waiting(self) -> tuple[bool, float] | None:
-        """Return whether the connection has had a request and since when it is idle, or None if a request is in
-        progress.
+        """Return (has had a request, idle since) to rank this connection for eviction, or None if it is busy.
 
         A client that has stopped reading a response, or stopped sending a request, counts as idle after a while. This
         also applies if the connection is due to close after that response.
         """
-        if self._gives_way:
+        if self._evicted:
             return None
         begun = not self._between and not self.flow.read_paused
         since = self._stuck_since or (self._active if begun or self.transport.is_closing() else None)
@@ -111,12 +110,12 @@ class ApiProtocol(HttpToolsProtocol):
             return False, self._made
         return None if self._idle_since is None else (True, self._idle_since)
 
-    def give_way(self) -> None:
+    def evict(self) -> None:
         """Abort the connection and free its slot.
 
         A normal TLS close would hold the descriptor while it waits for the peer.
         """
-        self._gives_way = True
+        self._evicted = True
         self.released()
         self.transport.abort()
 
@@ -200,7 +199,7 @@ class ApiProtocol(HttpToolsProtocol):
                     self._rest_if_idle()
                 return
             if self._exchange is not None:
-                self._exchange.judge()
+                self._exchange.start_admission()
             if self._body_timer is None and (self._exchange is not None or self._answered_early()):
                 self._start_body_timer()
             return
@@ -250,7 +249,11 @@ class ApiProtocol(HttpToolsProtocol):
             self.send_400_response("Invalid HTTP request received.")
 
     def _end_body(self, status: int, text: str) -> None:
-        """Give up on a body that does not end. Pending responses are sent first."""
+        """Stop reading a request body that is too slow or whose trailers are too large, and fail the request with
+        `status`.
+
+        The responses to earlier requests are sent first.
+        """
         exchange = self._exchange
         if exchange is None:
             self.transport.close()
@@ -412,7 +415,7 @@ class ApiProtocol(HttpToolsProtocol):
         self._rest_if_idle()
 
     def _read_on(self) -> None:
-        """Resume parsing, now that at most one parsed request is unanswered."""
+        """Resume parsing pipelined requests, now that at most one parsed request still waits for its response."""
         data, self._kept = self._kept, b""
         if data:
             self.data_received(data)

@@ -170,7 +170,7 @@ class Frozen:
             found = leaves[number : number + 1] if leaves is not None else []
             # Check after reading. Another thread may be emptying this list, and a partial view must not look complete.
             if self._leaves is None:
-                raise DiscardedError("the state was replaced meanwhile")
+                raise DiscardedError("the stored data was replaced while it was being read")
             if not found:
                 return
             keys, values = found[0]
@@ -179,7 +179,7 @@ class Frozen:
             yield from zip(keys, values, strict=True)
 
     def discard(self) -> Iterator[None]:
-        """Release the data, a small piece per iteration. A reader that continues gets DiscardedError."""
+        """Free this point-in-time view, a small piece per iteration. Reading it afterwards raises DiscardedError."""
         leaves, self._leaves = self._leaves, None
         while leaves:
             del leaves[-_LEAVES_PER_RELEASE:]

@@ -24,7 +24,7 @@ log = logging.getLogger("holdfast.storage")
 _CHECK_INTERVAL_S = 2.0  # interval of the storage health check, and its timeout
 _KEY = "core/seal-config"  # any key will do for the test read
 _STEP_DOWN_AFTER_S = 8.0  # how long a leader may be unable to write before it steps down
-_NO_RESPONSE = "it does not answer in time"
+_NO_RESPONSE = "the storage does not respond in time"
 
 
 class FencedTable(Table, Protocol):
@@ -34,7 +34,7 @@ class FencedTable(Table, Protocol):
         """Reserve the table for a Raft cluster that is about to be formed. Return False if another cluster owns it."""
 
     async def give_back(self, cluster_id: str) -> None:
-        """Release the reservation of a cluster that was not formed after all."""
+        """Release the table's reservation for `cluster_id`, because forming that cluster failed."""
 
     @property
     def rewriting(self) -> float:
@@ -117,12 +117,12 @@ class Shared:
                 continue
             good = now  # if the storage itself is down, leadership rotates at this interval
             log.warning(
-                "this server leads and cannot use the storage: it hands over", extra={"fields": {"reason": why}}
+                "this leader cannot use the storage and is transferring leadership", extra={"fields": {"reason": why}}
             )
             try:
                 await ha.transfer_leadership(timeout=_CHECK_INTERVAL_S)
             except StorageError as error:
-                log.warning("no other server has taken over", extra={"fields": {"reason": str(error)}})
+                log.warning("no other server has taken over as leader", extra={"fields": {"reason": str(error)}})
 
     async def _check_storage(self) -> str:
         """Return why this leader cannot claim, write or read the storage, or "" if it can."""
@@ -164,11 +164,13 @@ class Shared:
             )
 
     async def give_back(self, cluster_id: str) -> None:
-        """Release the reservation of a cluster that was not formed after all. See `Backend.give_back`."""
+        """Release the database's reservation for `cluster_id`, because forming that cluster failed."""
         await self._table.give_back(cluster_id)
 
     def on_replaced(self, listener: Callable[[], None]) -> None:
-        """Register `listener` to be called if the stored state is replaced without a STATE_REPLACED event."""
+        """Register `listener` to be called if the database reverts to an earlier state and so loses acknowledged
+        writes.
+        """
         self._data.on_replaced(listener)
 
     async def get(self, key: str) -> Item | None:
@@ -198,6 +200,6 @@ class Shared:
         return await self._data.transaction(preconditions, puts, deletes)
 
     async def read_barrier(self) -> None:
-        """Confirm that this server is the leader and holds the fence. Raises NotLeader."""
+        """Confirm that this server is the leader and the database's only writer. Raises NotLeader."""
         await self._elector.read_barrier()
         await self._data.read_barrier()

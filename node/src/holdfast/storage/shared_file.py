@@ -153,20 +153,22 @@ class SharedFileTable:
     async def _claim(self, cluster_id: str, term: int) -> None:
         after = await self._run(lambda: self._reserve(cluster_id))
         if after is None:
-            raise NotLeader("the directory belongs to another cluster")
+            raise NotLeader("the shared storage directory belongs to another cluster")
         await self._refresh()
         latest = self._known.name
         name = GenerationName(after + term, 0)
         if latest is not None and latest >= name:
             if latest.leadership > name.leadership:
-                raise NotLeader("another server leads")
+                raise NotLeader("another server has since become the leader of the shared storage")
             name = GenerationName(latest.leadership, latest.part + 1)
         self._known = await self._run(lambda: self._files.begin(name, self._state))
         self._term = term
         self._epoch += 1
 
     def _give_up(self) -> None:
-        """Give up ownership and force a reload, because memory may no longer match the files."""
+        """Stop acting as the shared directory's writer and force a reload, because memory may no longer match the
+        files.
+        """
         self._term, self._known = None, NOTHING
         self._epoch += 1
 
@@ -188,7 +190,7 @@ class SharedFileTable:
         return self._files.reserve(cluster_id)
 
     async def give_back(self, cluster_id: str) -> None:
-        """Release the reservation of a cluster that was not formed after all. See `FencedTable.give_back`."""
+        """Release the directory's reservation for `cluster_id`, because forming that cluster failed."""
         await self._run(lambda: self._files.give_back(cluster_id))
 
     async def _disk(self) -> tuple[int, int]:

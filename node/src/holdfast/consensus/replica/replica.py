@@ -57,7 +57,7 @@ _MIN_RECLAIM_BYTES = 4 * 1024 * 1024  # bytes that a snapshot must free to be wr
 
 @dataclass(frozen=True, slots=True)
 class Addresses:
-    """The details that this server advertises to its peers.
+    """The addresses, version and seals that this server advertises to its peers.
 
     `advertise` is its cluster address as host:port. For `seals`, see `ServerHealth`.
     """
@@ -131,23 +131,23 @@ class Replica:
         credentials = self._credentials
         if credentials is None:
             raise t.WalError(
-                f"there is a Raft journal in {self.disk.path} but no {transport_credentials.NAME} "
-                "in the directory identity beside it: "
+                f"there is a Raft write-ahead log in {self.disk.path}, but "
+                f"{self._identity / transport_credentials.NAME} is missing: "
                 f"restore it; {repair_hint(self.node_id, None)}"
             )
         if credentials.node_id != self.node_id:
             raise t.WalError(
                 f"the data directory belongs to server {credentials.node_id}, not to {self.node_id}: "
-                "set node_id to that, or use another path"
+                f"set node_id to {credentials.node_id}, or use another path"
             )
         journal, recovered = await asyncio.to_thread(replay.recover, self.disk, SEGMENT)
         await asyncio.to_thread(journal.keep_reserve)
         for warning in recovered.warnings:
-            log.warning("journal recovered", extra={"fields": {"detail": warning}})
+            log.warning("write-ahead log recovered", extra={"fields": {"detail": warning}})
         if (recovered.cluster_id, recovered.node_id) != (credentials.cluster_id, self.node_id):
             raise t.WalError(
-                f"the Raft journal belongs to server {recovered.node_id} of cluster {recovered.cluster_id}, the identity beside "
-                f"it to {self.node_id} of {credentials.cluster_id}: restore the directory as it was"
+                f"the Raft write-ahead log belongs to server {recovered.node_id} of cluster {recovered.cluster_id}, but the identity "
+                f"files belong to {self.node_id} of {credentials.cluster_id}: restore the data directory as it was"
             )
         self.machine = StateMachine(self.disk, self.fatal, lambda: self.replaced(), self._kept)
         kept = {recovered.snapshot.file} if recovered.snapshot else set()
@@ -235,7 +235,9 @@ class Replica:
     # --- Raft's observer ---
 
     def state_changed(self) -> None:
-        """Schedule a call to `changed` after the current step."""
+        """Note that the leader, term or configuration changed, so that the `changed` callback runs after this Raft
+        step.
+        """
         self._changes = True
 
     def was_removed(self) -> None:
@@ -287,7 +289,7 @@ class Replica:
     def _lost(self, peer: str) -> None:
         self.raft.disconnected(peer)
 
-    def look(self) -> None:
+    def check_directory(self) -> None:
         """Check the data directory. Call this a few times per second.
 
         If the directory has disappeared or was replaced, Raft stops, because its writes would be lost. If space is low,
@@ -320,13 +322,13 @@ class Replica:
         return leading is not None and bool(raft.applied >= leading.noop_index)  # `ready`, inlined for speed
 
     @property
-    def holds_office(self) -> bool:
+    def is_elected(self) -> bool:
         """Return whether this server is the leader, even if its state is not up to date yet."""
         return self.raft.is_leader
 
     @property
     def lacking(self) -> str:
-        """Return the resource shortage that blocks writes, or "" if there is none.
+        """Return the error text of a resource shortage that blocks writes, such as "Too many open files", or "".
 
         A full disk is not reported here. Neither is a shortage on a leader whose followers can commit without it.
         """
@@ -352,7 +354,9 @@ class Replica:
 
     @property
     def written(self) -> int:
-        """Return the index of the last entry that wrote a key with a prefix in `kept`."""
+        """Return the index of the last log entry that wrote a watched key: one with a prefix in the constructor's
+        `kept`.
+        """
         return self.machine.state.written
 
     @property
@@ -366,7 +370,7 @@ class Replica:
         return self.machine.replacing
 
     async def whole(self) -> None:
-        """Wait briefly for a replacement of the state to finish. Raises ReplacingError on timeout."""
+        """Wait up to a second for a snapshot or restore file to finish loading. Raises ReplacingError on timeout."""
         await self.machine.whole()
 
     def on_request(self, serve: Callable[[str, bytes], Awaitable[bytes]]) -> None:
@@ -400,7 +404,7 @@ class Replica:
         return quorum.reached(voters, {v for v in voters if v == self.node_id or self.transport.connected(v)})
 
     async def flushed(self) -> None:
-        """Make the commit index durable now."""
+        """Wait until everything logged so far, including the commit index, is on disk."""
         await self.driver.flushed()
 
     @property
@@ -465,7 +469,10 @@ class Replica:
             self.raft.leadership.restart(member.node_id, clock.now())
 
     def _dated(self, old: Configuration, member: Member) -> Member:
-        """Return `member` with `since` set to the next log index, or to its old value if ID and key are unchanged."""
+        """Return `member` with `since`, the log index at which it joins, filled in.
+
+        A member that is already listed with the same ID and certificate key keeps its old index.
+        """
         known = old.member(member.node_id)
         same = known is not None and known.key == member.key
         return replace(member, since=known.since if known is not None and same else self.raft.log.last + 1)
@@ -474,11 +481,11 @@ class Replica:
         """Remove a server. Return False if the configuration is unchanged. Raises like `Proposals.change`."""
         return await self.proposals.change(lambda old: membership.remove(old, node_id))
 
-    async def give_role(self, node_id: str, role: Role) -> bool:
+    async def set_role(self, node_id: str, role: Role) -> bool:
         """Set a server's role. Return False if it already has that role. Raises like `Proposals.change`."""
         return await self.proposals.change(lambda old: membership.with_role(old, node_id, role))
 
-    async def give_format(self, node_id: str, reads: int) -> bool:
+    async def set_format(self, node_id: str, reads: int) -> bool:
         """Record the highest data format that a server can read. Raises like `Proposals.change`."""
         return await self.proposals.change(lambda old: membership.with_format(old, node_id, reads))
 
@@ -496,7 +503,7 @@ class Replica:
         """
         return await self.proposals.change(membership.finished)
 
-    async def give_address(self, node_id: str, address: str) -> bool:
+    async def set_address(self, node_id: str, address: str) -> bool:
         """Change a server's address. Raises like `Proposals.change`."""
         return await self.proposals.change(lambda old: membership.with_address(old, node_id, address))
 
@@ -511,7 +518,7 @@ class Replica:
 
     @property
     def leader_answers(self) -> bool:
-        """Return whether `ask_index` can be used: the leader is connected and its version supports it."""
+        """Return whether this follower can request a read index: the leader is connected and its version supports that."""
         leader = self.raft.leader_id
         if leader is None or not self.transport.connected(leader):
             return False
@@ -546,7 +553,7 @@ class Replica:
         while self.raft.leadership is leading:
             if time.monotonic() >= deadline or leading.transfer_target is None:
                 leading.transfer_target = None
-                raise t.RefusedError(f"server {target} did not take over")
+                raise t.RefusedError(f"server {target} did not take over as leader")
             await asyncio.sleep(0.005)
         while self.raft.leader_id is None and time.monotonic() < deadline:
             await asyncio.sleep(0.005)

@@ -31,14 +31,14 @@ class PeerMap:
         """Store the list of servers that `peer` is connected to. Raises WireError unless it is a list of strings."""
         names = unpack(payload)
         if not isinstance(names, list) or not _all_strings(names):
-            raise WireError("malformed links frame")
+            raise WireError("the peer's report of its connections is malformed")
         self._links[peer] = frozenset(names)
 
     def heard_addresses(self, peer: str, payload: bytes) -> None:
         """Store the addresses of the servers that `peer` is connected to. Raises WireError unless it is a string map."""
         places = unpack(payload)
         if not isinstance(places, dict) or not _all_strings(places) or not _all_strings(places.values()):
-            raise WireError("malformed addresses frame")
+            raise WireError("the peer's report of server addresses is malformed")
         self._places[peer] = places
 
     def forget(self, peer: str) -> None:
@@ -52,7 +52,11 @@ class PeerMap:
         return other in links[0] and (one in links[1] or self._node_id == one)
 
     def where(self, peer: str, committed: str) -> str:
-        """Return the next address (host:port) to dial for `peer`, cycling through the committed and the reported ones."""
+        """Return the next address (host:port) at which to dial `peer`.
+
+        Successive calls cycle through `committed`, its address in the configuration, and the addresses that other peers
+        report.
+        """
         places = [committed, *sorted({said[peer] for said in self._places.values() if peer in said} - {committed})]
         self._tries[peer] = self._tries.get(peer, -1) + 1
         return places[self._tries[peer] % len(places)]

@@ -73,7 +73,7 @@ class Election:
         return self
 
     async def start(self) -> None:
-        """Start polling the lock. The tables must already exist."""
+        """Start polling the leader lock in the database. The tables must already exist."""
         self._task = asyncio.get_running_loop().create_task(self._run())
 
     async def stop(self) -> None:
@@ -83,12 +83,12 @@ class Election:
             task.cancel()
             await asyncio.gather(task, return_exceptions=True)
         self.set_eligible(False)
-        await self._look()
+        await self._poll()
         if self._connection is not None:
             await self._connection.close()
 
     async def read_barrier(self) -> None:
-        """Do nothing, because `PostgresTable.confirm` checks the fence instead."""
+        """Do nothing, because `PostgresTable.confirm` already checks in the database that this server is the leader."""
 
     # -- HighAvailability
 
@@ -97,7 +97,9 @@ class Election:
         return self._leads
 
     def leads(self) -> tuple[str, int] | None:
-        """Return the group ID and term for `PostgresTable` while this server leads, otherwise None."""
+        """Return the (cluster ID, term) with which this server claims write access to the table, or None unless it
+        leads.
+        """
         return (GROUP, self.term) if self._leads else None
 
     def leader(self) -> Leader | None:
@@ -127,7 +129,7 @@ class Election:
         if self._leads:
             self._rests_until = time.monotonic() + rest
             self._lose()
-            await self._look()
+            await self._poll()
 
     def subscribe(self, listener: Callable[[Event], None]) -> None:
         """Register `listener` for all future events. See `HighAvailability.subscribe`."""
@@ -151,12 +153,12 @@ class Election:
     async def _run(self) -> None:
         while True:
             self._wake.clear()
-            await self._look()
+            await self._poll()
             with contextlib.suppress(TimeoutError):
                 async with asyncio.timeout(_POLL_INTERVAL_S):
                     await self._wake.wait()
 
-    async def _look(self) -> None:
+    async def _poll(self) -> None:
         """Check the lock and take, renew or release it. Errors are logged."""
         async with self._poll_lock:
             why = ""

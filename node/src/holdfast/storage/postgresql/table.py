@@ -50,7 +50,7 @@ _LOG_REPEAT_INTERVAL_S = 10.0  # before the same error is logged again
 _OPEN_RETRY_DELAY_S = 1.5  # between connection attempts at startup
 _CLUSTERS = (
     "this database belongs to servers with ha_storage or ha_enabled, so a server without it is not unsealed: "
-    "configure what the others have (docs/storage.md says how to leave a cluster for good)"
+    "use the same setting as the other servers (docs/storage.md says how to leave a cluster for good)"
 )
 _FOREIGN = (
     "the table {} is not empty and was not written by holdfast (OpenBao or Vault may have initialised it); "
@@ -58,7 +58,7 @@ _FOREIGN = (
 )
 _OLDER = (
     "the database holds less than it has acknowledged: a replica that lagged behind may have taken over, or an older copy was "
-    "restored. What was written since is lost, and the state is loaded anew"
+    "restored. What was written since is lost, and the server reloads its state"
 )
 _POOLER = (
     "the connection_url leads to a pooler that switches database sessions within a connection, as PgBouncer does with "
@@ -113,7 +113,7 @@ class PostgresTable:
         self._term: int | None = None  # the term that this process has claimed
         self._replaced = ""  # the error message once another process has taken over; all access then fails
         self._fence_lock = asyncio.Lock()  # one fence check at a time
-        self._look: asyncio.Task[None] | None = None  # the queued fence check that has not started yet
+        self._queued_check: asyncio.Task[None] | None = None  # the queued fence check that has not started yet
 
     @property
     def owned(self) -> bool:
@@ -129,7 +129,7 @@ class PostgresTable:
         return self._epoch
 
     def on_replaced(self, listener: Callable[[], None]) -> None:
-        """Register `listener` to be called, after `epoch` changes, if the table has lost acknowledged writes."""
+        """Register `listener` to be called if the database loses acknowledged writes. See `Table.on_replaced`."""
         self._listener = listener
 
     # -- connections
@@ -264,7 +264,7 @@ class PostgresTable:
             return failure(error)
         self._told = why, now + _LOG_REPEAT_INTERVAL_S
         log.warning(
-            "the database failed",
+            "a database operation failed",
             extra={
                 "fields": {
                     "sqlstate": getattr(error, "sqlstate", None) or "",
@@ -277,16 +277,19 @@ class PostgresTable:
     # -- the fence
 
     async def confirm(self) -> None:
-        """Claim or verify the fence. Callers that arrive during one check share the next one."""
-        look = self._look
+        """Claim or verify the fence, the database row that names the only process that may write.
+
+        Callers that arrive during one check share the next one.
+        """
+        look = self._queued_check
         if look is None:
-            look = self._look = asyncio.get_running_loop().create_task(self._check_fence())
+            look = self._queued_check = asyncio.get_running_loop().create_task(self._check_fence())
             look.add_done_callback(lambda done: done.cancelled() or done.exception())  # all callers may be cancelled
         await asyncio.shield(look)
 
     async def _check_fence(self) -> None:
         async with self._fence_lock:
-            self._look = None  # later callers need a new check
+            self._queued_check = None  # later callers need a new check
             if self._replaced:
                 raise TakenOver(self._replaced)
             if self._leads is not None and not self.owned:
@@ -335,13 +338,14 @@ class PostgresTable:
         return bool(await self._ask(self._sql.reserve, (cluster_id, self._me)))
 
     async def give_back(self, cluster_id: str) -> None:
-        """Release the reservation of a cluster that was not formed after all."""
+        """Release the table's reservation for `cluster_id`, because forming that cluster failed."""
         await self._ask(self._sql.give_back, (cluster_id,))
 
     def _on_fence_mismatch(self, rows: Rows, known: str, epoch: int) -> StorageError:
-        """Handle an unexpected fence, which means a takeover or lost writes, and return the error to raise.
+        """Return the error to raise when the fence row, which names the table's writer, is not as this process left it.
 
-        `rows` is the fence. `known` and `epoch` are this process's name and epoch from before the query.
+        Either another process took over or the database lost writes, and this process gives up its claim. `rows` is the
+        fence. `known` and `epoch` are this process's name and epoch from before the query.
         """
         term = self._term
         if epoch != self._epoch or term is None:
@@ -359,7 +363,7 @@ class PostgresTable:
         return Unavailable(STORAGE_REVERTED)
 
     def _ended(self) -> StorageError:
-        """Return the error for a call that started in an earlier epoch."""
+        """Return the error for a call during which this process lost, or had to renew, its claim to write to the table."""
         if self._leads is not None:
             return NotLeader("this server does not lead")
         return TakenOver(self._replaced) if self._replaced else Unavailable(STORAGE_REVERTED)
