@@ -61,9 +61,9 @@ class ActionModule(ActionBase):  # type: ignore[misc]
             return {**result, "failed": True, "msg": str(exc)}
 
     def _check_templates(self, plan: Plan, values: Values) -> None:
-        """Check that the variables of every host can be templated.
+        """Raise RaftError if a variable that the playbook uses cannot be templated for one of the play's hosts.
 
-        This task has only the first host's variables, merged with the play's, so the others are combined here.
+        The task receives only the first host's variables, merged with the play's, so those of the other hosts are merged here.
         """
         first, names = values["inventory_hostname"], used_by(plan.playbook)
         if plan.rotates_seal_key:

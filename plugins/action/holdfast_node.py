@@ -131,13 +131,17 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         if pgp and "pgp" not in package.extras:
             missing.append("holdfast_pgp_keys needs the extra pgp")
         if missing:
-            way = "Name it in holdfast_extras" if options["archive"] == "auto" else 'Make the archive with it: make dist EXTRAS="..."'
+            way = (
+                "List them in holdfast_extras"
+                if options["archive"] == "auto"
+                else 'Build an archive that includes them: make dist EXTRAS="..."'
+            )
             raise RaftError(
                 f"the configuration needs extras that the holdfast archive lacks: {'; '.join(missing)}. Nothing was changed. {way}"
             )
 
     def _upload(self, archive: str) -> str:
-        """Copy the archive to the host if necessary, and return its path there."""
+        """Copy the installation file `archive` to the managed host unless it is the controller itself, and return its path there."""
         if self._connection.transport == "local" and not self._play_context.become:
             return archive
         shell = self._connection._shell
@@ -185,7 +189,7 @@ def _seal(loader: t.Any, options: Values, dry: bool) -> str:
 
 
 def _seal_key(loader: t.Any, path: str) -> str:
-    """Return the text of a key file. Raise RaftError if it has no key."""
+    """Return the text of a static seal key file on the controller. Raise RaftError if it is unreadable or has no valid key."""
     try:
         key = vault_files.read(loader, path).decode("utf-8-sig").strip()
     except UnicodeDecodeError:
@@ -198,7 +202,10 @@ def _seal_key(loader: t.Any, path: str) -> str:
 
 
 def _check_certificate(options: Values, contents: dict[str, str]) -> None:
-    """Raise RaftError if clients could not trust the certificate. This runs before anything is copied."""
+    """Raise RaftError if the server's TLS certificate does not match its key or its CA, or is not valid now.
+
+    This runs before anything is copied to the host.
+    """
     if not contents["tls_cert"]:
         return
     try:

@@ -124,9 +124,9 @@ def _ips(host: str) -> set[str]:
 
 
 def _read(cluster: Cluster) -> ClusterView:
-    """Return the membership, or raise RaftError with the next step.
+    """Return the cluster's Raft membership, or raise RaftError with advice on what to do.
 
-    The next step is never a playbook: without a leader, this inventory has no hosts to run one on.
+    The advice avoids playbooks: without a leader, this inventory has no hosts to run one on.
     """
     try:
         return cluster.view()
@@ -144,7 +144,7 @@ def _read(cluster: Cluster) -> ClusterView:
 
 
 class InventoryModule(BaseInventoryPlugin, Constructable, Cacheable):  # type: ignore[misc]
-    """The inventory plugin; see DOCUMENTATION."""
+    """An inventory plugin that adds the current members of a running cluster as hosts."""
 
     NAME = "holdfast.raft.cluster"
 

@@ -107,7 +107,7 @@ def _planned(hostvars: t.Mapping[str, t.Any], group: t.Sequence[str], key: str, 
 
 
 class LookupModule(LookupBase):  # type: ignore[misc]
-    """A lookup that checks the inventory's groups and `--limit`."""
+    """A lookup that returns the host pattern for a play, and fails if the inventory or `--limit` leaves it without hosts."""
 
     def run(self, terms: list[str], variables: dict[str, t.Any] | None = None, **kwargs: t.Any) -> list[str]:
         """Return the host pattern.

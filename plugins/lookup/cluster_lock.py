@@ -52,7 +52,7 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._lock import hold, h
 
 
 class LookupModule(LookupBase):  # type: ignore[misc]
-    """A lookup that takes the cluster's lock."""
+    """A lookup that takes the controller's lock for a cluster, so that only one playbook changes the cluster at a time."""
 
     def run(self, terms: list[str], variables: dict[str, t.Any] | None = None, **kwargs: t.Any) -> list[str]:
         """Block until the lock is held, or return its identifier if `holder` is set."""

@@ -2,7 +2,7 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""Detection of paths that are lost when a job ends.
+"""Detection of paths whose files are lost when an AWX job ends.
 
 AWX runs each job in a container, and discards the container afterwards.
 """
@@ -23,7 +23,7 @@ IN_MEMORY = ("tmpfs", "ramfs", "overlay", "squashfs")
 
 
 def in_execution_environment() -> bool:
-    """Return whether this process runs in a job's container, based on AWX's variables or ansible-builder's entry point."""
+    """Return whether this process runs in an Ansible execution environment, the temporary container of an AWX job."""
     return any(os.environ.get(sign) for sign in EPHEMERAL_SIGNS) or os.path.exists(ENTRYPOINT)
 
 
@@ -47,7 +47,7 @@ def is_mounted(path: str, table: str) -> bool:
 
 
 def is_ephemeral(path: str) -> bool:
-    """Return whether `path` would be lost with the job's container."""
+    """Return whether `path` is on no persistent mount, and so would be lost when the container of an AWX job is discarded."""
     try:
         with open("/proc/self/mountinfo", encoding="utf-8", errors="surrogateescape") as stream:
             return not is_mounted(path, stream.read())
@@ -56,7 +56,10 @@ def is_ephemeral(path: str) -> bool:
 
 
 def fault(path: str, way_out: str = "") -> str:
-    """Return an error message if `path` would be lost after the job, or "". `way_out` suggests an alternative to a mount."""
+    """Return an error message if this runs in the container of an AWX job and `path` would be lost with it, or "" otherwise.
+
+    `way_out` is advice for the message: an alternative to mounting the path.
+    """
     if not in_execution_environment() or not is_ephemeral(path):
         return ""
     other = f"{way_out}, or " if way_out else ""
@@ -68,7 +71,7 @@ def fault(path: str, way_out: str = "") -> str:
 
 
 def check(path: str, allow_ephemeral: bool, way_out: str = "") -> None:
-    """Raise KeyStoreError if `path` would be lost after the job, unless `allow_ephemeral` is set."""
+    """Raise KeyStoreError if `path` would be lost with the container of an AWX job, unless `allow_ephemeral` is set."""
     found = "" if allow_ephemeral else fault(path, way_out)
     if found:
         raise KeyStoreError(found)

@@ -21,9 +21,12 @@ class RaftError(Exception):
         self.details = details
 
     def halfway(self, done: t.Sequence[str], **details: t.Any) -> None:
-        """Add the steps that were already `done` to the message, and mark the failed task as changed. Does nothing if there are none."""
+        """Add the steps that succeeded before this error (`done`) to its message, and mark the failed task as changed.
+
+        Does nothing if `done` is empty.
+        """
         if done:
-            self.args = (f"{self}; done by then: {', '.join(done)}",)
+            self.args = (f"{self}; completed before the error: {', '.join(done)}",)
             self.details.update(changed=True, **details)
 
 
@@ -79,7 +82,7 @@ class TimedOut(RaftError):
 
 
 class Refused(RaftError):
-    """A step was rejected because it is unsafe or concerns another cluster. The step changed nothing."""
+    """An operation was not attempted, because it is unsafe or concerns another cluster."""
 
 
 class SharesRefused(RaftError):

@@ -162,13 +162,13 @@ def from_environment(module: AnsibleModule) -> str:
     if not token or module.params.get("token_file") or module.params.get("token_command"):
         return ""
     name = next((name for name in env("TOKEN")[1] if os.environ.get(name) == token), "")
-    return f"; it was asked with the token of the environment variable {name}" if name else ""
+    return f"; the request used the token of the environment variable {name}" if name else ""
 
 
 def awaited(module: AnsibleModule) -> str:
-    """Return the path of the key file if it is missing in check mode, because a real run's bootstrap would have created it.
+    """Return the path in `shares_file` if that file is missing in check mode, where raft_bootstrap has not really created it.
 
-    Returns "" otherwise, and also if the keys or the token have another source.
+    Returns "" otherwise, and also if the unseal keys or the token have another source.
     """
     params = module.params
     path = params["shares_file"]

@@ -203,15 +203,15 @@ def key_store_of(params: dict[str, t.Any]) -> KeyStore:
 
 
 def run(module: AnsibleModule) -> dict[str, object]:
-    custody = key_store_of(module.params)
-    custody.lock(change=not module.check_mode)
+    key_store = key_store_of(module.params)
+    key_store.lock(change=not module.check_mode)
     try:
-        return bootstrap(module, custody)
+        return bootstrap(module, key_store)
     finally:
-        custody.release()
+        key_store.release()
 
 
-def bootstrap(module: AnsibleModule, custody: KeyStore) -> dict[str, object]:
+def bootstrap(module: AnsibleModule, key_store: KeyStore) -> dict[str, object]:
     """Initialise the server. The caller holds the key store's lock."""
     params = module.params
     if params["pgp_key_files"]:
@@ -220,7 +220,7 @@ def bootstrap(module: AnsibleModule, custody: KeyStore) -> dict[str, object]:
     job = seal_init.Bootstrap(
         client=Client(params["url"], _module.settings_of(module, needs_token=False)),
         peers=params["peers"],
-        custody=custody,
+        key_store=key_store,
         request=seal_init.request_of(params),
         waiter=_module.waiter_of(module),
         patient=module.params["wait"] and not module.check_mode,
@@ -228,7 +228,7 @@ def bootstrap(module: AnsibleModule, custody: KeyStore) -> dict[str, object]:
     before = job.observe()
     kept = params["shares_file"] or ""
     if kept and job.initialized_url and job.kept is None:
-        module.warn(f"the cluster is initialised already and {kept} is not there; its unseal keys are kept in another place")
+        module.warn(f"the cluster is initialised already and {kept} does not exist; its unseal keys are kept in another place")
         kept = ""
     result: dict[str, object] = {"initialized_url": job.initialized_url, "shares_file": kept, "share_files": []}
     if not job.initialized_url and params["share_dir"]:
@@ -236,7 +236,7 @@ def bootstrap(module: AnsibleModule, custody: KeyStore) -> dict[str, object]:
     if module.check_mode:
         after = job.predict(unseal=params["unseal"], ha_storage=params["ha_storage"])
         return {**_module.changes(before, after), **result}
-    _claim(custody, params, proven=not job.initialized_url)
+    _claim(key_store, params, proven=not job.initialized_url)
     answer = job.initialize()
     try:
         return _after_init(module, job, answer, before, result)
@@ -261,15 +261,18 @@ def _after_init(
             f"{params['url']} was not changed: other servers already form a cluster on its storage. Join it to that cluster with raft_join"
         )
     after = job.observe()
-    _claim(job.custody, params, proven=before["sealed"] and not after["sealed"])  # the stored keys unsealed the server
+    _claim(job.key_store, params, proven=before["sealed"] and not after["sealed"])  # the stored keys unsealed the server
     return {**_module.changes(before, after), **result, "initialized_url": job.initialized_url}
 
 
-def _claim(custody: KeyStore, params: dict[str, t.Any], proven: bool) -> None:
-    """Record which servers the key file belongs to, if that is `proven` or the record already lists one of them."""
+def _claim(key_store: KeyStore, params: dict[str, t.Any], proven: bool) -> None:
+    """Record the servers' addresses as the owners of the key file.
+
+    This happens only if the keys are `proven` to be theirs, or if one of the servers is already recorded as an owner.
+    """
     urls = [url.rstrip("/") for url in dict.fromkeys([params["url"], *params["peers"]])]
-    if isinstance(custody, FileKeyStore) and (proven or set(urls) & set(custody.servers())):
-        custody.claim(urls)
+    if isinstance(key_store, FileKeyStore) and (proven or set(urls) & set(key_store.servers())):
+        key_store.claim(urls)
 
 
 def _write_share_files(module: AnsibleModule, shares: list[str]) -> list[str]:
@@ -278,7 +281,7 @@ def _write_share_files(module: AnsibleModule, shares: list[str]) -> list[str]:
     try:
         return pgp.write(params["share_dir"], params["pgp_key_files"], shares)
     except OSError as exc:
-        where = params["shares_file"] or "the place of custody"
+        where = params["shares_file"] or "the key store"
         module.warn(f"the encrypted shares are in {where} only, since {params['share_dir']} cannot be written: {exc.strerror}")
         return []
 
@@ -312,7 +315,9 @@ def main() -> None:
     )
     kept = [module.params["shares_file"], module.params["shares_command"], module.params["return_shares"]]
     if sum(1 for place in kept if place) != 1:
-        module.fail_json(msg="set exactly one of shares_file, shares_command and return_shares: the server returns the shares only once")
+        module.fail_json(
+            msg="set exactly one of shares_file, shares_command and return_shares: the server returns the unseal keys only once"
+        )
     if module.params["unseal"] and (module.params["pgp_keys"] or module.params["pgp_key_files"]):
         module.fail_json(msg="unseal is not possible with PGP keys: only their owners can decrypt the shares")
     _module.run(module, run)

@@ -200,7 +200,7 @@ def restored(module: AnsibleModule, database: Database) -> dict[str, object]:
             api_token.check_survives_restore(leader, params["path"], int(os.path.getmtime(params["path"])))
     for url in job.silent:
         module.warn(
-            f"{url} does not answer, so it was not sealed; after the restore, the database rejects its writes unless it is elected "
+            f"{url} does not respond, so it was not sealed; after the restore, the database rejects its writes unless it is elected "
             "leader again"
         )
     directory = params["backup_dir"] or os.path.dirname(os.path.abspath(params["path"]))
@@ -209,7 +209,7 @@ def restored(module: AnsibleModule, database: Database) -> dict[str, object]:
     job.keep_present(directory, keep=False)
     if job.claimed and len(job.silent) == len(job.nodes):
         raise Unreachable(
-            f"no server answers ({job.nodes[0].error}), though the database holds the data of a cluster; nothing was changed. Start the "
+            f"no server responds ({job.nodes[0].error}), though the database holds the data of a cluster; nothing was changed. Start the "
             "servers (playbook build), or name the right addresses and CA"
         )
     if not module.check_mode:
@@ -240,8 +240,8 @@ def prove_ownership(module: AnsibleModule, database: Database) -> None:
     except (KeyStoreError, Refused):
         raise Refused(
             f"the unseal keys given do not open the data in the table {database.table}, which may belong to another cluster; nothing "
-            "was removed. Check connection_url and table, and give the shares of the cluster that you want to remove (shares_file). If "
-            f"they are lost, remove {database.table} and {database.table}_fence with DROP TABLE"
+            "was removed. Check connection_url and table, and give the unseal keys of the cluster that you want to remove (shares_file). "
+            f"If they are lost, remove {database.table} and {database.table}_fence with DROP TABLE"
         ) from None
 
 

@@ -116,16 +116,16 @@ def gate(module: AnsibleModule) -> dict[str, object]:
     waiter = _module.waiter_of(module) if params["wait"] else Waiter(0.0)
     write = not module.check_mode
     if params["state"] == "dispensable":
-        sight = wait_until_dispensable(cluster, params["members"], params["node_id"], waiter, write)
+        observed = wait_until_dispensable(cluster, params["members"], params["node_id"], waiter, write)
     else:
         address = params["cluster_addr"] or ""
-        sight = wait_until_back(cluster, params["members"], params["node_id"], address, params["leave_sealed"], waiter, write)
-    leader = sight.view.leader if sight.view else None
+        observed = wait_until_back(cluster, params["members"], params["node_id"], address, params["leave_sealed"], waiter, write)
+    leader = observed.view.leader if observed.view else None
     return {
         "changed": False,
-        "serving": dict(sight.serving),
+        "serving": dict(observed.serving),
         "leader": leader.node_id if leader else "",
-        "way_back": sight.way_back(name_of(sight.view, params["node_id"], params["members"].get(params["node_id"]))),
+        "way_back": observed.way_back(name_of(observed.view, params["node_id"], params["members"].get(params["node_id"]))),
     }
 
 

@@ -365,7 +365,7 @@ def preflight(module: AnsibleModule) -> dict[str, object]:
     keys = _keys(module)
     reason = keys.problem or preflight_checks.shares_problem(work, keys.shares, _key_source(module))
     settings = settings if settings.token else dataclasses.replace(settings, token=keys.token)
-    sight = ClusterObservation(None, {})
+    observed = ClusterObservation(None, {})
     if params["installs"]:
         _check_seal(module, list(nodes.values()), settings)
     if not work.initialized:
@@ -375,14 +375,14 @@ def preflight(module: AnsibleModule) -> dict[str, object]:
         preflight_checks.check_shares(work, leave_sealed, reason)
         if settings.token and not blind:
             try:
-                sight = _observe_cluster(hosts, settings, patient=bool(work.restarting and not work.sealed))
+                observed = _observe_cluster(hosts, settings, patient=bool(work.restarting and not work.sealed))
             except Forbidden as exc:
                 problem = f"{exc}{_module.from_environment(module)}"
         if work.restarting or work.joining:
             preflight_checks.check_token(
                 work, leave_sealed, problem or ("" if settings.token else f"there is no token in {_key_source(module)}")
             )
-        if not reason and sight.view is not None and work.threshold and work.needing_shares(leave_sealed):
+        if not reason and observed.view is not None and work.threshold and work.needing_shares(leave_sealed):
             foreign = (
                 share_checks.prove_keys(Cluster([host.url for host in hosts], settings).leader(), keys.shares).shares.status == "wrong"
             )
@@ -390,26 +390,26 @@ def preflight(module: AnsibleModule) -> dict[str, object]:
                 work, leave_sealed, f"those in {_key_source(module)} do not open the cluster's root key" if foreign else ""
             )
         audited = params["audit"] and preflight_checks.kind_to_install(params["servers"], ()) == HOLDFAST.name
-        if audited and sight.view is not None and (work.restarting or work.joining or work.sealed or waiting):
+        if audited and observed.view is not None and (work.restarting or work.joining or work.sealed or waiting):
             preflight_checks.check_audit(Cluster([host.url for host in hosts], settings).leader())
-        if params["audit_devices"] and not audited and sight.view is not None and (work.restarting or work.joining or waiting):
+        if params["audit_devices"] and not audited and observed.view is not None and (work.restarting or work.joining or waiting):
             _check_audit_devices(module, Cluster([host.url for host in hosts], settings).leader())
         if not blind:
             if params["installs"]:
-                preflight_checks.check_identities(hosts, nodes, sight)
+                preflight_checks.check_identities(hosts, nodes, observed)
             else:
-                hosts, work = preflight_checks.with_member_ids(hosts, work, sight)
-            preflight_checks.check_joins(work, sight, leave_sealed)
-            preflight_checks.check_restarts(work, hosts, sight, leave_sealed)
-    settled = preflight_checks.is_settled(work, hosts, sight)
+                hosts, work = preflight_checks.with_member_ids(hosts, work, observed)
+            preflight_checks.check_joins(work, observed, leave_sealed)
+            preflight_checks.check_restarts(work, hosts, observed, leave_sealed)
+    settled = preflight_checks.is_settled(work, hosts, observed)
     return {
         "changed": False,
         "initialized": work.initialized,
         "settled": settled,
         "certificates_due": certificates_due,
         **({"info": info.read(Cluster(list(nodes), settings), list(nodes.values()))} if settled else {}),
-        "restarting": [host.host for host in preflight_checks.leader_last(work.restarting, sight)],
-        "waiting": [host.host for host in preflight_checks.leader_last(waiting, sight)],
+        "restarting": [host.host for host in preflight_checks.leader_last(work.restarting, observed)],
+        "waiting": [host.host for host in preflight_checks.leader_last(waiting, observed)],
         "stuck": [
             host.host for host in work.restarting if host.url in nodes and nodes[host.url].sealed and opens_by_restart(nodes[host.url])
         ],
@@ -503,10 +503,10 @@ def _check_init(params: dict[str, t.Any], hosts: list[preflight_checks.Host]) ->
             f"may be another cluster's; {preflight_checks.UNCHANGED}"
         )
     if params["shares_file"] and all(host.present for host in hosts):
-        custody = FileKeyStore(params["shares_file"], params["allow_ephemeral"])
-        if params["ha_storage"] and shares_in(custody.read()):
+        key_store = FileKeyStore(params["shares_file"], params["allow_ephemeral"])
+        if params["ha_storage"] and shares_in(key_store.read()):
             return  # the keys may belong to the database, which cannot be checked until a server runs
-        obstacle = custody.obstacle()
+        obstacle = key_store.obstacle()
         if obstacle:
             raise Refused(f"no server is initialised, and {obstacle}; {preflight_checks.UNCHANGED}")
 
@@ -519,8 +519,8 @@ def _observe_cluster(hosts: list[preflight_checks.Host], settings: Settings, pat
         seen.append(observe(cluster, {host.node_id: host.url for host in hosts}))
         return seen[-1]
 
-    def known(sight: ClusterObservation) -> bool:
-        return sight.view is not None and all(server.healthy is not None for server in sight.view.voters)
+    def known(observed: ClusterObservation) -> bool:
+        return observed.view is not None and all(server.healthy is not None for server in observed.view.voters)
 
     try:
         return Waiter(ELECTION_WAIT_S if patient else 0.0).until(read, known, "the state of the cluster")
@@ -547,15 +547,15 @@ def _settings(module: AnsibleModule) -> tuple[Settings, str]:
 
 
 def _keys(module: AnsibleModule) -> Keys:
-    """Read the key store. This includes a response that an interrupted run wrote but did not rename."""
+    """Read the unseal keys from their file, command or option. This includes keys that an interrupted run left in `PATH.pending`."""
     path = module.params["shares_file"]
     try:
         if path and not os.path.lexists(path):
-            custody = FileKeyStore(path)
-            content = custody.read()
+            key_store = FileKeyStore(path)
+            content = key_store.read()
             shares, token = shares_in(content), token_in(content) if content else None
             module.no_log_values.update([*shares, *([token] if token else [])])
-            return Keys(shares, "" if shares else f"{path} is not there", token, custody.interrupted() and not shares)
+            return Keys(shares, "" if shares else f"{path} does not exist", token, key_store.interrupted() and not shares)
         shares = _module.shares_of(module)
     except KeyStoreError as exc:
         return Keys([], str(exc))

@@ -93,7 +93,7 @@ def seal(module: AnsibleModule) -> dict[str, object]:
     if len(silent) == len(nodes):
         raise Unreachable(f"no server was sealed, because none could be reached: {silent[0].error}")
     if stopped:
-        _module.warn(module, f"{', '.join(node.url for node in stopped)}: no answer, so nothing was sealed there ({stopped[0].error})")
+        _module.warn(module, f"{', '.join(node.url for node in stopped)}: no response, so nothing was sealed there ({stopped[0].error})")
     unsealed = [node for node in nodes if _serves(node)]
     refused = [fault for fault in faults if isinstance(fault, Forbidden)]
     if refused and all(isinstance(fault, Forbidden) or _is_standby(fault) for fault in faults) and len(faults) == len(unsealed):
@@ -133,12 +133,19 @@ def seal(module: AnsibleModule) -> dict[str, object]:
 
 def _manual_seal_advice(nodes: list[Node]) -> str:
     """Return advice on clearing the keys from servers that the API cannot seal."""
-    return "Stop those: a restart would unseal them" if any(map(opens_by_restart, nodes)) else "Restart those: they come up sealed"
+    return (
+        "Stop those servers: a restart would unseal them"
+        if any(map(opens_by_restart, nodes))
+        else "Restart those servers: they come up sealed"
+    )
 
 
 def _predict_unsealable(nodes: list[Node], settings: Settings) -> tuple[list[str], RaftError | None]:
-    """Predict the result of `_seal_each_leader` when only leaders can be sealed. The prediction assumes one of the possible leader
-    orders."""
+    """Predict, for check mode, which Vault servers would stay unsealed, and return them with the error, if any.
+
+    Vault can only seal its leader, so the standbys that remain after quorum loss cannot be sealed. Which ones remain depends on the
+    elections.
+    """
     unsealed = sorted(
         (node for node in nodes if _serves(node) and not KINDS[node.product].seals_standbys), key=lambda node: not node.is_leader
     )
@@ -171,7 +178,7 @@ def _seal_each_leader(left: list[str], settings: Settings) -> tuple[list[str], R
 
 
 def _still_led(left: list[str], settings: Settings) -> RaftError | None:
-    """Return an error if these standbys still have a leader, which is then not among the servers to seal."""
+    """Return an error if the unsealed standbys `left` still have a leader, which the task was not asked to seal. Otherwise return None."""
     with contextlib.suppress(Unreachable):
         if left:
             return RaftError(f"{', '.join(left)}: only its leader can be sealed over the API, {Cluster(left, settings).leader().url}")

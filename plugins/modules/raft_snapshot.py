@@ -305,7 +305,7 @@ def restored(module: AnsibleModule, cluster: Cluster, file: str) -> dict[str, ob
         api_token.check_survives_restore(leader, params["path"], found.made)
     module.no_log_values.update(job.shares)
     for url in job.left_out():
-        module.warn(f"{url} is sealed or does not answer; the restore does not wait for it")
+        module.warn(f"{url} is sealed or does not respond; the restore does not wait for it")
     directory = params["backup_dir"] or os.path.dirname(os.path.abspath(params["path"]))
     backup = params["backup"]
     if backup:
@@ -346,7 +346,7 @@ def perform(module: AnsibleModule, job: transfer.Restore, leader: Client) -> Non
     if job.revives_keys:
         module.warn("the keys that a rekey had retired are valid again. To retire them, run the playbook rekey or the module raft_rekey")
     if job.sealing and job.stays_sealed:
-        module.warn("every server is sealed now: unseal each with the shares of the snapshot's cluster (raft_unseal)")
+        module.warn("every server is sealed now: unseal each with the unseal keys of the snapshot's cluster (raft_unseal)")
     elif job.foreign and job.contents.seal_type == "shamir":
         module.warn(
             "the unseal keys of the snapshot are the valid ones from now on. Keep them: no others can unseal a server that is sealed "
@@ -360,7 +360,7 @@ def run(module: AnsibleModule) -> dict[str, object]:
         with snapshot_archive.as_saved(path) as file:
             return checked(module, file)
     if module.params["state"] == "restored" and not os.path.isfile(path):
-        raise ArchiveError(f"{path} is not there (on the host where the module runs), or is not a file; nothing was restored")
+        raise ArchiveError(f"{path} does not exist (on the host where the module runs), or is not a file; nothing was restored")
     if module.params["state"] == "saved":
         transfer.check_target(path)
     cluster = _module.cluster_of(module)

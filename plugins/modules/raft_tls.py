@@ -78,7 +78,7 @@ PATH = f"{RAFT}/tls"
 
 
 def due(state: t.Mapping[str, t.Any], days: int, now: datetime.datetime) -> bool:
-    """Return whether the newest CA is at least `days` old, or a rotation is already in progress."""
+    """Return whether the cluster port's CA should be rotated: the newest is at least `days` old, or a rotation is already in progress."""
     made = max(datetime.datetime.fromisoformat(authority["not_before"].replace("Z", "+00:00")) for authority in state["authorities"])
     return bool(state["rotating"]) or now - made >= datetime.timedelta(days=days)
 

@@ -116,7 +116,7 @@ AUTO_UNSEAL_TIMEOUT_S = 30.0  # seconds that auto-unseal may take, counted from 
 
 @dataclasses.dataclass
 class Server:
-    """The progress of one server: its first observed state, its current state, and any error."""
+    """The progress of unsealing one server: its first observed status, its current status, and any error."""
 
     url: str
     first: Node | None = None
@@ -205,7 +205,7 @@ class Unsealing:
         return self.partial and node.sealed and node.progress + len(self.shares) < node.threshold
 
     def _open(self, url: str) -> Server:
-        """Work on one server until it is unsealed, the timeout expires or another server fails."""
+        """Try to unseal the server at `url` until it is unsealed, the timeout expires or another server fails. Return its progress."""
         server = Server(url)
         try:
             self.waiter.until(
@@ -261,7 +261,10 @@ class Unsealing:
             needed(node, self.shares)
 
     def _lacks(self, node: Node) -> str:
-        """Describe what the server is still waiting for, or return "". With `partial`, other key holders' keys are not waited for."""
+        """Return a message about why the server is still sealed, or "" if there is nothing to wait for.
+
+        With `partial`, a server that only lacks other key holders' keys is not waited for.
+        """
         if not node.sealed or (self.partial and node.reachable and 0 < node.progress < node.threshold):
             return ""
         if opens_by_restart(node):
@@ -276,7 +279,7 @@ def _needs_restart(nodes: list[Node]) -> str:
     if reasons := [f"{node.url}: {node.seal_warning}" for node in nodes if node.seal_warning]:
         return "; ".join(reasons)
     return (
-        f"{', '.join(node.url for node in nodes)} is sealed and has an automatic seal. If it has just started, auto-unseal is failing, "
+        f"{', '.join(node.url for node in nodes)} is sealed and uses auto-unseal. If it has just started, auto-unseal is failing, "
         "and its log says why. If it was sealed over the API, it unseals only when it is restarted"
     )
 

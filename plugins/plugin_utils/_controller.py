@@ -77,5 +77,5 @@ def run_module(action: ActionBase, values: Values, module: str, tolerate: bool =
     given = with_decrypted_files(action._loader, {name: value for name, value in options.items() if value is not None})
     found = action._execute_module(f"holdfast.raft.{module}", given, task_vars=values)
     if found.get("failed") and not tolerate:
-        raise RaftError(str(found.get("msg") or "it ended without a reason"))
+        raise RaftError(str(found.get("msg") or f"the module {module} failed without a message"))
     return {name: value for name, value in found.items() if name != "invocation"}

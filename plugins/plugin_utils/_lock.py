@@ -44,7 +44,7 @@ def _name(cluster: str) -> str:
 
 
 def holder(cluster: str) -> str:
-    """Return an ID that combines the lock's name with the machine or container in which it applies."""
+    """Return an ID for the holder of the cluster's lock, made of this machine or container and the lock's name."""
     with contextlib.suppress(OSError):
         return f"{socket.gethostname()}-{os.stat('/proc/self/ns/net').st_ino}-{_name(cluster)[:16]}"
     return f"{socket.gethostname()}-{_name(cluster)[:16]}"
@@ -65,12 +65,15 @@ def _bind(cluster: str) -> bool:
 
 
 def hold(cluster: str) -> None:
-    """Wait for the lock and hold it until the process ends. Raise AnsibleLookupError if the wait times out."""
+    """Wait for the lock that lets one playbook at a time change `cluster`, and hold it until the process ends.
+
+    Does nothing in check mode. Raise AnsibleLookupError if the wait times out.
+    """
     if context.CLIARGS.get("check"):
         return
     deadline = time.monotonic() + LOCK_TIMEOUT_S
     if not _bind(cluster):
-        Display().display(f"Another playbook is changing the cluster of {cluster}: waiting for its end.")
+        Display().display(f"Another playbook is changing the cluster of {cluster}: waiting for it to finish.")
     while not _bind(cluster):
         if time.monotonic() > deadline:
             raise AnsibleLookupError(f"another playbook is still changing the cluster of {cluster}; nothing was changed")

@@ -72,7 +72,7 @@ def test_quorum_loss_blocks_changes_until_recovery(bao: Bao) -> None:
         gate = {"members": urls, "node_id": THIRD, "state": "dispensable", "wait_timeout": 5}
         run_module(raft_gate.main, {**bao.options(*ALL), **gate})
     problems = " ".join(run_module(raft_info.main, bao.options(*ALL))["problems"])
-    assert "start the servers that do not answer. If they are permanently lost" in problems
+    assert "start the servers that do not respond. If they are permanently lost" in problems
 
     bao[THIRD].stop()
     alone = [{"id": THIRD, "address": bao[THIRD].address, "non_voter": False}]

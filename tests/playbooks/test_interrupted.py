@@ -50,8 +50,8 @@ def killed_at(cluster: LocalCluster, task: str, playbook: str, *arguments: str, 
 
 POINTS: list[tuple[str, str]] = [
     ("Keep the CA and the certificates", "changed: [n"),
-    ("Have the node present", ""),
-    ("Have the node present", "changed: [n"),
+    ("Ensure that the node's state is present", ""),
+    ("Ensure that the node's state is present", "changed: [n"),
     ("Initialise the first server", "changed: [n1"),
     ("Let every server join", "changed: [n2"),
     ("Wait until all of them vote", ""),
@@ -77,7 +77,7 @@ def test_a_run_killed_before_loading_a_new_certificate_is_resumed(cluster: Local
     issued = cluster.ca_cert.parent / "n1.pem"
     before = serial_served(cluster, "n1")
     issued.unlink()
-    assert killed_at(cluster, "Have the node present", "build")
+    assert killed_at(cluster, "Ensure that the node's state is present", "build")
     written = ssl.PEM_cert_to_DER_cert(issued.read_text())
     # Simulate a module that was killed after copying the file.
     (cluster.state / "cluster" / "etc" / "n1" / "tls.pem").write_bytes(issued.read_bytes())

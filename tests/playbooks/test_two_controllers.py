@@ -120,6 +120,6 @@ def test_a_server_lost_during_the_operators_tasks_blocks_the_restart(cluster: Lo
     given = ("-e", f"holdfast_before_host={tmp_path}/before.yml", "-e", "holdfast_wait_timeout=5")
     text = " ".join(cluster.play("rolling_restart", *given, fails=True).output.split())
     assert f"{first} is not restarted" in text
-    assert f"{lost} does not answer" in text
+    assert f"{lost} does not respond" in text
     assert cluster.pid(first) == before[first]
     cluster.play("build")

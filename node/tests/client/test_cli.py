@@ -30,7 +30,7 @@ def test_init_unseal_status_seal(cli: Any) -> None:
     assert cli("operator", "init", "-status").returncode == 0
     again = cli("operator", "init")
     assert (again.returncode, again.stdout) == (2, "")
-    assert again.stderr == "Error: PUT sys/init was answered with 400: Vault is already initialized\n"
+    assert again.stderr == "Error: PUT sys/init failed with status 400: Vault is already initialized\n"
     status = cli("status")
     assert status.returncode == 2
     assert "Unseal Progress    0/2" in status.stdout
@@ -233,7 +233,7 @@ def test_standard_input_can_be_used_only_once(cli: Any) -> None:
     """A second `-` would otherwise store an empty password."""
     twice = cli("write", "secret/a", "user=-", "password=-", stdin="one")
     assert (twice.returncode, twice.stderr.count("\n")) == (1, 1)
-    assert "only one `-` can have it" in twice.stderr
+    assert "only one argument can be `-`" in twice.stderr
     for arguments in (("write", "secret/a", "a=-"), ("operator", "unseal", "-"), ("policy", "write", "p", "-")):
         closed = redirected(cli, "<&-", *arguments)
         assert (closed.returncode, closed.stderr.count("\n")) == (1, 1), closed.stderr
@@ -246,7 +246,7 @@ def test_arguments_that_are_not_valid_text(cli: Any) -> None:
     assert "not UTF-8" in path.stderr
     value = cli("write", "secret/a", b"a=\xff")
     assert value.stderr == "Error: a is not UTF-8: encode it first, with base64 for instance\n"
-    assert "GET sys/€ was answered" in cli("read", "sys/€", PYTHONIOENCODING="latin-1").stderr
+    assert "GET sys/€ failed with status" in cli("read", "sys/€", PYTHONIOENCODING="latin-1").stderr
 
 
 def test_responses_without_an_envelope_are_printed(cli: Any) -> None:

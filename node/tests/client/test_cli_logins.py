@@ -77,7 +77,10 @@ def test_login_with_a_password(nobody: Cli, cluster: Cluster, tmp_path: Path) ->
     login = ("login", "-method=userpass", f"username={ann['username']}", "password=-")
     kept.write_text("s.of-yesterday")
     echoed = nobody(*login, stdin=ann["password"] + "\n")
-    assert (echoed.returncode, "invalid username or password; the line break at its end" in echoed.stderr) == (2, True)
+    assert (
+        echoed.returncode,
+        "invalid username or password; the password ends with a line break" in echoed.stderr,
+    ) == (2, True)
     assert list(rows(said(nobody, *login, "-no-store", "-wrap-ttl=1m", stdin=ann["password"]))) == WRAPPING
     wrapping = said(nobody, *login, "-token-only", "-wrap-ttl=1m", stdin=ann["password"])
     assert cluster.root().sys.unwrap(wrapping)["auth"]["metadata"] == {"username": ann["username"]}

@@ -66,16 +66,16 @@ class Settings:
     deadline: float = dataclasses.field(default_factory=lambda: time.monotonic() + RATE_LIMIT_TIMEOUT_S, compare=False)
 
     def refuses(self, url: str) -> bool:
-        """Return whether secrets must not be sent to `url`.
+        """Return whether tokens and keys must not be sent to `url`, because it uses plain HTTP.
 
-        This is the case for an HTTP address, unless the user supplied it or supplied only HTTP addresses.
+        Plain HTTP is allowed if the user supplied this address, or supplied only HTTP addresses.
         """
         if not _is_plain(url) or (self.given and all(map(_is_plain, self.given))):
             return False
         return not any(f"{url}/".lower().startswith(f"{address.rstrip('/')}/".lower()) for address in self.given)
 
     def reading(self, url: str) -> Settings:
-        """Return the settings for an unauthenticated request to `url`. The token is dropped if it must not be sent there."""
+        """Return the settings for a request to `url` that needs no token. The token is dropped if `url` is an unapproved HTTP address."""
         return dataclasses.replace(self, token=None, given=(url,)) if self.refuses(url) else self
 
 
@@ -188,7 +188,7 @@ class Client:
 
         `body` is rewound before it is sent again.
         """
-        url, said = self._where(path), "the servers name"
+        url, said = self._where(path), "the servers report the address"
         start = None if body is None or isinstance(body, bytes) else body.tell()
         hops = 0
         while hops <= MAX_REDIRECTS:
@@ -317,19 +317,19 @@ def _transport_errors(url: str) -> t.Iterator[None]:
     except requests.exceptions.ConnectTimeout:
         raise Unreachable(f"no connection to {url}: timed out", url=url) from None
     except requests.exceptions.ReadTimeout:
-        raise OutcomeUnknown(f"{url} did not answer in time; the request may have taken effect", url=url) from None
+        raise OutcomeUnknown(f"{url} did not respond in time; the request may have taken effect", url=url) from None
     except (requests.exceptions.ConnectionError, requests.exceptions.ChunkedEncodingError) as exc:
         reason = _reason(exc)
         if _is_certificate_error(reason):
             raise Untrusted(f"no TLS connection to {url}: {reason}", url=url) from exc
         if isinstance(exc, requests.exceptions.ChunkedEncodingError) or "reset" in reason or "closed" in reason:
-            raise OutcomeUnknown(f"{url} broke the connection off: {reason}", url=url) from exc
+            raise OutcomeUnknown(f"{url} closed the connection unexpectedly: {reason}", url=url) from exc
         raise Unreachable(f"no connection to {url}: {reason}", url=url) from exc
     except requests.exceptions.InvalidHeader:  # its message contains the header, which may be the token
-        raise Unreachable(f"cannot ask {url}: the token or the namespace cannot be sent in a header", url=url) from None
+        raise Unreachable(f"cannot send a request to {url}: the token or the namespace cannot be sent in a header", url=url) from None
     except (requests.exceptions.RequestException, urllib3.exceptions.HTTPError, OSError) as exc:
         # requests does not wrap every HTTPError, for example the one for an invalid host name.
-        raise Unreachable(f"cannot ask {url}: {_reason(exc)}", url=url) from exc
+        raise Unreachable(f"cannot send a request to {url}: {_reason(exc)}", url=url) from exc
 
 
 def _is_certificate_error(reason: str) -> bool:
@@ -394,7 +394,7 @@ def _decode(content: bytes) -> dict[str, t.Any] | None:
 
 def _error(status: int, where: str, content: bytes) -> ApiError:
     errors = [_plain(str(error)) for error in (_decode(content) or {}).get("errors") or []]
-    text = "; ".join(errors) or ("it may want https" if status == 400 and where.startswith("http:") else "no reason given")
+    text = "; ".join(errors) or ("the server may expect https" if status == 400 and where.startswith("http:") else "no reason given")
     return CLASSES.get(status, ApiError)(f"{where} answered {status}: {text}", status, where, errors)
 
 

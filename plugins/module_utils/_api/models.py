@@ -106,7 +106,7 @@ class ClusterView:
         return next((server for server in self.servers if server.node_id == node_id), None)
 
     def meant(self, node_id: str, url: str = "", cluster_addr: str = "") -> Server | None:
-        """Return the member that an inventory host refers to.
+        """Return the cluster member that corresponds to an inventory host, or None if there is none.
 
         It is matched by the API address `url` first, then by the cluster address, and only then by `node_id`.
         """
@@ -175,7 +175,7 @@ def parse_view(configuration: Json, autopilot: Json | None, ha_status: Json | No
 
 @dataclasses.dataclass(frozen=True)
 class Node:
-    """The state of one API address, as seen without a token.
+    """The status of the server at one API address, from the endpoints that need no token.
 
     If the request failed, `error` is set, and only two other fields are meaningful:
 
@@ -215,14 +215,15 @@ class Node:
 
     @property
     def shared(self) -> bool:
-        """Return whether the data is outside Raft. With `ha_storage`, it is in storage that all servers share."""
+        """Return whether the server keeps its data in storage other than Raft, such as a database that all servers share."""
         return self.storage_type not in ("", "raft")
 
     @property
     def outside(self) -> bool:
-        """Return whether the server appears to belong to no Raft cluster. With `ha_storage`, it may still be initialised.
+        """Return whether the server appears not to be a member of any Raft cluster.
 
-        OpenBao and Vault report no Raft index with `ha_storage`, so a known leader counts as membership there.
+        With `ha_storage`, even an initialised server may be no member. OpenBao and Vault report no Raft index with `ha_storage`, so a
+        server that knows a leader then counts as a member.
         """
         member = self.leader_address if self.applied_index is None else self.applied_index
         return not self.initialized or (self.shared and not self.sealed and not member)

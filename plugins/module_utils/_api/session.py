@@ -44,7 +44,7 @@ T = t.TypeVar("T")
 
 
 def read_node(client: Client) -> Node:
-    """Return the state of one address. Raises Unreachable or ApiError."""
+    """Query a server's seal status, health and leader, and return them as a Node. Raises Unreachable or ApiError."""
     try:
         seal = client.get("sys/seal-status").body
     except ApiError as exc:
@@ -76,7 +76,7 @@ def is_holdfast(leader: Client) -> bool:
 
 
 def try_node(client: Client) -> Node:
-    """Return the state of one address, with a failure recorded in `error` instead of raised."""
+    """Query a server's status like `read_node`, but return a Node with `error` set if the request fails."""
     try:
         return read_node(client)
     except (Unreachable, ApiError) as exc:
@@ -85,7 +85,7 @@ def try_node(client: Client) -> Node:
 
 
 def read_nodes(urls: t.Sequence[str], settings: Settings) -> list[Node]:
-    """Read all addresses in parallel, so that the timeouts of unreachable servers do not add up."""
+    """Query the status of the server at each URL in parallel, so that the timeouts of unreachable servers do not add up."""
     with ThreadPoolExecutor(max_workers=max(1, min(16, len(urls)))) as pool:
         return list(pool.map(lambda url: try_node(Client(url, settings.reading(url))), urls))
 
@@ -119,9 +119,9 @@ def _probe_settings(urls: t.Sequence[str], settings: Settings) -> Settings:
 
 
 def strangers(urls: t.Sequence[str], settings: Settings, nodes: t.Mapping[str, Node], wanted: str = HOLDFAST.name) -> dict[str, str]:
-    """Map each URL at which something other than the product `wanted` responds to a description of it.
+    """Find the URLs at which a program other than the product `wanted` responds, and map each to that program's description.
 
-    `nodes` holds the states that are already known, by URL.
+    `nodes` holds the server statuses that are already known, by URL.
     """
     known = {url: f"{node.product} {node.version}" for url, node in nodes.items() if node.reachable and node.product}
     anybody = _probe_settings(urls, settings)
@@ -143,9 +143,9 @@ def strangers(urls: t.Sequence[str], settings: Settings, nodes: t.Mapping[str, N
 
 @dataclasses.dataclass(frozen=True)
 class _Leader:
-    """The last known leader, and the address by which its cluster knows it.
+    """A client for the cluster's last known leader, and the API address that the cluster reports for that leader.
 
-    If `direct` is false, the token may not be sent to that address, and `client` is a standby that forwards requests.
+    If `direct` is false, the token may not be sent to that address, and `client` is for a standby that forwards requests.
     """
 
     client: Client
@@ -154,18 +154,18 @@ class _Leader:
 
 
 class _Leaderless(str):
-    """The reason given for an unsealed server that has no leader. An election may be in progress."""
+    """A message that a server is unsealed but knows no working leader. The type tells the leader search to wait for an election."""
 
 
 class _Sealed(str):
-    """The reason given for a sealed server."""
+    """A message that a server is sealed. The type makes a failed leader search advise unsealing."""
 
 
 class Cluster:
-    """A cluster that can be reached through any of `urls`.
+    """A client for a whole cluster, which finds the leader through any of the API addresses in `urls`.
 
-    It remembers every API address that it learns, so it keeps working after the first server is removed. It also caches the leader for as
-    long as each view confirms it.
+    It remembers every API address that it learns, so it keeps working after the first server is removed. It caches the leader for as long
+    as the membership that it reads confirms that leader.
     """
 
     def __init__(self, urls: t.Sequence[str], settings: Settings, patience: float = 0.0) -> None:
@@ -224,10 +224,10 @@ class Cluster:
                     address, leads = _leader_of(client)
                 except Unreachable as exc:
                     # OpenBao and Vault keep reporting the old leader after quorum loss.
-                    return _Leaderless(f"{url} names {named}, which does not answer ({exc})")
+                    return _Leaderless(f"{url} reports the leader {named}, which does not respond ({exc})")
             if leads:
                 return _Leader(client, address)
-            return _Leaderless(f"{url} names {named}, which does not lead any more" if named else f"{url} knows no leader")
+            return _Leaderless(f"{url} reports the leader {named}, which is no longer the leader" if named else f"{url} knows no leader")
         except Sealed:
             return _Sealed(f"{url} is sealed or not initialised")
         except (ApiError, Unreachable) as exc:
@@ -260,7 +260,7 @@ class Cluster:
         return bool(shown) and self._leader is not None and shown == self._leader.address
 
     def view_at(self, client: Client) -> ClusterView:
-        """Read the membership through `client`."""
+        """Read the Raft configuration, autopilot's state and the members' API addresses from the server behind `client`."""
         configuration = client.get(f"{RAFT}/configuration").data
         (health, unread), (addresses, unlisted) = (_optional(client, path) for path in (f"{RAFT}/autopilot/state", "sys/ha-status"))
         view = dataclasses.replace(parse_view(configuration, health, addresses), unread=unread, unlisted=unlisted)
@@ -282,7 +282,7 @@ def _no_leader_advice(reasons: t.Sequence[str]) -> str:
     leaderless = sum(1 for reason in reasons if isinstance(reason, _Leaderless))
     if 0 < 2 * leaderless <= len(reasons):
         return (
-            ". Without a majority no leader can be elected (quorum loss): start the servers that do not answer. If they are permanently "
+            ". Without a majority no leader can be elected (quorum loss): start the servers that do not respond. If they are permanently "
             "lost, no member can be removed any more; see docs/quorum-loss.md"
         )
     return ""
@@ -341,10 +341,10 @@ def _optional(client: Client, path: str) -> tuple[t.Mapping[str, t.Any] | None, 
 
 
 def authorised(leader: Client, capability: str, *calls: str, certain: bool) -> None:
-    """Raise Forbidden unless the token has `capability` on each of `calls` under sys/storage/raft.
+    """Raise Forbidden unless the token has `capability` on each of the paths `calls` below sys/storage/raft.
 
-    A token without the `default` policy cannot query its capabilities. With `certain`, it must then read the membership instead, which
-    fails for an invalid token.
+    A token without the `default` policy cannot query its capabilities. With `certain`, such a token is tested by reading the Raft
+    configuration instead, which fails if the token is invalid.
     """
     if not capabilities.check(leader, {f"{RAFT}/{call}": (capability,) for call in calls}) and certain:
         leader.get(f"{RAFT}/configuration")

@@ -2,7 +2,7 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""Renewal of the run's own token, and a check that it survives a restore.
+"""Renewal of the API token that a module uses, and a check that this token is still valid after a snapshot restore.
 
 Both need permissions from the `default` policy. They are skipped if the token lacks them or is rejected.
 """

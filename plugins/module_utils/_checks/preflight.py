@@ -61,7 +61,7 @@ class Host:
 
 @dataclasses.dataclass(frozen=True)
 class Work:
-    """The hosts that the run must restart, unseal or join."""
+    """The hosts that a playbook run must restart, unseal or join to the cluster."""
 
     initialized: bool
     restarting: tuple[Host, ...] = ()
@@ -84,10 +84,10 @@ class Work:
 
 
 def work_of(hosts: t.Sequence[Host], nodes: t.Mapping[str, Node], no_ca: bool = False) -> Work:
-    """Determine the work for the hosts in the run.
+    """Determine which of the hosts in the playbook run must be restarted, unsealed or joined to the cluster.
 
-    `nodes` maps each URL to its state, and is empty if no server could be queried. `no_ca` means that the CA does not exist yet, so hosts
-    outside the run cannot be queried later either.
+    `nodes` maps each URL to its server's status, and is empty if no server could be queried. `no_ca` means that the CA does not exist
+    yet, so hosts outside the run cannot be queried later either.
 
     Raises Refused if the run would create a new cluster although a host outside the run may already have one.
     """
@@ -98,7 +98,7 @@ def work_of(hosts: t.Sequence[Host], nodes: t.Mapping[str, Node], no_ca: bool = 
         silent = [host.host for host in hosts if not host.present and (no_ca or (host.url in nodes and not nodes[host.url].reachable))]
         if present and silent:
             raise Refused(
-                f"{', '.join(silent)} of the group do not answer and take no part in this run, so they may have a cluster already; "
+                f"{', '.join(silent)} of the group do not respond and take no part in this run, so they may have a cluster already; "
                 f"{UNCHANGED}. The first build needs all hosts: run it without --limit, and take hosts that are lost out of the group"
             )
         return Work(False, fresh=tuple(host for host in present if host.restart))
@@ -130,13 +130,13 @@ def seal_type(nodes: t.Iterable[Node]) -> str:
 
 
 def is_silent(host: Host, nodes: t.Mapping[str, Node], outdated: t.Sequence[Host]) -> bool:
-    """Return whether a host is waiting for a restart and is unreachable until then at its inventory address."""
+    """Return whether `host` is among the `outdated` hosts, which need a restart, and is unreachable at its inventory address."""
     node = nodes.get(host.url)
     return host in outdated and node is not None and not node.reachable
 
 
 def kind_to_install(servers: t.Sequence[str], nodes: t.Iterable[Node]) -> str:
-    """Return the product that the hosts get, from strings such as `Vault 2.0.1`.
+    """Return the name of the product to install. `servers` has each host's product and version, such as `Vault 2.0.1`.
 
     Raises Refused if the products differ, or if a version is older than the leader's. OpenBao and Vault cannot read data that a newer
     version wrote.
@@ -213,9 +213,12 @@ def check_shares(work: Work, leave_sealed: bool, problem: str) -> None:
 
 
 def check_token(work: Work, leave_sealed: bool, problem: str) -> None:
-    """Raise Refused unless `problem` is empty. It says why no available token can read the membership."""
+    """Raise Refused, with advice, if no available token can read the cluster's membership.
+
+    `problem` is the reason, or "" if a token can.
+    """
     if problem:
-        later = ". With holdfast_restart=false the servers go on as they are" if work.restarting and not work.joining else ""
+        later = ". With holdfast_restart=false the servers keep running without a restart" if work.restarting and not work.joining else ""
         raise Refused(
             f"{work.described(leave_sealed) or _named(work)}: this needs a token that may read the membership, and {problem}; "
             f"{UNCHANGED}. {advice(work, leave_sealed)}{later}. If you have no valid token, see The root token in "
@@ -224,7 +227,10 @@ def check_token(work: Work, leave_sealed: bool, problem: str) -> None:
 
 
 def check_audit(leader: Client) -> None:
-    """Raise Refused if the upgrade is unfinished, because a server with audit devices would then stay sealed."""
+    """Raise Refused if audit devices cannot be configured yet, because the cluster's upgrade is unfinished.
+
+    A server with audit devices would stay sealed until the upgrade is finished.
+    """
     try:
         _check_finished(leader, "holdfast_audit", "would not audit")
     except Forbidden:
@@ -255,24 +261,24 @@ def _check_finished(leader: Client, variable: str, because: str) -> None:
         )
 
 
-def check_joins(work: Work, sight: ClusterObservation, leave_sealed: bool) -> None:
+def check_joins(work: Work, observed: ClusterObservation, leave_sealed: bool) -> None:
     """Raise Refused if a join cannot succeed.
 
     That is the case if the cluster has no leader and the run unseals no server that could become one, or if a joining server has the node
     ID of an existing voter.
     """
-    if work.joining and not work.unformed and sight.view is None and (leave_sealed or not work.sealed):
+    if work.joining and not work.unformed and observed.view is None and (leave_sealed or not work.sealed):
         raise Refused(
-            f"{', '.join(host.host for host in work.joining)} cannot join: {sight.unknown}; {UNCHANGED}. Start and unseal the "
+            f"{', '.join(host.host for host in work.joining)} cannot join: {observed.unknown}; {UNCHANGED}. Start and unseal the "
             "cluster's servers first, and run again"
         )
     for host in work.joining:
-        server = sight.view.get(host.node_id) if sight.view else None
+        server = observed.view.get(host.node_id) if observed.view else None
         if server is not None and server.voter:
             raise Refused(f"{taken(host.node_id, host.url)}; {UNCHANGED}")
 
 
-def check_identities(hosts: t.Sequence[Host], nodes: t.Mapping[str, Node], sight: ClusterObservation) -> None:
+def check_identities(hosts: t.Sequence[Host], nodes: t.Mapping[str, Node], observed: ClusterObservation) -> None:
     """Raise Refused if the inventory gives a member a different node ID from its real one.
 
     A holdfast server would fail to restart, and operations by node ID would miss it or affect another server. `nodes` maps each URL to
@@ -281,8 +287,8 @@ def check_identities(hosts: t.Sequence[Host], nodes: t.Mapping[str, Node], sight
     for host in hosts:
         node = nodes.get(host.url)
         member = host.state or (node is not None and node.reachable and node.initialized and not node.shared)
-        if host.present and member and sight.view is not None and sight.view.get(host.node_id) is None:
-            known = sight.view.meant(host.node_id, host.url)
+        if host.present and member and observed.view is not None and observed.view.get(host.node_id) is None:
+            known = observed.view.meant(host.node_id, host.url)
             if known is not None:
                 raise Refused(
                     f"{host.host} is the member {known.node_id} of the cluster, and the inventory calls it {host.node_id}; {UNCHANGED}. "
@@ -290,25 +296,25 @@ def check_identities(hosts: t.Sequence[Host], nodes: t.Mapping[str, Node], sight
                 )
 
 
-def with_member_ids(hosts: t.Sequence[Host], work: Work, sight: ClusterObservation) -> tuple[list[Host], Work]:
+def with_member_ids(hosts: t.Sequence[Host], work: Work, observed: ClusterObservation) -> tuple[list[Host], Work]:
     """Return `hosts` and `work` with each node ID replaced by that of the member at the host's address."""
-    named = {host: dataclasses.replace(host, node_id=name_of(sight.view, host.node_id, host.url)) for host in hosts}
+    named = {host: dataclasses.replace(host, node_id=name_of(observed.view, host.node_id, host.url)) for host in hosts}
     restarting, sealed, joining, fresh = (
         tuple(named[host] for host in part) for part in (work.restarting, work.sealed, work.joining, work.fresh)
     )
     return list(named.values()), dataclasses.replace(work, restarting=restarting, sealed=sealed, joining=joining, fresh=fresh)
 
 
-def check_restarts(work: Work, hosts: t.Sequence[Host], sight: ClusterObservation, leave_sealed: bool) -> None:
-    """Raise Refused if a restart would be unsafe even after all earlier steps of the run."""
-    if sight.view is None and work.sealed and not leave_sealed:
+def check_restarts(work: Work, hosts: t.Sequence[Host], observed: ClusterObservation, leave_sealed: bool) -> None:
+    """Raise Refused if a planned restart would risk quorum loss, even after the playbook has unsealed and joined the other servers."""
+    if observed.view is None and work.sealed and not leave_sealed:
         return  # unsealing comes first, and safety is checked again before each restart
-    foreseen = _predicted_state(work, sight, leave_sealed)
+    foreseen = _predicted_state(work, observed, leave_sealed)
     for host in work.restarting:
         try:
             check_restart(foreseen.view, foreseen.serving, host.node_id, alone=len(hosts) == 1, unknown=foreseen.unknown)
         except Refused as exc:
-            moved = sight.view is None and all(other.running for other in hosts if other.present)
+            moved = observed.view is None and all(other.running for other in hosts if other.present)
             way_out = (
                 "All of them run: if the inventory has new addresses for them, change those of one host at a time"
                 if moved
@@ -317,37 +323,37 @@ def check_restarts(work: Work, hosts: t.Sequence[Host], sight: ClusterObservatio
             raise Refused(f"{host.host} has a pending change: {exc}; {UNCHANGED}. {way_out}") from None
 
 
-def leader_last(hosts: t.Sequence[Host], sight: ClusterObservation) -> list[Host]:
+def leader_last(hosts: t.Sequence[Host], observed: ClusterObservation) -> list[Host]:
     """Return `hosts` in restart order. The leader comes last, so that leadership moves only once."""
-    leader = sight.view.leader.node_id if sight.view and sight.view.leader else ""
+    leader = observed.view.leader.node_id if observed.view and observed.view.leader else ""
     return sorted(hosts, key=lambda host: host.node_id == leader)
 
 
-def is_settled(work: Work, hosts: t.Sequence[Host], sight: ClusterObservation) -> bool:
-    """Return whether every server in the run is an unsealed member with the right role, so that no API change is needed."""
-    if not work.initialized or work.sealed or work.joining or work.restarting or sight.view is None or sight.view.leader is None:
+def is_settled(work: Work, hosts: t.Sequence[Host], observed: ClusterObservation) -> bool:
+    """Return whether every server in the playbook run is an unsealed member with the right role, and needs no restart."""
+    if not work.initialized or work.sealed or work.joining or work.restarting or observed.view is None or observed.view.leader is None:
         return False
     present = [host for host in hosts if host.present]
-    if any(not sight.serving.get(host.node_id) for host in present):
+    if any(not observed.serving.get(host.node_id) for host in present):
         return False
     try:
-        return not plan(sight.view, {host.node_id: NON_VOTER if host.non_voter else VOTER for host in present})
+        return not plan(observed.view, {host.node_id: NON_VOTER if host.non_voter else VOTER for host in present})
     except Refused:
         return False
 
 
-def _predicted_state(work: Work, sight: ClusterObservation, leave_sealed: bool) -> ClusterObservation:
+def _predicted_state(work: Work, observed: ClusterObservation, leave_sealed: bool) -> ClusterObservation:
     """Predict the cluster's state before the first restart, when every other server in the run is started, unsealed and joined."""
-    if sight.view is None:
-        return sight
-    view, serving = sight.view, dict(sight.serving)
+    if observed.view is None:
+        return observed
+    view, serving = observed.view, dict(observed.serving)
     # A dead unmanaged server has no known address, and its node ID may differ from its host name. Do not add a member for it.
     opened = [] if leave_sealed else [host for host in work.sealed if view.get(host.node_id)]
     for host in [*work.joining, *opened]:
         server = view.get(host.node_id) or Server(host.node_id, "", voter=not host.non_voter)
         view = view.having(dataclasses.replace(server, healthy=True))
         serving[host.node_id] = True
-    return ClusterObservation(view if view is sight.view else _counted(view), serving, sight.unknown)
+    return ClusterObservation(view if view is observed.view else _counted(view), serving, observed.unknown)
 
 
 def _counted(view: ClusterView) -> ClusterView:
@@ -361,7 +367,7 @@ def _named(work: Work) -> str:
 
 
 def advice(work: Work, leave_sealed: bool) -> str:
-    """Return advice for a controller that lacks the keys."""
+    """Return advice for a run that needs the cluster's unseal keys or token on a controller that does not have them."""
     text = "Run from the controller that has this cluster's keys (holdfast_shares_file or holdfast_shares_command)"
     if work.restarting and not work.joining and not leave_sealed:
         text += ", or, when others unseal, set holdfast_leave_sealed=true to restart without unsealing"

@@ -20,14 +20,17 @@ from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.metadata i
 
 
 class Proof(t.NamedTuple):
-    """The result for one kind of key. `reason` says why a key is unproven."""
+    """The result of testing whether keys belong to a cluster: `proven`, `wrong`, or `unproven` with the `reason`."""
 
     status: t.Literal["proven", "wrong", "unproven"]
     reason: str = ""
 
 
 class Proofs(t.NamedTuple):
-    """The results for a cluster. `shares` is the result for its unseal keys or, with auto-unseal, its recovery keys."""
+    """The results of testing a cluster's keys.
+
+    `shares` is the result for its unseal keys or, with auto-unseal, its recovery keys. `seal_key` is that for its static seal key.
+    """
 
     shares: Proof
     seal_key: Proof
@@ -37,10 +40,11 @@ class Proofs(t.NamedTuple):
 
 
 def prove_keys(leader: Client, shares: t.Sequence[str], seal_keys: t.Sequence[bytes] = (), may_begin_rekey: bool = False) -> Proofs:
-    """Try the keys on the first records of a snapshot, which changes nothing.
+    """Test whether `shares` (unseal or recovery keys) and `seal_keys` (static seal keys) belong to the leader's cluster.
 
-    That cannot work for recovery keys without a static seal key, or without Raft storage. With `may_begin_rekey`, the shares are then
-    given to a rekey that needs verification, which is cancelled before it takes effect.
+    The keys are tried on the first records of a snapshot, which changes nothing. That cannot work for recovery keys without a static seal
+    key, or without Raft storage. With `may_begin_rekey`, the shares are then submitted to a trial rekey, which is cancelled before it
+    takes effect.
     """
     seal = leader.get("sys/seal-status").body
     state = present_state(leader)
@@ -63,7 +67,10 @@ def prove_keys(leader: Client, shares: t.Sequence[str], seal_keys: t.Sequence[by
 
 
 def present_state(leader: Client) -> SnapshotContents | None:
-    """Return the seal's records from the beginning of a snapshot, or None if they cannot be read."""
+    """Download the start of a snapshot from the leader, and return its seal configuration and encrypted root key.
+
+    Return None if they cannot be read.
+    """
     contents = SnapshotContents(leader.url)
 
     def look(piece: bytes) -> None:

@@ -29,7 +29,7 @@ LISTENER = ("tls_cert_file", "tls_key_file", "tls_client_ca_file")
 
 
 class Account(t.NamedTuple):
-    """The server's account. `uid` is None if the account does not exist yet."""
+    """The operating system account that the server runs as. `uid` is None if the account does not exist yet."""
 
     name: str
     uid: int | None
@@ -44,7 +44,7 @@ class Account(t.NamedTuple):
             return cls(options["user"], None)
 
 
-def access_error(options: Options, places: InstancePaths, home: str, interpreter: t.Sequence[str], unit: bool) -> str:
+def access_error(options: Options, paths: InstancePaths, home: str, interpreter: t.Sequence[str], unit: bool) -> str:
     """Return the reason why the server could not start with these paths, or "" if none is found.
 
     - `home`: the installation directory.
@@ -52,13 +52,13 @@ def access_error(options: Options, places: InstancePaths, home: str, interpreter
     - `unit`: whether it runs under the systemd unit from `config.unit`.
     """
     account = Account.of(options)
-    wanted = [*(("python", path) for path in interpreter), ("prefix", home), ("config_dir", places.config), ("data_dir", places.data)]
+    wanted = [*(("python", path) for path in interpreter), ("prefix", home), ("config_dir", paths.config), ("data_dir", paths.data)]
     faults = itertools.chain(
         _directories(options, unit),
         _mounted("prefix", home, os.ST_NOEXEC, "noexec"),
-        _mounted("data_dir", places.data, os.ST_RDONLY, "read-only"),
+        _mounted("data_dir", paths.data, os.ST_RDONLY, "read-only"),
         *(_unreadable(name, path, account, unit) for name, path in (*wanted, *_files(options))),
-        _unwritable(options, places, account, unit),
+        _unwritable(options, paths, account, unit),
     )
     return next((f"holdfast_node_{fault}" for fault in faults), "")
 
@@ -95,15 +95,15 @@ def _unreadable(name: str, path: str, account: Account, unit: bool) -> t.Iterato
             )
 
 
-def _unwritable(options: Options, places: InstancePaths, account: Account, unit: bool) -> t.Iterator[str]:
+def _unwritable(options: Options, paths: InstancePaths, account: Account, unit: bool) -> t.Iterator[str]:
     """Yield an error for each configured path outside the data directory that the server must write to but cannot."""
     storage = "storage_settings" if options["storage"] == "raft" else "ha_storage_settings"
     for name, key, way_out in (
-        ("settings", "pid_file", f"leave it out, since nothing here needs it, or have it in {places.data}"),
+        ("settings", "pid_file", f"leave it out, since nothing here needs it, or have it in {paths.data}"),
         (storage, "path", "leave it out, and name the directory with holdfast_node_data_dir"),
     ):
-        path = os.path.realpath(os.path.join("/", str(options[name].get(key) or places.data)))
-        open_to_it = any(_below(path, place) for place in (os.path.realpath(places.data), *WRITABLE))
+        path = os.path.realpath(os.path.join("/", str(options[name].get(key) or paths.data)))
+        open_to_it = any(_below(path, place) for place in (os.path.realpath(paths.data), *WRITABLE))
         if not open_to_it and (unit or _lacks_permission(path if os.path.exists(path) else os.path.dirname(path), account, 0o022)):
             yield f"{name}: the server may not write to {path}, its {key}: {way_out}"
     for directory in audit_directories(options):
@@ -143,7 +143,7 @@ def _above(path: str) -> list[str]:
 
 
 def _lacks_permission(path: str, account: Account, bits: int) -> bool:
-    """Return whether the account certainly lacks a permission, given as the mode `bits` for group and others.
+    """Return whether `account` is certain to lack a permission on `path`. `bits` are that permission's mode bits for group and others.
 
     The group bits are also the upper limit of what an ACL can grant.
     """

@@ -32,7 +32,7 @@ class Owner(t.NamedTuple):
 
 
 class Changes:
-    """A record of the changes that a run makes, or would make if `dry` is set."""
+    """The changes that a module makes to a host's files and accounts. They are listed for its result, and skipped if `dry` is set."""
 
     def __init__(self, module: AnsibleModule, dry: bool) -> None:
         self.module = module
@@ -41,7 +41,10 @@ class Changes:
         self.diff: list[dict[str, str]] = []
 
     def do(self, text: str, action: t.Callable[[], t.Any]) -> None:
-        """Record `text` and, except in a dry run, call `action`. Changes inside `action` are not recorded separately."""
+        """Add the description `text` to the list of changes and, except in a dry run, make the change by calling `action`.
+
+        Changes that `action` makes through this object are not listed separately.
+        """
         self.done.append(text)
         if not self.dry:
             noted = len(self.done)
@@ -167,7 +170,7 @@ def keep(place: str, files: t.Iterable[str]) -> None:
 
 
 def amend(place: str, file: str, edit: t.Callable[[str], str]) -> None:
-    """Edit the backup of `file` that `keep` made."""
+    """Replace the content of the backup of `file` in the directory `place` with the result of `edit`."""
     name = json.loads(text_of(os.path.join(place, LIST)))[file]
     before = text_of(os.path.join(place, name)) if name else ""
     if (after := edit(before)) != before:

@@ -40,14 +40,14 @@ NAMED = {
 
 
 def named(options: Options, kind: Product) -> dict[str, t.Any]:
-    """Return the options for the product `kind`. Options that still have holdfast's default get that product's default."""
+    """Return the options with the default directories and account renamed for the product `kind`, as in /etc/openbao for /etc/holdfast."""
     own = {name: value.replace("holdfast", kind.word) for name, value in NAMED.items() if options[name] == value}
     return {**options, **own}
 
 
 @dataclasses.dataclass(frozen=True)
 class InstancePaths:
-    """The directories, files and unit name of one instance."""
+    """The directories, files and systemd unit name of one server instance on a host."""
 
     config: str
     data: str
@@ -120,13 +120,13 @@ class Addresses(t.NamedTuple):
         return cls(api, cluster, options["listen_address"] or listener(api), options["cluster_listen_address"] or listener(cluster))
 
 
-def joins(options: Options, places: InstancePaths) -> list[dict[str, t.Any]]:
+def joins(options: Options, paths: InstancePaths) -> list[dict[str, t.Any]]:
     """Return the retry_join stanzas without empty keys. A stanza that has no CA gets the listener's CA."""
     result = []
     for stanza in options["retry_join"] or []:
         kept = {key: int(value) if key == "auto_join_port" else str(value) for key, value in stanza.items() if value not in (None, "")}
         if options["_given"]["ca"] and not kept.get("leader_ca_cert") and not kept.get("leader_ca_cert_file"):
-            kept["leader_ca_cert_file"] = places.ca
+            kept["leader_ca_cert_file"] = paths.ca
         result.append(kept)
     return result
 
@@ -143,7 +143,7 @@ def without_reloadable(options: Options, kind: Product = HOLDFAST) -> dict[str, 
     return {**options, "log_level": None, "seal": "", "audit": "", **kept}
 
 
-def configuration(options: Options, places: InstancePaths, stanzas: t.Sequence[t.Mapping[str, t.Any]]) -> str:
+def configuration(options: Options, paths: InstancePaths, stanzas: t.Sequence[t.Mapping[str, t.Any]]) -> str:
     """Render a server's HCL configuration."""
     addresses = Addresses.of(options)
     head = {
@@ -155,12 +155,12 @@ def configuration(options: Options, places: InstancePaths, stanzas: t.Sequence[t
     }
     tls: dict[str, t.Any] = {"tls_disable": True}
     if options["_given"]["tls"]:
-        tls = {"tls_cert_file": places.certificate, "tls_key_file": places.key, "tls_min_version": options["tls_min_version"]}
+        tls = {"tls_cert_file": paths.certificate, "tls_key_file": paths.key, "tls_min_version": options["tls_min_version"]}
     listening = {"address": addresses.listen, "cluster_address": addresses.cluster_listen, **tls}
-    settings = {**dict(places.kind.settings), **options["settings"]}
-    lines = [MANAGED, *_keys(head), *_keys(settings, ordered=True), "", *_storage(options, places, stanzas), ""]
+    settings = {**dict(paths.kind.settings), **options["settings"]}
+    lines = [MANAGED, *_keys(head), *_keys(settings, ordered=True), "", *_storage(options, paths, stanzas), ""]
     lines += ['listener "tcp" {', *_keys(listening, "  "), *_keys(options["listener_settings"], "  ", ordered=True), "}"]
-    return "\n".join(lines) + "\n" + protected(options, places.kind)
+    return "\n".join(lines) + "\n" + protected(options, paths.kind)
 
 
 def protected(options: Options, kind: Product) -> str:
@@ -187,8 +187,8 @@ def without_joins(text: str) -> str:
     return re.sub(r"\n\n  retry_join(?:_as_non_voter = true| \{.*?\n  \})", "", text, flags=re.DOTALL)
 
 
-def _storage(options: Options, places: InstancePaths, stanzas: t.Sequence[t.Mapping[str, t.Any]]) -> list[str]:
-    raft = {"path": places.data, "node_id": options["node_id"]}
+def _storage(options: Options, paths: InstancePaths, stanzas: t.Sequence[t.Mapping[str, t.Any]]) -> list[str]:
+    raft = {"path": paths.data, "node_id": options["node_id"]}
     own = _keys(options["storage_settings"], "  ", ordered=True)
     if options["storage"] != "raft":
         ha_storage = ['ha_storage "raft" {', *_keys(raft, "  "), *_keys(options["ha_storage_settings"], "  ", ordered=True), "}"]
@@ -239,7 +239,7 @@ def environment_file(given: t.Mapping[str, str]) -> str:
 
 
 def environment_digest(given: t.Mapping[str, str], salt: str) -> str:
-    """Return a hash that detects changes to the variables `given`, or "" if there are none.
+    """Return a hash that detects changes to the server's environment variables `given`, or "" if there are none.
 
     It becomes part of a hash that every user on the host can read, so scrypt is used to slow down password guessing.
     """
@@ -254,7 +254,7 @@ def audit_directories(options: Options) -> list[str]:
 
 
 def unit(
-    options: Options, places: InstancePaths, account: str, home: str, has_environment: bool, extras: t.Sequence[str], digest: str
+    options: Options, paths: InstancePaths, account: str, home: str, has_environment: bool, extras: t.Sequence[str], digest: str
 ) -> str:
     """Render the systemd unit. `home` is the installation directory, and `digest` is put into the process's environment."""
     group = options["group"] if options["create_user"] else account
@@ -265,23 +265,23 @@ def unit(
         account=account,
         group=group or account,
         digest=digest,
-        environment=f"EnvironmentFile={places.environment}\n" if has_environment else "",
-        command=" ".join(command(places, home)),
-        writable=" ".join([places.data, *audit_directories(options)]),
-        what=places.kind.name,
-        swap="" if places.kind == HOLDFAST else "MemorySwapMax=0\n",  # Only holdfast locks its keys in memory.
-        netlink=" AF_NETLINK" if "mdns" in extras or places.kind != HOLDFAST else "",  # needed to list interfaces
+        environment=f"EnvironmentFile={paths.environment}\n" if has_environment else "",
+        command=" ".join(command(paths, home)),
+        writable=" ".join([paths.data, *audit_directories(options)]),
+        what=paths.kind.name,
+        swap="" if paths.kind == HOLDFAST else "MemorySwapMax=0\n",  # Only holdfast locks its keys in memory.
+        netlink=" AF_NETLINK" if "mdns" in extras or paths.kind != HOLDFAST else "",  # needed to list interfaces
     )
 
 
-def command(places: InstancePaths, home: str) -> list[str]:
+def command(paths: InstancePaths, home: str) -> list[str]:
     """Return the command that runs the node."""
-    return [f"{home}/bin/{places.kind.program}", "server", f"-config={places.configuration}"]
+    return [f"{home}/bin/{paths.kind.program}", "server", f"-config={paths.configuration}"]
 
 
-def check(places: InstancePaths, home: str) -> list[str]:
+def check(paths: InstancePaths, home: str) -> list[str]:
     """Return the command that validates the configuration, or [] if the product has none."""
-    return [f"{home}/bin/{places.kind.program}", *places.kind.check, f"-config={places.configuration}"] if places.kind.check else []
+    return [f"{home}/bin/{paths.kind.program}", *paths.kind.check, f"-config={paths.configuration}"] if paths.kind.check else []
 
 
 def certificate_digest(pem: str) -> str:

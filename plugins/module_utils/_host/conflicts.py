@@ -35,19 +35,19 @@ class Listener(t.NamedTuple):
     uid: int
 
 
-def find_conflict(options: t.Mapping[str, t.Any], places: InstancePaths, pid: int, unit: str) -> str:
+def find_conflict(options: t.Mapping[str, t.Any], paths: InstancePaths, pid: int, unit: str) -> str:
     """Return a message about the first conflict that keeps the node from running on this host, or "" if there is none.
 
     `pid` is the node's own process, or 0 if it is not running. `unit` is the file of the existing systemd unit with its name.
     """
-    found = others(places, unit)
+    found = others(paths, unit)
     if found:
-        theirs = "" if places.kind == HOLDFAST else "to work with that server as it is, set holdfast_service to its unit; for a new one "
+        theirs = "" if paths.kind == HOLDFAST else "to work with that server as it is, set holdfast_service to its unit; for a new one "
         return f"{found}: {theirs}give the node another holdfast_node_instance, or directories of its own"
-    addresses, configuration = Addresses.of(options), text_of(places.configuration)
+    addresses, configuration = Addresses.of(options), text_of(paths.configuration)
     # An earlier attempt may have left a unit that systemd keeps restarting.
-    idle = unit and not pid and not has_state(places.data)
-    own = f". To keep the node's existing unit from taking the port later, run: systemctl disable --now {places.unit}" if idle else ""
+    idle = unit and not pid and not has_state(paths.data)
+    own = f". To keep the node's existing unit from taking the port later, run: systemctl disable --now {paths.unit}" if idle else ""
     for purpose, listen, name in (("API", addresses.listen, "api_addr"), ("cluster", addresses.cluster_listen, "cluster_addr")):
         holder = holder_of(listen, pid, configuration)
         if holder:
@@ -59,35 +59,35 @@ def find_conflict(options: t.Mapping[str, t.Any], places: InstancePaths, pid: in
     return ""
 
 
-def others(places: InstancePaths, unit: str) -> str:
+def others(paths: InstancePaths, unit: str) -> str:
     """Return a message if the node's unit name or one of its directories belongs to something else, or ""."""
-    return _other_unit(text_of(unit), places) or _other_directory(places)
+    return _other_unit(text_of(unit), paths) or _other_directory(paths)
 
 
 def is_ours(unit: str) -> bool:
-    """Return whether holdfast_node wrote this unit. A unit that runs holdfast counts even if it was heavily edited."""
+    """Return whether `unit`, the text of a systemd unit, was written by holdfast_node. An edited unit that still runs holdfast counts."""
     return "/bin/holdfast server" in unit or "HOLDFAST_CONFIG_HASH=" in unit
 
 
-def _other_unit(text: str, places: InstancePaths) -> str:
+def _other_unit(text: str, paths: InstancePaths) -> str:
     """Return a message if the unit `text` belongs to another program or another node, or ""."""
     if text and not is_ours(text):
-        return f"there is a systemd unit {places.unit} of another program"
+        return f"there is a systemd unit {paths.unit} of another program"
     found = re.search(r"-config=(\S+)", text)
-    configuration = text_of(found.group(1)) if found and found.group(1) != places.configuration else ""
-    if configuration and setting(configuration, "path") != places.data:
-        return f"the systemd unit {places.unit} runs another node, that of {found.group(1) if found else ''}"
+    configuration = text_of(found.group(1)) if found and found.group(1) != paths.configuration else ""
+    if configuration and setting(configuration, "path") != paths.data:
+        return f"the systemd unit {paths.unit} runs another node, that of {found.group(1) if found else ''}"
     return ""
 
 
-def _other_directory(places: InstancePaths) -> str:
+def _other_directory(paths: InstancePaths) -> str:
     """Return a message if another product uses one of the node's directories, or "". For a new node, their parents count too."""
-    above = not os.path.exists(places.configuration)
-    for directory in (places.data, os.path.dirname(places.data))[: 1 + above]:
-        for name in DATA if above or places.kind == HOLDFAST else ():
+    above = not os.path.exists(paths.configuration)
+    for directory in (paths.data, os.path.dirname(paths.data))[: 1 + above]:
+        for name in DATA if above or paths.kind == HOLDFAST else ():
             if os.path.exists(f"{directory}/{name}"):
                 return f"{directory} has the data of another product ({name})"
-    for directory in (places.config, os.path.dirname(places.config)) if above else ():
+    for directory in (paths.config, os.path.dirname(paths.config)) if above else ():
         for path in sorted(glob.glob(f"{glob.escape(directory)}/*.hcl") + glob.glob(f"{glob.escape(directory)}/*.json")):
             text = text_of(path)
             if re.search(r"\blistener\b", text) and not (text.startswith(MANAGED) or os.path.basename(path).startswith("holdfast")):
@@ -129,7 +129,7 @@ def _described(pid: int, uid: int) -> str:
         account = pwd.getpwuid(uid).pw_name
     except KeyError:
         account = str(uid)
-    return f"a process of the account {account}, which this task may not look at"
+    return f"a process of the account {account}, which this task may not inspect"
 
 
 def process_of(inode: str, first: int) -> int:

@@ -23,7 +23,10 @@ MARK = ".complete"
 
 
 class Program:
-    """The `installer.Server` for OpenBao and Vault. An installation's marker file contains the hash of its binary."""
+    """The installer for OpenBao and Vault, which extracts the binary from a release file. It implements `installer.Server`.
+
+    An installation's marker file, `.complete`, contains the hash of its binary.
+    """
 
     target = ""
     needs: t.Sequence[str] = ()
@@ -39,8 +42,8 @@ class Program:
         what = f"{wanted.server} {wanted.version}"
         if wanted.processor != host:
             raise Refused(
-                f"holdfast_release is {what} for the processor {wanted.processor}, and this host has {host}: set it to the file for "
-                "that, for this host alone. Nothing was changed"
+                f"holdfast_release is {what} for the processor {wanted.processor}, and this host has {host}: set it to the file for this "
+                "host's processor, as a host variable. Nothing was changed"
             )
         name = f"{self._kind.word}-{wanted.version}"
         if text_of(f"{self._prefix}/{name}/{MARK}") not in ("", wanted.digest):

@@ -70,7 +70,7 @@ class Python:
 
 
 class Holdfast:
-    """The `installer.Server` for holdfast."""
+    """The installer for holdfast, which creates a Python environment from its archive. It implements `installer.Server`."""
 
     def __init__(self, module: AnsibleModule) -> None:
         self._module, self._version = module, module.params["_given"]["version"]

@@ -10,7 +10,10 @@ import typing as t
 
 
 class Server(t.Protocol):
-    """The requested version of a product on this host. Methods raise RaftError for a missing prerequisite or a failed step."""
+    """The interface of an installer for one version of holdfast, OpenBao or Vault on this host.
+
+    Methods raise RaftError for a missing prerequisite or a failed step.
+    """
 
     @property
     def name(self) -> str:

@@ -39,7 +39,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._seal import blocks
 Result = t.Dict[str, t.Any]
 COMMANDS = "/usr/local/bin"  # also on sudo's PATH
 MAX_LISTED_PATHS = 5
-NOT_SWITCHED = "it could not be switched to its new configuration or version"
+NOT_SWITCHED = "the server could not be switched to its new configuration or version"
 
 
 class ArchiveNeeded(Exception):
@@ -58,30 +58,30 @@ class Node:
         self._release: list[str] = (given or {}).get("release") or []
         self.kind = KINDS[self._release[0]] if self._release else HOLDFAST if given else kind_here(module.params)
         self.options = config.named(module.params, self.kind)
-        self.places = config.InstancePaths.of(self.options, self.kind)
+        self.paths = config.InstancePaths.of(self.options, self.kind)
         self.changes = Changes(module, dry)
         self.prefix = self.options["prefix"].rstrip("/")
         self._module = module
-        self._process = Process(module, self.places, self.prefix)
+        self._process = Process(module, self.paths, self.prefix)
         manager = self.options["service_manager"]
         systemd = manager == "systemd" or (manager == "auto" and os.path.isdir("/run/systemd/system"))
-        self._service: Service = Systemd(module, self.places) if systemd else self._process
+        self._service: Service = Systemd(module, self.paths) if systemd else self._process
         self._systemd = systemd
         self._account = self.options["user"] if self.options["create_user"] else pwd.getpwuid(os.getuid()).pw_name
 
-    def look(self) -> Result:
+    def inspect(self) -> Result:
         """Return the node's current state for the module's result.
 
         `has_data` means that it has Raft state, `storage` is from `facts.storage`, and `ca` and `certificate` are PEM.
         """
         return {
             "server": " ".join(self._release[:2]) or self.kind.name,
-            "configuration": self.places.configuration,
+            "configuration": self.paths.configuration,
             "running": self._service.running() is not None,
-            "has_data": facts.has_state(self.places.data),
-            "storage": facts.storage(facts.text_of(self.places.configuration)),
-            "ca": facts.certificates(self.places.ca),
-            "certificate": facts.certificates(self.places.certificate),
+            "has_data": facts.has_state(self.paths.data),
+            "storage": facts.storage(facts.text_of(self.paths.configuration)),
+            "ca": facts.certificates(self.paths.ca),
+            "certificate": facts.certificates(self.paths.certificate),
             "log_command": self._service.log_command,
         }
 
@@ -92,19 +92,19 @@ class Node:
 
         Raises ArchiveNeeded before anything is installed, and RaftError.
         """
-        found = self.look()
-        self._refuse(found)
+        found = self.inspect()
+        self._check_request(found)
         start, texts = self._wanted()
-        found["seal"] = self._seal(texts[self.places.configuration])
-        fault = self._out_of_reach(start.home, self._server.needs)
+        found["seal"] = self._seal(texts[self.paths.configuration])
+        fault = self._access_error(start.home, self._server.needs)
         if fault:
             raise Refused(f"{fault}. Nothing was changed")
-        owed = found["running"] and os.path.exists(self.places.owed)  # an earlier run was interrupted before the reload
+        owed = found["running"] and os.path.exists(self.paths.owed)  # an earlier run was interrupted before the reload
         if owed and not self.changes.dry:
-            restore_backup(self.places.kept)
-            os.unlink(self.places.owed)
+            restore_backup(self.paths.kept)
+            os.unlink(self.paths.owed)
         self._install(start)
-        self._surround()
+        self._prepare_host()
         hashes = (self._service.running() or "").split("-"), start.digest.split("-")
         # A server that has data ignores retry_join, so changed stanzas can wait for its next start.
         outdated = found["running"] and (hashes[0][0] != hashes[1][0] or (not found["has_data"] and hashes[0] != hashes[1]))
@@ -113,14 +113,14 @@ class Node:
             self.changes.do("restart", lambda: self._switch(start, texts))
             self.changes.preview(lambda: self._write(texts))
         elif not outdated:
-            if found["running"] and (owed or self._differs(texts[self.places.configuration])):
+            if found["running"] and (owed or self._differs(texts[self.paths.configuration])):
                 self.changes.do("reload", lambda: self._reload(start, texts))
                 self.changes.preview(lambda: self._write(texts))
             else:
                 self._write(texts)
             if not found["running"] or not self._service.settled():
                 self.changes.do("start", lambda: self._service.start(start))
-        if found["running"] and not restarted and "reload" not in self.changes.done and self._stale():
+        if found["running"] and not restarted and "reload" not in self.changes.done and self._serves_old_certificate():
             self.changes.do("reload", self._service.reload)
         return {**found, "restart": bool(outdated and not restarted), "version": os.path.basename(start.home)}
 
@@ -130,19 +130,19 @@ class Node:
         elsewhere = blocks.is_set_elsewhere(self.options["settings"], variables)
         missing = blocks.missing_settings(json.loads(self.options["seal"] or "{}"), variables, self.kind == HOLDFAST)
         return blocks.HostSeal(
-            configured=blocks.describe(facts.text_of(self.places.configuration)),
+            configured=blocks.describe(facts.text_of(self.paths.configuration)),
             wanted=None if elsewhere else blocks.describe(configuration),
             missing=[] if missing and self._service.altered else missing,  # A drop-in file of the unit may set the variables.
         )
 
     def previous(self) -> Result:
         """Roll back to the previous configuration and version. Do nothing if there are none, or if rollback is disabled."""
-        if os.path.exists(self.places.kept) and self.options["way_back"]:
-            self.changes.do("back", self._back)
-        return self.look()
+        if os.path.exists(self.paths.kept) and self.options["way_back"]:
+            self.changes.do("back", self._roll_back)
+        return self.inspect()
 
-    def _back(self) -> None:
-        if restore_backup(self.places.kept):
+    def _roll_back(self) -> None:
+        if restore_backup(self.paths.kept):
             self._service.again()
 
     def absent(self) -> Result:
@@ -151,38 +151,38 @@ class Node:
         With the host's last instance, also remove the installed versions, empty directories and the account. If the server is not
         removed, for example because of `remove_only`, `kept` in the result gives the reason.
         """
-        found = self.look()
+        found = self.inspect()
         only = self.options["remove_only"]
         if self.changes.dry and only == LEFT:  # in a dry run, the server has not left its cluster yet
             only = CLUSTER
-        kept = conflicts.others(self.places, self._service.unit) or reason_to_keep(
-            facts.text_of(self.places.configuration), only, self.options["cluster_name"], found["running"]
+        kept = conflicts.others(self.paths, self._service.unit) or reason_to_keep(
+            facts.text_of(self.paths.configuration), only, self.options["cluster_name"], found["running"]
         )
         if kept:
             self._module.warn(kept)
             return {**found, "kept": kept}
-        if found["running"] or (self._systemd and os.path.exists(self.places.unit_file)):
+        if found["running"] or (self._systemd and os.path.exists(self.paths.unit_file)):
             self.changes.do("stop", self._service.stop)
-        places = self.places
-        left = [] if self.changes.dry else _processes(f"-config={places.configuration}")
+        paths = self.paths
+        left = [] if self.changes.dry else _processes(f"-config={paths.configuration}")
         if left:
             raise Refused(
                 f"the node still runs (PID {left[0]}), and not under {'systemd' if self._systemd else 'the supervisor'}; its data were not "
-                "removed. Name what runs it with holdfast_node_service_manager, or stop it"
+                "removed. Set holdfast_node_service_manager to the manager that runs it, or stop it"
             )
         # Remove the configuration last. If a removal fails, the next run needs it to identify the server.
         faults: list[str] = []
-        for directories in ((places.data, places.run, places.log), (places.config,)):
+        for directories in ((paths.data, paths.run, paths.log), (paths.config,)):
             for directory in filter(removable, directories):
                 self.changes.do(f"no {directory}", lambda directory=directory: faults.extend(remove(directory)))  # type: ignore[misc]
             _raise_if_not_removed(faults)
         if os.path.isdir(self.prefix) and not self.changes.dry:
             with open(os.path.join(self.prefix, ".lock"), "w", encoding="utf-8") as lock:
                 fcntl.flock(lock, fcntl.LOCK_EX)  # instances on one host may be removed at the same time
-                self._leave()
+                self._remove_shared_files()
         return {**found, "running": False, "has_data": False, "kept": ""}
 
-    def _refuse(self, found: Result) -> None:
+    def _check_request(self, found: Result) -> None:
         """Raise Refused, before any change, if the request cannot work or would harm other software."""
         options, there = self.options, found["storage"] if found["has_data"] else ""
         if not options["_given"].get("looks"):
@@ -194,33 +194,33 @@ class Node:
                 "does not move from one storage to another: build a new cluster for that, under another name. Nothing was changed"
             )
         looks = options["_given"].get("looks")
-        other = "" if looks else conflicts.find_conflict(options, self.places, self._service.pid, self._service.unit)
+        other = "" if looks else conflicts.find_conflict(options, self.paths, self._service.pid, self._service.unit)
         if other:
             raise Refused(f"{other}. Nothing was changed")
 
-    def _out_of_reach(self, home: str, interpreter: t.Sequence[str]) -> str:
+    def _access_error(self, home: str, interpreter: t.Sequence[str]) -> str:
         """Return the reason why the server could not access a path that it needs, or "".
 
         The check is skipped if the run only inspects the host, or if a drop-in may have changed what the unit can see.
         """
         if self.options["_given"].get("looks") or self._service.altered:
             return ""
-        return access_error(self.options, self.places, home, interpreter, self._systemd)
+        return access_error(self.options, self.paths, home, interpreter, self._systemd)
 
     def _wanted(self) -> tuple[Start, dict[str, str]]:
         """Return the desired start parameters, and the content of each file by path."""
-        options, places = self.options, self.places
+        options, paths = self.options, self.paths
         package = options["_given"]
         self._server: Server = Holdfast(self._module) if self.kind == HOLDFAST else Program(self._module, self.prefix)
         home = f"{self.prefix}/{self._server.name}"
         given = config.variables(options)
-        stanzas = config.joins(options, places)
-        bare = config.configuration(config.without_reloadable(options, self.kind), places, [])
+        stanzas = config.joins(options, paths)
+        bare = config.configuration(config.without_reloadable(options, self.kind), paths, [])
 
         def unit(digest: str) -> str:
             if not self._systemd:
                 return ""
-            return config.unit(options, places, self._account, home, bool(given), package["extras"], digest)
+            return config.unit(options, paths, self._account, home, bool(given), package["extras"], digest)
 
         protected = config.protected(options, self.kind)
         secret = config.environment_digest({**given, **({"": protected} if protected else {})}, options["node_id"])
@@ -228,9 +228,9 @@ class Node:
         digest += f"-{hashlib.sha256(json.dumps(stanzas, sort_keys=True).encode()).hexdigest()[:8]}"
         listen = config.Addresses.of(options).listen
         start = Start(home, self._account if options["create_user"] else "", bool(given), digest, listen)
-        texts = {places.environment: config.environment_file(given), places.configuration: config.configuration(options, places, stanzas)}
+        texts = {paths.environment: config.environment_file(given), paths.configuration: config.configuration(options, paths, stanzas)}
         if self._systemd:
-            texts[places.unit_file] = unit(digest)
+            texts[paths.unit_file] = unit(digest)
         return start, texts
 
     def _install(self, start: Start) -> None:
@@ -244,10 +244,10 @@ class Node:
 
     def _works(self, home: str) -> bool:
         """Return whether the server can run from `home`. Its Python interpreter may be gone, or inaccessible to the server."""
-        return self._server.works(home) and not self._out_of_reach(home, [f"{home}/bin/python"])
+        return self._server.works(home) and not self._access_error(home, [f"{home}/bin/python"])
 
     def _run_installer(self, archive: str, home: str) -> None:
-        """Run the installer. A broken installation loses its marker file first, so that it is rebuilt."""
+        """Install the server from `archive` into `home`. A broken installation there is first marked incomplete, so that it is rebuilt."""
         mark = f"{home}/.complete"
         if os.path.exists(mark) and not self._works(home):
             with contextlib.suppress(FileNotFoundError):  # another instance of this host was faster
@@ -261,7 +261,7 @@ class Node:
             return Owner(None, None, mode & 0o700)
         return Owner("root", self._group(), mode)
 
-    def _its_own(self, mode: int) -> Owner:
+    def _server_owner(self, mode: int) -> Owner:
         """Return the ownership for a file that belongs to the server's account."""
         options = self.options
         return Owner(options["user"], options["group"] or options["user"], mode) if options["create_user"] else Owner(None, None, mode)
@@ -276,19 +276,19 @@ class Node:
         except KeyError:  # in a dry run, the account may not exist yet
             return wanted
 
-    def _surround(self) -> None:
+    def _prepare_host(self) -> None:
         """Create the account, directories, certificates, the needrestart exclusion and the link to the CLI."""
-        options, places, changes = self.options, self.places, self.changes
+        options, paths, changes = self.options, self.paths, self.changes
         if options["create_user"]:
             changes.account(options["user"], options["group"] or options["user"], options["data_dir"])
-        own = self._its_own(0o700)
+        own = self._server_owner(0o700)
         wanted = {options["config_dir"]: self._owner(0o750), options["data_dir"]: own}
-        instance = {places.config: self._owner(0o750), places.data: own}
+        instance = {paths.config: self._owner(0o750), paths.data: own}
         if not self._systemd:
             # The supervisor runs as root and trusts the content of these directories, so the server must not be able to write there.
             its = Owner("root", "root", 0o700) if options["create_user"] else Owner(None, None, 0o700)
             wanted.update({options["run_dir"]: its, options["log_dir"]: its})
-            instance.update({places.run: its, places.log: its})
+            instance.update({paths.run: its, paths.log: its})
         for directory, owner in wanted.items():
             # Leave existing directories alone, because they may be shared, like /var/log. An exception is a supervisor directory that an
             # earlier version gave to the server's account.
@@ -299,7 +299,7 @@ class Node:
             changes.directory(directory, owner)
         for directory in filter(lambda path: not os.path.isdir(path), config.audit_directories(options)):
             changes.directory(directory, own)
-        for path, name in ((places.ca, "tls_ca_content"), (places.certificate, "tls_cert_content"), (places.key, "tls_key_content")):
+        for path, name in ((paths.ca, "tls_ca_content"), (paths.certificate, "tls_cert_content"), (paths.key, "tls_key_content")):
             if options[name]:
                 changes.file(path, options[name], self._owner(0o640))
         if self._systemd:
@@ -307,7 +307,7 @@ class Node:
                 if not os.path.isdir(directory):
                     changes.directory(directory, Owner("root", "root", 0o755))
             changes.file(
-                self._left_alone, config.NEEDRESTART_CONFIG.replace("WORD", self.kind.word), Owner("root", "root", 0o644), shown=str
+                self._needrestart_file, config.NEEDRESTART_CONFIG.replace("WORD", self.kind.word), Owner("root", "root", 0o644), shown=str
             )
             there = any(os.path.lexists(f"{place}/{self.kind.program}") for place in (COMMANDS, "/usr/bin"))
             if not there and os.path.isdir(COMMANDS):
@@ -323,7 +323,7 @@ class Node:
         return f"{COMMANDS}/{self.kind.program}"
 
     @property
-    def _left_alone(self) -> str:
+    def _needrestart_file(self) -> str:
         return f"{config.NEEDRESTART[-1]}/{self.kind.word}.conf"
 
     def _has_account(self, directory: str) -> bool:
@@ -336,49 +336,49 @@ class Node:
 
     def _differs(self, configuration: str) -> bool:
         """Return whether `configuration` differs from the file on disk in a way that affects a running server."""
-        return config.without_joins(facts.text_of(self.places.configuration)) != config.without_joins(configuration)
+        return config.without_joins(facts.text_of(self.paths.configuration)) != config.without_joins(configuration)
 
     def _reload(self, start: Start, texts: t.Mapping[str, str]) -> None:
         """Write and validate the new files, then reload the server. The old files are restored if validation fails."""
-        places = self.places
-        keep(places.kept, [places.configuration, places.environment, *self._service.files])
-        with open(places.owed, "w", encoding="utf-8"):
+        paths = self.paths
+        keep(paths.kept, [paths.configuration, paths.environment, *self._service.files])
+        with open(paths.owed, "w", encoding="utf-8"):
             pass
         try:
             self._write(texts)
             self._process.check(start)
         except (RaftError, OSError) as exc:
-            restore_backup(places.kept)
-            os.unlink(places.owed)
+            restore_backup(paths.kept)
+            os.unlink(paths.owed)
             raise RaftError(f"{NOT_SWITCHED}, and runs with the old ones. The reason: {exc}") from exc
         self._service.reload()
-        os.unlink(places.owed)
-        shutil.rmtree(places.kept)  # there was no restart, so there is nothing to roll back
+        os.unlink(paths.owed)
+        shutil.rmtree(paths.kept)  # there was no restart, so there is nothing to roll back
 
-    def _stale(self) -> bool:
+    def _serves_old_certificate(self) -> bool:
         """Return whether the listener presents a different certificate from the desired one, as after an interrupted run."""
         wanted = config.certificate_digest(self.options["tls_cert_content"] or "")
         return bool(wanted) and facts.served(config.Addresses.of(self.options).listen) not in ("", wanted)
 
     def _write(self, texts: t.Mapping[str, str]) -> None:
-        places = self.places
+        paths = self.paths
         for path, text in texts.items():
-            if path == places.unit_file:
+            if path == paths.unit_file:
                 self.changes.file(path, text, Owner("root", "root", 0o644), shown=str)
-            elif path == places.environment:
+            elif path == paths.environment:
                 owner = Owner("root", "root", 0o600) if self.options["create_user"] else Owner(None, None, 0o600)
                 self.changes.file(path, text, owner) if text else self.changes.no_file(path)
             else:
                 secret = config.hidden(text) != text
-                self.changes.file(path, text, self._its_own(0o600) if secret else self._owner(0o640), shown=config.hidden)
+                self.changes.file(path, text, self._server_owner(0o600) if secret else self._owner(0o640), shown=config.hidden)
 
     def _switch(self, start: Start, texts: t.Mapping[str, str]) -> None:
-        places, stopped = self.places, False
-        keep(places.kept, [places.configuration, places.environment, *self._service.files])
+        paths, stopped = self.paths, False
+        keep(paths.kept, [paths.configuration, paths.environment, *self._service.files])
         try:
             self._write(texts)
             self._process.check(start)
-            amend(places.kept, places.configuration, lambda old: blocks.for_rollback(old, texts[places.configuration]))
+            amend(paths.kept, paths.configuration, lambda old: blocks.for_rollback(old, texts[paths.configuration]))
             stopped = True
             self._service.restart(start)
         except (RaftError, OSError) as exc:
@@ -389,20 +389,23 @@ class Node:
                     "roll back is to restore a snapshot from before the upgrade into a new cluster"
                 ) from exc
             now = "runs with the old ones"
-            if restore_backup(places.kept) and stopped:
+            if restore_backup(paths.kept) and stopped:
                 try:
                     self._service.again()
                 except RaftError as again:
                     now = f"does not run with the old ones either ({again})"
             raise RaftError(f"{NOT_SWITCHED}, and {now}. The reason: {exc}") from exc
 
-    def _leave(self) -> None:
-        """Remove what the host's instances share, unless another instance still has a directory here or runs from the prefix."""
+    def _remove_shared_files(self) -> None:
+        """Remove the installed versions, parent directories and account that the host's server instances share.
+
+        They are kept if another instance still has a configuration or data on the host, or runs one of these versions.
+        """
         options = self.options
         units = filter(conflicts.is_ours, map(facts.text_of, glob.glob(f"{config.SYSTEMD}/{self.kind.word}*.service")))
         spared = config.NEEDRESTART if self._systemd and not any(units) else ()
         if spared:
-            self.changes.no_file(self._left_alone)
+            self.changes.no_file(self._needrestart_file)
         shared = [options["config_dir"], options["data_dir"], options["run_dir"], options["log_dir"]]
         configured, stored = (glob.glob(os.path.join(glob.escape(path), "*")) for path in shared[:2])
         if any(os.path.exists(f"{path}/{kind.word}.hcl") for path in configured for kind in KINDS.values()):
@@ -427,7 +430,7 @@ def _raise_if_not_removed(faults: list[str]) -> None:
     if faults:
         more = f" and {len(faults) - MAX_LISTED_PATHS} more" if len(faults) > MAX_LISTED_PATHS else ""
         raise RaftError(
-            f"the node was stopped, but this could not be removed: {', '.join(faults[:MAX_LISTED_PATHS])}{more}. Make it "
+            f"the node was stopped, but these paths could not be removed: {', '.join(faults[:MAX_LISTED_PATHS])}{more}. Make them "
             "removable, and run again"
         )
 

@@ -25,18 +25,24 @@ HERE = {"0.0.0.0": "127.0.0.1", "::": "::1", "": "127.0.0.1"}
 
 
 def kind_here(options: Options) -> Product:
-    """Return the product of this cluster's server on the host, from its configuration. The inventory may no longer specify it."""
-    return next((kind for kind, cluster, _places in _ours(options) if cluster == options["cluster_name"]), HOLDFAST)
+    """Return the product (holdfast, OpenBao or Vault) that is installed on this host for the cluster, or holdfast if there is none.
+
+    It is read from the configuration files, because the inventory may no longer specify it.
+    """
+    return next((kind for kind, cluster, _paths in _ours(options) if cluster == options["cluster_name"]), HOLDFAST)
 
 
 def check_kind(options: Options, wanted: Product) -> None:
-    """Raise Refused if a different product has the same cluster name or configuration directory. Products cannot share data."""
+    """Raise Refused if this host has a server of another product than `wanted` with the same cluster name or configuration directory.
+
+    One product cannot read another's data.
+    """
     own = InstancePaths.of(named(options, wanted), wanted)
-    for kind, cluster, places in _ours(options):
-        if kind != wanted and (cluster == options["cluster_name"] or places.config == own.config):
+    for kind, cluster, paths in _ours(options):
+        if kind != wanted and (cluster == options["cluster_name"] or paths.config == own.config):
             way = "leave out holdfast_release" if kind == HOLDFAST else f"set holdfast_release to a release of {kind.name}"
             raise Refused(
-                f"this host has a server of {kind.name} in the cluster {cluster} ({places.configuration}), and one of {wanted.name} cannot "
+                f"this host has a server of {kind.name} in the cluster {cluster} ({paths.configuration}), and one of {wanted.name} cannot "
                 f"read its data: {way}, or remove that cluster first, with the playbook clean. Nothing was changed"
             )
 
@@ -44,10 +50,10 @@ def check_kind(options: Options, wanted: Product) -> None:
 def _ours(options: Options) -> t.Iterator[tuple[Product, str, InstancePaths]]:
     """Yield the product, cluster name and paths of each server that holdfast_node installed under this instance name."""
     for kind in KINDS.values():
-        places = InstancePaths.of(named(options, kind), kind)
-        text = text_of(places.configuration)
+        paths = InstancePaths.of(named(options, kind), kind)
+        text = text_of(paths.configuration)
         if text.startswith(MANAGED):
-            yield kind, setting(text, "cluster_name"), places
+            yield kind, setting(text, "cluster_name"), paths
 
 
 def reason_to_keep(configuration: str, only: str, cluster: str, running: bool) -> str:

@@ -32,7 +32,7 @@ def remove(directory: str) -> list[str]:
     try:
         place = os.open(directory, os.O_RDONLY | os.O_DIRECTORY | (0 if _trusted(directory) else os.O_NOFOLLOW))
     except OSError as exc:
-        return [f"{directory} ({'a link that is not of root' if os.path.islink(directory) else exc.strerror})"]
+        return [f"{directory} ({'a symbolic link that root does not own' if os.path.islink(directory) else exc.strerror})"]
     try:
         _empty(place, directory, faults)
     finally:
@@ -91,7 +91,7 @@ def _empty(place: int, path: str, faults: list[str]) -> None:
 
 
 def _trusted(directory: str) -> bool:
-    """Return whether a symbolic link at `directory` can only have been created by the administrator."""
+    """Return whether a symbolic link at `directory` is safe to follow, because only root or this user can have created it."""
     link, parent, administrators = os.lstat(directory), os.lstat(os.path.dirname(directory)), (0, os.getuid())
     anybody_writes = stat.S_ISDIR(parent.st_mode) and parent.st_mode & stat.S_IWOTH
     return link.st_uid in administrators or (parent.st_uid in administrators and not anybody_writes)

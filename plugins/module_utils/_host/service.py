@@ -41,7 +41,7 @@ class Start(t.NamedTuple):
 
 
 class Service(t.Protocol):
-    """The service of one instance. Methods that change something raise RaftError on failure."""
+    """The interface for starting, stopping and inspecting one server instance. Methods that change something raise RaftError on failure."""
 
     @property
     def files(self) -> tuple[str, ...]:
@@ -91,12 +91,12 @@ class Service(t.Protocol):
 class Systemd:
     """A service that runs as a systemd unit."""
 
-    def __init__(self, module: AnsibleModule, places: InstancePaths) -> None:
+    def __init__(self, module: AnsibleModule, paths: InstancePaths) -> None:
         self._module = module
-        self._places = places
+        self._paths = paths
         self._state: dict[str, str] = {}
-        self.files = (places.unit_file,)
-        self.log_command = f"journalctl -u {places.unit}"
+        self.files = (paths.unit_file,)
+        self.log_command = f"journalctl -u {paths.unit}"
 
     def _call(self, *arguments: str, patient: bool = False) -> str:
         status, output, error = self._module.run_command(["systemctl", *arguments])
@@ -109,7 +109,7 @@ class Systemd:
     def _show(self) -> dict[str, str]:
         if not self._state:
             names = "MainPID,UnitFileState,NeedDaemonReload,FragmentPath,DropInPaths,ActiveState,NRestarts,Environment"
-            lines = self._call("show", "-p", names, self._places.unit, patient=True).splitlines()
+            lines = self._call("show", "-p", names, self._paths.unit, patient=True).splitlines()
             self._state = dict(line.split("=", 1) for line in lines if "=" in line)
         return self._state
 
@@ -124,8 +124,8 @@ class Systemd:
     @property
     def altered(self) -> bool:
         """Return whether the unit has drop-ins. The directory is checked too, because systemd lists none for a missing unit."""
-        own = f"/{self._places.kind.word}"
-        return own in self._show().get("DropInPaths", own) or bool(glob.glob(f"{self._places.unit_file}.d/*.conf"))
+        own = f"/{self._paths.kind.word}"
+        return own in self._show().get("DropInPaths", own) or bool(glob.glob(f"{self._paths.unit_file}.d/*.conf"))
 
     def running(self) -> str | None:
         """Return the running configuration's hash, or None. A unit in a restart loop is not running, even while it has a process."""
@@ -150,13 +150,13 @@ class Systemd:
         trying = self.pid and self.running() is None  # in a restart loop with the old files; a healthy server must not be restarted
         self._call("daemon-reload")
         try:
-            self._call("restart" if trying else "start", self._places.unit)
+            self._call("restart" if trying else "start", self._paths.unit)
         except RaftError as exc:
             if known:
                 raise
-            self._call("stop", self._places.unit, patient=True)
+            self._call("stop", self._paths.unit, patient=True)
             raise RaftError(f"{exc}. It was stopped, and will not start by itself: correct the cause, and run again") from exc
-        self._call("enable", self._places.unit)
+        self._call("enable", self._paths.unit)
         self._state = {}
 
     def restart(self, start: Start) -> None:
@@ -164,21 +164,21 @@ class Systemd:
 
     def again(self) -> None:
         self._call("daemon-reload")
-        self._call("restart", self._places.unit)
+        self._call("restart", self._paths.unit)
         self._state = {}
 
     def reload(self) -> None:
-        self._call("reload", self._places.unit)
+        self._call("reload", self._paths.unit)
 
     def stop(self) -> None:
-        if text_of(self._places.unit_file):
-            self._call("disable", "--now", self._places.unit)
-            os.unlink(self._places.unit_file)
+        if text_of(self._paths.unit_file):
+            self._call("disable", "--now", self._paths.unit)
+            os.unlink(self._paths.unit_file)
             self._call("daemon-reload")
 
     def last_lines(self) -> str:
         _status, output, _error = self._module.run_command(
-            ["journalctl", "-u", self._places.unit, "-n", str(10 * LINES), "-o", "cat", "--no-pager"]
+            ["journalctl", "-u", self._paths.unit, "-n", str(10 * LINES), "-o", "cat", "--no-pager"]
         )
         return failure_lines(str(output))
 
@@ -186,14 +186,14 @@ class Systemd:
 class Process:
     """A service that runs under supervise.py, which is part of every installation."""
 
-    def __init__(self, module: AnsibleModule, places: InstancePaths, prefix: str) -> None:
+    def __init__(self, module: AnsibleModule, paths: InstancePaths, prefix: str) -> None:
         self._module = module
-        self._places = places
+        self._paths = paths
         self._current = os.path.join(prefix, "current")
-        self.files = (f"{places.run}/last.json",)
+        self.files = (f"{paths.run}/last.json",)
         self.unit = ""
         self.altered = False
-        self.log_command = f"tail -n 50 {shlex.quote(places.log_file)}"
+        self.log_command = f"tail -n 50 {shlex.quote(paths.log_file)}"
 
     def _call(self, home: str, *arguments: str) -> dict[str, t.Any]:
         python = f"{home}/bin/python"
@@ -205,25 +205,25 @@ class Process:
         return t.cast("dict[str, t.Any]", json.loads(output))
 
     def _surroundings(self, start: Start) -> list[str]:
-        environment = ["--environment", self._places.environment] if start.has_environment else []
-        return ["--run", self._places.run, *environment, *(["--user", start.account] if start.account else [])]
+        environment = ["--environment", self._paths.environment] if start.has_environment else []
+        return ["--run", self._paths.run, *environment, *(["--user", start.account] if start.account else [])]
 
     def check(self, start: Start) -> None:
         """Validate the configuration with the version that will run, under the node's account. Raises RaftError with its output."""
-        words = check(self._places, start.home)
+        words = check(self._paths, start.home)
         if words:
             self._call(start.home, "check", *self._surroundings(start), "--", *words)
 
     @property
     def pid(self) -> int:
         """Return the server's PID, or 0. This includes a server that is still exiting after its supervisor has gone."""
-        found = re.search(r'"pid": (\d+)', text_of(f"{self._places.run}/state.json"))
+        found = re.search(r'"pid": (\d+)', text_of(f"{self._paths.run}/state.json"))
         words = text_of(f"/proc/{found.group(1)}/cmdline").split("\0") if found else []
-        return int(found.group(1)) if found and f"-config={self._places.configuration}" in words else 0
+        return int(found.group(1)) if found and f"-config={self._paths.configuration}" in words else 0
 
     def running(self) -> str | None:
         try:
-            state = json.loads(text_of(f"{self._places.run}/state.json"))
+            state = json.loads(text_of(f"{self._paths.run}/state.json"))
             os.kill(state["supervisor"], 0)
             return str(state.get("hash", ""))
         except (OSError, ValueError, KeyError):
@@ -233,8 +233,8 @@ class Process:
         return True
 
     def start(self, start: Start) -> None:
-        further = ["--log", self._places.log_file, "--hash", start.digest, "--listen", start.listen, "--"]
-        self._call(start.home, "start", *self._surroundings(start), *further, *command(self._places, start.home))
+        further = ["--log", self._paths.log_file, "--hash", start.digest, "--listen", start.listen, "--"]
+        self._call(start.home, "start", *self._surroundings(start), *further, *command(self._paths, start.home))
 
     def restart(self, start: Start) -> None:
         self.stop()
@@ -242,14 +242,14 @@ class Process:
 
     def again(self) -> None:
         self.stop()
-        self._call(self._current, "again", "--run", self._places.run)
+        self._call(self._current, "again", "--run", self._paths.run)
 
     def reload(self) -> None:
-        self._call(self._current, "reload", "--run", self._places.run)
+        self._call(self._current, "reload", "--run", self._paths.run)
 
     def stop(self) -> None:
         if os.path.exists(f"{self._current}/libexec/supervise.py"):
-            self._call(self._current, "stop", "--run", self._places.run)
+            self._call(self._current, "stop", "--run", self._paths.run)
 
     def last_lines(self) -> str:
-        return failure_lines(text_of(self._places.log_file))
+        return failure_lines(text_of(self._paths.log_file))

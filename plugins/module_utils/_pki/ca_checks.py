@@ -44,7 +44,7 @@ ADVICE = (
 
 @dataclasses.dataclass(frozen=True)
 class ControllerCa:
-    """The controller's CA. `key` is set if the run itself would create and renew it."""
+    """The paths of the CA on the Ansible controller. `key` is set only if the collection creates and renews that CA."""
 
     cert: str
     key: str = ""
@@ -70,9 +70,9 @@ class HostCertificates:
 
 
 def check(own: ControllerCa, hosts: t.Sequence[HostCertificates]) -> None:
-    """Raise Refused if the run would replace a cluster's existing CA.
+    """Raise Refused if the cluster already has a CA and the controller's CA (`own`) is missing or is a different one.
 
-    If a host's files are unknown, for example because it is outside the run, the certificate at its API address is used.
+    If a host's certificate files are unknown, for example because it is outside the run, the certificate at its API address is checked.
     """
     pki_x509.require_library()
     asked = [evidence.url for evidence in hosts if not evidence.ca and not evidence.certificate]
@@ -117,7 +117,7 @@ def check_newest(ca_cert: str, hosts: t.Sequence[HostCertificates], remade: t.Co
             older.append(evidence)
     if older:
         raise Refused(
-            f"{', '.join(evidence.host for evidence in older)}: the certificate there is newer than {older[0].own}, which would replace "
+            f"{', '.join(evidence.host for evidence in older)}: the host's certificate is newer than {older[0].own}, which would replace "
             "it and could bring back a key that was retired after a leak; nothing was changed. Copy the PKI directory from the "
             "controller that issued the newer certificates. If it is lost, the playbook rotate_certificates with holdfast_force=true "
             "gives all servers new keys. To install older certificates from your own CA (holdfast_pki=false), set holdfast_force=true"
@@ -156,7 +156,7 @@ def check_switched(ca_cert: str, servers: t.Sequence[t.Mapping[str, t.Any]]) -> 
         )
     if silent:
         raise Refused(
-            f"{', '.join(silent)}: no answer, so it is not known whether the old CA is still needed there. Start the server, or remove "
+            f"{', '.join(silent)}: no response, so it is not known whether the old CA is still needed there. Start the server, or remove "
             "the host from the inventory, and run again"
         )
 

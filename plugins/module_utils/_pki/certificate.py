@@ -73,7 +73,10 @@ class CertificatePaths:
 
 @dataclasses.dataclass(frozen=True)
 class Finding:
-    """The state of an existing certificate (`shown`, for a diff) and its problems. All `reasons` but KEY_MODE need a new certificate."""
+    """The result of comparing an existing certificate with the desired one.
+
+    `shown` has its fields, for a diff, and `reasons` lists its problems. Every problem but KEY_MODE needs a new certificate.
+    """
 
     shown: dict[str, t.Any]
     reasons: tuple[str, ...]
@@ -189,7 +192,7 @@ FORMS = (
     (r"\A\x30.{1,5}\x02\x01[\x00\x01]", "is DER: openssl pkey -inform DER -in FILE -out NEW"),
     (r"\A\x30[\x80-\x84]", "is DER: openssl x509 -inform DER -in FILE -out NEW"),
     (r"^-----BEGIN (?:PKCS7|CMS)-", "is PKCS#7: openssl pkcs7 -print_certs -in FILE -out NEW"),
-    (r"^-----BEGIN (?:NEW )?CERTIFICATE REQUEST-", "is only the request for one, which a CA has to sign"),
+    (r"^-----BEGIN (?:NEW )?CERTIFICATE REQUEST-", "is only a certificate request, which a CA has to sign"),
     (r"^-----BEGIN ENCRYPTED|^Proc-Type: 4,ENCRYPTED", "has a passphrase, and no server can ask for it: openssl pkey -in FILE -out NEW"),
     (r"^-----BEGIN OPENSSH PRIVATE KEY-", OPENSSH),
     (r"^(?!\xef\xbb\xbf-)[^-\n]+-----BEGIN ", SHIFTED),
@@ -199,7 +202,7 @@ FORMS = (
 def form(content: bytes) -> str:
     """Return a phrase that explains why `content` has no readable PEM certificate or key."""
     found = (text for pattern, text in FORMS if re.search(pattern.encode("latin-1"), content, re.DOTALL | re.MULTILINE))
-    return next(found, "is damaged, or something else than PEM")
+    return next(found, "is damaged, or is not PEM")
 
 
 def _called(name: x509.Name) -> str:

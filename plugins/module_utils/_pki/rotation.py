@@ -20,7 +20,7 @@ BEGIN, SWITCH, FINISH = "begin", "switch", "finish"
 
 
 class Rotation:
-    """The rotation of the CA in `directory`, where the next CA is also stored."""
+    """The three stages that replace the API's CA. `directory` holds the files of both the current CA and the next one."""
 
     def __init__(self, directory: str, wanted: certificate.CertificateSpec, check_mode: bool) -> None:
         self._wanted = wanted
@@ -30,7 +30,10 @@ class Rotation:
         )
 
     def take(self, stage: str, now: datetime.datetime) -> list[str]:
-        """Run `stage` and return its changes, or [] if it is already done. Raises RaftError if the stage is out of order."""
+        """Run one stage of the CA rotation (`begin`, `switch` or `finish`), and describe its changes. Return [] if it is already done.
+
+        Raises RaftError if an earlier stage has not run.
+        """
         trusted = self._trusted()
         if not trusted:
             raise RaftError(f"there is no CA in {self._ca} to replace; build the cluster first")
@@ -43,7 +46,7 @@ class Rotation:
         if len(trusted) == 1:
             return []
         self._do(lambda: certificate.write(self._ca, certificate.pem_of(trusted[:1]), 0o644))
-        return ["the CA before is no longer trusted"]
+        return ["the previous CA is no longer trusted"]
 
     def _begin(self, now: datetime.datetime) -> list[str]:
         found = []

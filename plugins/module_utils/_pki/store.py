@@ -63,10 +63,10 @@ def certificates(params: t.Mapping[str, t.Any]) -> list[tuple[str, pki_certifica
 
 
 def keep(params: t.Mapping[str, t.Any], check_mode: bool) -> dict[str, t.Any]:
-    """Create and renew the certificates for `params`, the options of holdfast_pki, and return the module's result.
+    """Create and renew the CA and the certificates for `params`, the options of holdfast_pki, and return the module's result.
 
-    Raises RaftError on failure, and also if new files would be lost with a job's container. The next job could not sign anything without
-    the CA's key.
+    Raises RaftError on failure, and also if new files would be lost with the container of an AWX job. The next job could not sign
+    anything without the CA's key.
     """
     x509.require_library()
     if not params["allow_ephemeral"] and _ephemeral.fault(params["path"]):

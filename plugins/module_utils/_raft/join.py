@@ -76,7 +76,10 @@ def taken(node_id: str, url: str) -> str:
 
 @dataclasses.dataclass
 class Join:
-    """One join: call `observe`, `join` and then `finish`. Without a token, `cluster` is None and the membership is unknown."""
+    """The steps that join one server to a cluster: call `observe`, `join` and then `finish`.
+
+    Without a token, `cluster` is None and the membership is unknown.
+    """
 
     joiner: Client
     node_id: str
@@ -96,10 +99,13 @@ class Join:
     unseen: str = ""  # the error from the last attempt to read the membership, or ""
 
     def observe(self) -> dict[str, t.Any]:
-        """Read the server and the membership, and return the server's state. Raises Refused if it must not or cannot join."""
-        self.node = self.waiter.until(lambda: read_node(self.joiner), lambda node: True, f"{self.joiner.url} to answer", (Unreachable,))
+        """Read the status of the joining server and the cluster's membership, and return the server's state for a diff.
+
+        Raises Refused if the server must not or cannot join.
+        """
+        self.node = self.waiter.until(lambda: read_node(self.joiner), lambda node: True, f"{self.joiner.url} to respond", (Unreachable,))
         self.view = self._read_view()
-        self._judge()
+        self._check_may_join()
         if not self.node.initialized and "auto_join" in self.request and "leader_api_addr" in self.request:
             self._refuse_both()
         if self.background:
@@ -108,7 +114,7 @@ class Join:
         return self._state()
 
     def predict(self) -> dict[str, t.Any]:
-        """Return the state that the run would produce, for check mode."""
+        """Return the state that the server would have after the join, for check mode."""
         sealed = self.node.sealed and not self.shares and self.node.seal_type == "shamir" and not self.predicted
         member, role = self._member(), self.role if self.cluster or self.predicted else "unknown"
         if role == VOTER and self.wait_for == "member" and not (member and member.voter):
@@ -120,7 +126,7 @@ class Join:
     def join(self) -> None:
         """Send the join request (phase one), unless the server has already joined."""
         if self.node.shared:
-            self._open()
+            self._unseal_before_join()
         member = self._member()
         if not self.node.outside and (member or self.view is None or not self.node.sealed):
             return
@@ -128,10 +134,10 @@ class Join:
         if member and self.cluster:
             reconcile(self.cluster, {self.node_id: ABSENT}, self.waiter, seen=seen)
         try:
-            self._ask()
+            self._send_request()
             self.asked = True
         except ApiError as exc:
-            more = [self._unheard()] if exc.says(NO_CHALLENGE) else []
+            more = [self._unreachable_leader_advice()] if exc.says(NO_CHALLENGE) else []
             more += [self._log()] if exc.status == 500 and self.log_command else []
             raise ApiError("; ".join([str(exc), *more]), exc.status, exc.url, exc.errors) from exc
         if self.background:
@@ -139,8 +145,11 @@ class Join:
             return
         self.node = self.waiter.until(lambda: read_node(self.joiner), lambda node: not node.outside, f"{self.joiner.url} to begin the join")
 
-    def _ask(self) -> None:
-        """Send the request. With `ha_storage` it has no address, and is retried until the leader has registered in the storage."""
+    def _send_request(self) -> None:
+        """Send the join request to the joining server.
+
+        With `ha_storage`, the request has no leader address, and is retried until the leader has registered in the shared storage.
+        """
         if not self.node.shared:
             self.joiner.put(f"{RAFT}/join", self.request)
             return
@@ -162,7 +171,7 @@ class Join:
         except TimedOut as exc:
             raise TimedOut(f"{exc}. {ALL_LOST}", **exc.details) from exc
 
-    def _open(self) -> None:
+    def _unseal_before_join(self) -> None:
         """Unseal a server with `ha_storage`, which must happen before it joins. Raises Refused if the keys are missing."""
         if not self.node.initialized:
             # It may have started before the storage was initialised. A join request makes it check again.
@@ -183,12 +192,12 @@ class Join:
                 f"{self.joiner.url} has ha_storage, so it must be unsealed before it joins: give the unseal keys, or unseal it first"
             )
         self.node = unseal(self.joiner, self.shares, self.waiter)
-        self._judge()
+        self._check_may_join()
 
-    def _judge(self) -> None:
-        """Run `_refuse`, but first wait briefly for a member that has just started.
+    def _check_may_join(self) -> None:
+        """Raise Refused if the server must not join.
 
-        Such a member reports no cluster until the leader has contacted it.
+        A member that has just started reports no cluster until the leader contacts it, so it is first given a short time.
         """
         if self.node.initialized and self.node.outside and self._member():
             patience = Waiter(min(HEALTH_TIMEOUT_S, self.waiter.left()))
@@ -207,7 +216,7 @@ class Join:
             opens = self.shares or self.node.seal_type != "shamir"
             self.node = unseal(self.joiner, self.shares, self.waiter, wait) if opens else read_node(self.joiner)
         if self.cluster and wait and not self.node.sealed:
-            seen = self.view if self._member() else self._arrive()
+            seen = self.view if self._member() else self._wait_until_listed()
             self.view = reconcile(self.cluster, {self.node_id: self.role}, self.waiter, wait=self.wait_for == "role", seen=seen).after
         elif self.view is None:
             self.view = self._read_view()
@@ -222,27 +231,27 @@ class Join:
         return f"{status}; {self._log()}" if status and status.pending else self._log()
 
     def explained(self, exc: TimedOut) -> RaftError:
-        """Return the timeout `exc`, extended with the server's report of the join that it keeps retrying."""
+        """Return a copy of the timeout error `exc` that also says why the server's background join attempts have failed."""
         status = self.status()
         details = {"join_status": status.as_result()} if status else {}
-        told = f"{self._unheard()}; {self._log()}" if status is None and self.node.outside else self.told(status)
+        told = f"{self._unreachable_leader_advice()}; {self._log()}" if status is None and self.node.outside else self.told(status)
         return TimedOut(f"{exc}; {told}", **{**exc.details, **details})
 
-    def _unheard(self) -> str:
+    def _unreachable_leader_advice(self) -> str:
         """Return advice for a joining server that cannot talk to the leader and gives no reason."""
         cure = "check leader_api_addr, leader_ca_cert_file and leader_tls_servername"
         if "leader_ca_cert" not in self.request:
             cure = "give the CA of that certificate with leader_ca_cert_file, and check leader_api_addr"
-        return f"it does not reach the leader, or does not trust the leader's certificate: {cure}"
+        return f"the joining server cannot reach the leader, or does not trust the leader's certificate: {cure}"
 
     def _log(self) -> str:
         shown = f", shown on its host by: {self.log_command}" if self.log_command else ""
         return f"the exact reasons are in the log of that server{shown}"
 
-    def _arrive(self) -> ClusterView | None:
-        """Wait until the leader lists the server, and return that view.
+    def _wait_until_listed(self) -> ClusterView | None:
+        """Wait until the leader lists the joining server as a member, and return that membership.
 
-        If there is a leader and it does not list an unsealed server soon, the server was removed or belongs to another cluster.
+        Raises Refused if a leader does not list it soon: the server was then removed, or belongs to another cluster.
         """
         seen = False
         patience: list[Waiter] = []  # starts with the first response from a leader
@@ -307,7 +316,7 @@ class Join:
                 f"with the playbook shrink and -e holdfast_remove={self.node_id}; otherwise {MOVE}"
             )
         if node.initialized and not node.sealed and self.view and member is None and not self._shares_storage():
-            raise Refused(self._stranger())
+            raise Refused(self._unlisted_server_message())
         if member and member.voter and node.outside and not self.replace:
             raise Refused(taken(self.node_id, node.url))
         if member and member.healthy and node.outside and member.api_address.rstrip("/") not in ("", node.url):
@@ -319,7 +328,7 @@ class Join:
         """Return whether the server uses the leader's storage and is in no Raft cluster yet, in which case it may join."""
         return self.node.shared and self.node.outside and self.node.cluster_id == self._leader().cluster_id
 
-    def _stranger(self) -> str:
+    def _unlisted_server_message(self) -> str:
         """Return the error message for an unsealed server that the leader does not list as `node_id`.
 
         The server may hold the only copy of its data, so the message never advises wiping it unconditionally.
@@ -330,7 +339,7 @@ class Join:
         own = not (node.leader_address and leader.leader_address) or node.leader_address == leader.leader_address
         if at or (own and node.cluster_id and node.cluster_id == leader.cluster_id):
             return (
-                f"{node.url} is answered by {at or 'a server'} of this cluster, which has no member {self.node_id}: give each host its own "
+                f"{node.url} belongs to {at or 'a server'} of this cluster, which has no member {self.node_id}: give each host its own "
                 f"address and its own, unchanged node_id. If that server was removed from the cluster, {MOVE}"
             )
         return (

@@ -151,9 +151,9 @@ def hand_over(cluster: Cluster, node_ids: t.Collection[str], waiter: Waiter, che
 
 
 def _wait_for_autopilot(cluster: Cluster, view: ClusterView, waiter: Waiter) -> ClusterView:
-    """Return `view`, or wait for a newer one in which as many members are healthy as there are reachable, unsealed servers.
+    """Wait briefly until autopilot reports as many healthy members as there are reachable, unsealed servers, and return the membership.
 
-    Just after an election, autopilot knows only the leader.
+    Just after an election, autopilot knows only the leader. `view` is the membership that was read last.
     """
 
     def late(view: ClusterView) -> bool:
@@ -181,7 +181,10 @@ def informed_view(cluster: Cluster, waiter: Waiter) -> ClusterView:
 
 
 def patient_view(read: t.Callable[[], ClusterView], seconds: float) -> ClusterView:
-    """Poll `read` until the health of all voters is known or the token may not read it. On timeout, return the last view."""
+    """Poll the membership with `read` until it shows the health of all voters, or shows that the token may not read their health.
+
+    On timeout, return the last membership that was read.
+    """
     seen: list[ClusterView] = []
 
     def look() -> ClusterView:
@@ -198,9 +201,9 @@ def patient_view(read: t.Callable[[], ClusterView], seconds: float) -> ClusterVi
 
 
 def _choose(cluster: Cluster, view: ClusterView, wanted: Wanted, waiter: Waiter, force: bool) -> tuple[ClusterView, Step | None]:
-    """Choose the next step, starting from `view`. Return the view that it is based on, and the step.
+    """Return the current membership and the next safe step towards the membership `wanted`, or None as the step if it is reached.
 
-    An election can briefly make a safe step look unsafe, so a refusal is retried until the deadline.
+    `view` is tried first. An election can briefly make a safe step look unsafe, so the membership is read again until the deadline.
     """
     try:
         return view, next_step(view, wanted, force)
@@ -215,7 +218,10 @@ def _choose(cluster: Cluster, view: ClusterView, wanted: Wanted, waiter: Waiter,
 
 
 def _execute(cluster: Cluster, step: Step, removal: t.Mapping[str, str]) -> list[str]:
-    """Send the request for one step, and return the server's warnings. If the outcome is unknown, the next view shows it."""
+    """Send the leader the request for one membership change, and return its warnings.
+
+    A lost response is no error, because the caller reads the membership afterwards.
+    """
     if step.action == "wait":
         return []
     # A follower forwards every request except step-down, which would have no effect there.
@@ -239,7 +245,7 @@ def _execute(cluster: Cluster, step: Step, removal: t.Mapping[str, str]) -> list
 
 
 def _take_effect(cluster: Cluster, step: Step, waiter: Waiter) -> ClusterView:
-    """Wait until `step` has taken effect, and return that view. Raises TimedOut.
+    """Wait until the cluster's membership shows the effect of `step`, and return that membership. Raises TimedOut.
 
     The error has extra advice for a leader that accepts a step-down but stays the leader. This happens to an OpenBao or Vault server that
     was unsealed twice while it joined.

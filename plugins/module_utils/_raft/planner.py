@@ -42,7 +42,7 @@ class Step:
 
 
 def plan(view: ClusterView, wanted: Wanted, force: bool = False) -> list[Step]:
-    """Return all steps from `view` to `wanted`.
+    """Return the steps that safely change the current membership `view` into `wanted`.
 
     `wanted` maps node IDs to `voter`, `non_voter` or `absent`. Other members stay as they are. Raises Refused if a step would be unsafe
     or a wanted server is not a member.
@@ -57,7 +57,10 @@ def plan(view: ClusterView, wanted: Wanted, force: bool = False) -> list[Step]:
 
 
 def next_step(view: ClusterView, wanted: Wanted, force: bool = False) -> Step | None:
-    """Return the next step, or None if `wanted` is reached. Raises Refused if it is unsafe or a wanted server is not a member."""
+    """Return the next step from the membership `view` towards `wanted`, or None if there is nothing left to change.
+
+    Raises Refused if that step is unsafe or a wanted server is not a member.
+    """
     strangers = sorted(node_id for node_id, role in wanted.items() if role != ABSENT and view.get(node_id) is None)
     if strangers:
         raise Refused(f"not a member of this cluster: {', '.join(strangers)}; let them join first, with raft_join")
@@ -68,7 +71,7 @@ def next_step(view: ClusterView, wanted: Wanted, force: bool = False) -> Step | 
 
 
 def after(view: ClusterView, step: Step, wanted: Wanted) -> ClusterView:
-    """Predict the view after `step` has taken effect."""
+    """Predict the cluster's membership after `step` has been applied to `view`."""
     server = view.get(step.node_id)
     if step.action == "remove":
         return view.without(step.node_id)
@@ -137,14 +140,14 @@ def stranger(view: ClusterView, node_ids: t.Sequence[str]) -> str:
 def inability(server: Server, serving: t.Mapping[str, bool | None]) -> str:
     """Return the reason why a voter does not count towards the quorum during another's restart, or "" if it counts."""
     if serving.get(server.node_id) is None:
-        return "does not answer"
+        return "does not respond"
     if not serving[server.node_id]:
         return "is sealed or empty"
     return "" if server.healthy else "is not healthy" if server.healthy is False else "is not known to be healthy"
 
 
 def _candidates(view: ClusterView, wanted: Wanted) -> t.Iterator[Step]:
-    """Yield the outstanding steps in order of priority."""
+    """Yield the membership changes that are still needed to get from `view` to `wanted`, in order of priority."""
     going = [s for s in view.servers if wanted.get(s.node_id) == ABSENT]
     dead = [s for s in going if s.healthy is False]
     for server in sorted(dead, key=lambda s: s.voter):
@@ -180,13 +183,13 @@ def _successors(view: ClusterView, wanted: Wanted, leader: str) -> list[Server]:
 
 
 def _check(view: ClusterView, step: Step, wanted: Wanted, force: bool) -> None:
-    """Raise Refused if `step` is unsafe."""
+    """Raise Refused if the membership change `step` would endanger the quorum, or leave no voter that can lead."""
     server = view.get(step.node_id)
     if step.action == "transfer":
         check_transfer(view, step.node_id, wanted)
         return
     if step.action == "promote" and server is not None and server.healthy is False and not force:
-        raise Refused(f"{step.node_id} is not healthy; as a voter it would only raise the required majority")
+        raise Refused(f"{step.node_id} is not healthy; as a voter it would only raise the quorum size")
     if step.action not in ("remove", "demote") or server is None or not server.voter:
         return
     rest = after(view, step, wanted)
@@ -199,13 +202,13 @@ def _check(view: ClusterView, step: Step, wanted: Wanted, force: bool) -> None:
         raise _unknown_health_error(view)
     if not view.has_quorum:
         raise Refused(
-            f"only {_healthy(view)} of {len(view.voters)} voters are known to be healthy{reason}, which is not a majority: no change of "
+            f"only {_healthy(view)} of {len(view.voters)} voters are known to be healthy{reason}, which is not a quorum: no change of "
             "membership can be committed; bring servers back first, or recover the quorum"
         )
     if not rest.has_quorum:
         raise Refused(
             f"after {step.action} of {step.node_id} only {_healthy(rest)} of {len(rest.voters)} voters would be known to be "
-            f"healthy{reason}, which is not a majority; bring servers back or remove the dead ones first, or use force"
+            f"healthy{reason}, which is not a quorum; bring servers back or remove the dead ones first, or use force"
         )
 
 
@@ -215,7 +218,10 @@ def _assume_healthy(view: ClusterView) -> ClusterView:
 
 
 def _unknown_health_error(view: ClusterView) -> Refused:
-    """Return the error for a step that is only blocked by unknown health. Advising a quorum recovery would be wrong here."""
+    """Return the error for a membership change that is blocked only because the health of some servers is unknown.
+
+    Unlike the error for quorum loss, it does not advise a recovery.
+    """
     unknown = ", ".join(view.unknown)
     return Refused(
         f"no further change of the membership is known to be safe, since {unknown} cannot be known to be healthy: {view.silence}"

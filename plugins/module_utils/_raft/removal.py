@@ -76,10 +76,10 @@ def leaving(view: ClusterView, nodes: t.Mapping[str, Node], wanted: t.Sequence[H
 
 
 def _outside(node: Node | None, clusters: t.Collection[str], alive: bool) -> bool:
-    """Return whether a server is known not to be a member.
+    """Return whether the server `node` is known not to be a member of the cluster.
 
-    `clusters` holds the cluster's ID. `alive` means that all unmatched members are healthy, so a server that refuses connections cannot
-    be one of them.
+    `clusters` holds the cluster's ID. `alive` means that all members that match no inventory host are healthy, so a server that refuses
+    connections cannot be one of them.
     """
     if node is None:
         return False

@@ -42,9 +42,10 @@ class ClusterObservation:
     versions: t.Mapping[str, str] = dataclasses.field(default_factory=dict)
 
     def way_back(self, node_id: str) -> bool:
-        """Return whether the server could be rolled back to its current version after a restart.
+        """Return whether the server `node_id` could be rolled back to its current version after a restart.
 
-        If it is the leader, any other member may take over, so all of their versions count.
+        OpenBao and Vault cannot once the leader runs another version. If the server is the leader, any other member may take over, so all
+        of their versions count.
         """
         leader = self.view.leader.node_id if self.view and self.view.leader else ""
         leading = [other for other in self.versions if other != leader] if leader == node_id else [leader]
@@ -107,34 +108,34 @@ def wait_until_dispensable(
     """Wait until `node_id` can be restarted safely. On timeout, raise Refused with the reason."""
 
     def read() -> ClusterObservation:
-        sight = observe(cluster, urls, waiter, prove=True, write=write)
-        server = name_of(sight.view, node_id, urls.get(node_id))
-        check_restart(sight.view, sight.serving, server, alone=len(urls) == 1, unknown=sight.unknown)
-        _check_last(sight, server)
-        return sight
+        observed = observe(cluster, urls, waiter, prove=True, write=write)
+        server = name_of(observed.view, node_id, urls.get(node_id))
+        check_restart(observed.view, observed.serving, server, alone=len(urls) == 1, unknown=observed.unknown)
+        _check_last(observed, server)
+        return observed
 
     try:
-        return waiter.until(read, lambda sight: True, f"{node_id} to be dispensable", tolerate=(Refused,))
+        return waiter.until(read, lambda observed: True, f"{node_id} to be dispensable", tolerate=(Refused,))
     except TimedOut as exc:
         raise Refused(f"{exc}; nothing more was restarted. {NEXT}") from None
 
 
-def _check_last(sight: ClusterObservation, node_id: str) -> None:
+def _check_last(observed: ClusterObservation, node_id: str) -> None:
     """Raise Refused if restarting the leader would hand over to a newer version while another voter is unhealthy.
 
     Until that handover, the unhealthy voter can still be rolled back.
     """
-    leads = sight.view is not None and sight.view.leader is not None and sight.view.leader.node_id == node_id
-    if sight.view is None or not leads or sight.way_back(node_id):
+    leads = observed.view is not None and observed.view.leader is not None and observed.view.leader.node_id == node_id
+    if observed.view is None or not leads or observed.way_back(node_id):
         return
     unable = [
         f"{other.node_id} {reason}"
-        for other in sight.view.voters
-        if other.node_id != node_id and (reason := inability(other, sight.serving))
+        for other in observed.view.voters
+        if other.node_id != node_id and (reason := inability(other, observed.serving))
     ]
     if unable:
         raise Refused(
-            f"{node_id} is not restarted: it leads with {sight.versions.get(node_id)}, and no server can be rolled back to that version "
+            f"{node_id} is not restarted: it leads with {observed.versions.get(node_id)}, and no server can be rolled back to that version "
             f"once a newer one has led, so all others have to be healthy first ({', '.join(unable)})"
         )
 
@@ -147,25 +148,25 @@ def wait_until_back(
     Every reachable voter must also receive the log. With `sealed`, the server only has to respond.
     """
 
-    def arrived(sight: ClusterObservation) -> str:
+    def arrived(observed: ClusterObservation) -> str:
         """Return the condition that is not met yet, or "" if the server is back."""
-        name = name_of(sight.view, node_id, urls.get(node_id))
-        state = sight.serving.get(name)
+        name = name_of(observed.view, node_id, urls.get(node_id))
+        state = observed.serving.get(name)
         if state is None:
-            return f"{node_id} does not answer"
+            return f"{node_id} does not respond"
         if sealed:
             return ""
         if not state:
             return f"{node_id} is sealed"
-        if sight.view is None:
-            return sight.unknown
-        server = sight.view.get(name)
+        if observed.view is None:
+            return observed.unknown
+        server = observed.view.get(name)
         if server is None:
             return f"{node_id} is not a member"
-        if sight.view.behind:
-            return sight.view.behind
+        if observed.view.behind:
+            return observed.view.behind
         if server.healthy is None:
-            return f"{node_id} is not known to be healthy: {sight.view.silence}"
+            return f"{node_id} is not known to be healthy: {observed.view.silence}"
         if not server.healthy:
             return f"{node_id} is not healthy"
         if cluster_addr and not _same_address(cluster_addr, server.address):
@@ -175,7 +176,7 @@ def wait_until_back(
     try:
         return waiter.until(
             lambda: observe(cluster, urls, waiter, prove=not sealed, write=write),
-            lambda sight: not arrived(sight),
+            lambda observed: not arrived(observed),
             f"{node_id} to be back in service",
             describe=arrived,
         )

@@ -71,9 +71,9 @@ def _fingerprint(text: str) -> str:
 
 
 def for_rollback(old: str, new: str) -> str:
-    """Return the old configuration, with the static seal of the new one if that adds a key.
+    """Return the configuration to roll back to: `old`, but with the static seal block of `new` if that block adds a seal key.
 
-    A server that has started with the added key may protect the root key with it at once. Without it, the server would stay sealed.
+    A server that has started with the added key may encrypt the root key with it at once. Without that key, it would stay sealed.
     """
     before, after = (describe(text).get("static") for text in (old, new))
     if not before or not after or before["disabled"] or after["disabled"] or not all(after["fingerprints"].values()):
@@ -93,7 +93,7 @@ def is_set_elsewhere(settings: t.Iterable[str], variables: t.Iterable[str]) -> b
 
 
 def missing_settings(seal: t.Mapping[str, t.Mapping[str, t.Any] | None], variables: t.Collection[str], is_holdfast: bool) -> list[str]:
-    """Return the settings that neither the blocks nor the environment give, such as `transit.mount_path`."""
+    """Return the required seal settings that are neither in the seal blocks nor in the environment, such as `transit.mount_path`."""
     missing = []
     for seal_type, given in seal.items():
         block = given or {}
@@ -106,14 +106,15 @@ def missing_settings(seal: t.Mapping[str, t.Mapping[str, t.Any] | None], variabl
 
 
 def enabled(blocks: Blocks) -> str:
-    """Return the type of the seal that a server with these blocks uses in the end."""
+    """Return the type of the seal block that is not disabled, or `shamir` if there is none."""
     return next((seal_type for seal_type, block in blocks.items() if not block["disabled"]), "shamir")
 
 
 def fault(wanted: Blocks, configured: t.Sequence[Blocks], protection: Protection, force: bool = False) -> str:
-    """Return the reason why a server with the wanted blocks could not decrypt its data, or "".
+    """Return the reason why a server that restarts with the seal blocks `wanted` could not decrypt its data, or "".
 
-    `configured` has the blocks of the hosts that hold data. `force` overrides the errors that the cluster itself does not confirm.
+    `configured` has the current seal blocks of the hosts that hold data. `force` skips the errors that rest only on those blocks, and not
+    on what the cluster reports in `protection`.
     """
     guessed = set(map(enabled, configured))
     seal_type = protection.seal_type or (guessed.pop() if len(guessed) == 1 and not force else "")

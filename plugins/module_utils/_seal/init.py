@@ -75,11 +75,11 @@ def request_of(params: t.Mapping[str, t.Any]) -> dict[str, t.Any]:
 
 @dataclasses.dataclass
 class Bootstrap:
-    """One bootstrap: call `observe`, then `initialize`, `unseal` and `activate_ha_storage` as needed."""
+    """The steps that start a new cluster on its first server: call `observe`, then `initialize`, `unseal` and `activate_ha_storage`."""
 
     client: Client
     peers: t.Sequence[str]
-    custody: KeyStore
+    key_store: KeyStore
     request: t.Mapping[str, t.Any]
     waiter: Waiter
     patient: bool = True  # whether to wait for unreachable peers
@@ -92,10 +92,10 @@ class Bootstrap:
 
         Raises Refused if continuing could lose or overwrite keys.
         """
-        self.waiter.until(lambda: read_node(self.client), lambda node: True, f"{self.client.url} to answer", (Unreachable,))
+        self.waiter.until(lambda: read_node(self.client), lambda node: True, f"{self.client.url} to respond", (Unreachable,))
         peers = [url.rstrip("/") for url in self.peers if url.rstrip("/") != self.client.url]
         self._read([self.client.url, *peers])
-        self.kept = self.custody.read()
+        self.kept = self.key_store.read()
         if not self.nodes[0].reachable:
             raise Unreachable(self.nodes[0].error)
         self._refuse()
@@ -120,7 +120,7 @@ class Bootstrap:
         return found[0].url if found else ""
 
     def predict(self, unseal: bool, ha_storage: bool) -> dict[str, t.Any]:
-        """Return the state that the run would produce, for check mode."""
+        """Return the state that the first server would have after the bootstrap, for check mode."""
         state = self._state(self.nodes[0])
         if not self.initialized_url:
             state["initialized"] = True
@@ -136,22 +136,22 @@ class Bootstrap:
             return None
         automatic = self.nodes[0].seal_type not in ("", "shamir")
         fields = {k: v for k, v in self.request.items() if k not in (SHAMIR if automatic else AUTOMATIC)}
-        self.custody.prepare()
+        self.key_store.prepare()
         try:
             answer = self.client.put_raw("sys/init", fields)
         except RaftError as exc:
-            self._look_after(exc)
+            self._handle_init_error(exc)
             raise
-        self.custody.keep(answer)
+        self.key_store.keep(answer)
         self.kept, self.formed = answer, True
         self.nodes = [dataclasses.replace(self.nodes[0], initialized=True), *self.nodes[1:]]
         return answer
 
-    def _look_after(self, error: RaftError) -> None:
-        """Handle an error from `sys/init`. Raises Refused if the server was initialised anyway.
+    def _handle_init_error(self, error: RaftError) -> None:
+        """Handle a failed `sys/init` request. Raises Refused if the server was initialised anyway, because its keys are then lost.
 
-        OpenBao and Vault reject some PGP keys only after initialising. The marker of the attempt is removed only if the request certainly
-        had no effect, because a proxy may time out while the server is still working.
+        OpenBao and Vault reject some PGP keys only after initialising. The key store's pending file is removed only if the request
+        certainly had no effect, because a proxy may time out while the server is still working.
         """
         refused = isinstance(error, ApiError) and error.status == 400
         unsent = isinstance(error, Unreachable) and not isinstance(error, OutcomeUnknown)
@@ -159,7 +159,7 @@ class Bootstrap:
         if node.reachable and node.initialized:
             raise Refused(f"{self._lost()} (the error: {error})", **error.details) from error
         if unsent or (refused and node.reachable):
-            self.custody.abandon()
+            self.key_store.abandon()
 
     def unseal(self, wait: bool) -> None:
         """Unseal the server if it is initialised, and wait for a leader, because other servers cannot join before that."""
@@ -211,18 +211,18 @@ class Bootstrap:
     def _refuse(self) -> None:
         node = self.nodes[0]
         if self.initialized_url:
-            if node.initialized and self.kept is None and self.custody.interrupted():
+            if node.initialized and self.kept is None and self.key_store.interrupted():
                 raise Refused(self._lost())
             return
         if shares_in(self.kept):
             raise Refused(
-                "no server is initialised, but the key store (shares_file or shares_command) holds shares already, which are never "
+                "no server is initialised, but the key store (shares_file or shares_command) holds unseal keys already, which are never "
                 "overwritten; move them away if their cluster is gone, or start its servers on their old data"
             )
         silent = [peer.url for peer in self.nodes if not peer.reachable]
         if silent:
             raise Unreachable(
-                f"{', '.join(silent)} did not answer, so there may be a cluster that is initialised already; nothing was done. Start "
+                f"{', '.join(silent)} did not respond, so there may be a cluster that is initialised already; nothing was done. Start "
                 f"these servers, or leave them out of the inventory, and run again (last error: {self._first_error()})"
             )
 
@@ -231,7 +231,7 @@ class Bootstrap:
 
     def _lost(self) -> str:
         return (
-            f"{self.client.url} was initialised, but a run of this controller was interrupted before its shares were written. Unless "
+            f"{self.client.url} was initialised, but a run of this controller was interrupted before its unseal keys were stored. Unless "
             "another controller initialised it and has them, they are lost. The server holds no data yet, so in that case stop it, move "
             "its data directory away, start it, and run again"
         )

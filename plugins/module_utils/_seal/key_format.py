@@ -85,7 +85,7 @@ def _in_json(document: t.Any, shares: t.Sequence[bytes], threshold: int) -> t.An
 
 
 def _dumped_like(text: str, document: t.Any) -> str:
-    """Serialise a document with the indentation, the separators and the line ends of an earlier one."""
+    """Serialise `document` as JSON with the same indentation, separators and line endings as the JSON in `text`."""
     indent = re.match(r"\s*[{\[]\r?\n([ \t]*)", text)
     separators = (", " if not indent and re.search(r'["\]], "', text) else ",", ": " if '": ' in text else ":")
     dumped = json.dumps(document, indent=indent[1] if indent else None, separators=separators, ensure_ascii=text.isascii())
@@ -107,7 +107,10 @@ def _in_text(text: str, old: t.AbstractSet[bytes | None], shares: t.Sequence[byt
 
 
 def _in_places(text: str, places: t.Sequence[tuple[int, int]], shares: t.Sequence[bytes]) -> str:
-    """Write the shares at these positions. Their number may change only if the same text separates all of them."""
+    """Return `text` with the key shares at the spans `places` replaced by `shares`.
+
+    Raises ValueError if the number of shares changes and there are notes between the old ones.
+    """
     gaps = [text[end:start] for (_start, end), (start, _end) in zip(places, places[1:])]
     if len(shares) != len(places):
         gap = gaps[-1] if gaps else _gap_after_one(text, *places[0])
@@ -119,14 +122,18 @@ def _in_places(text: str, places: t.Sequence[tuple[int, int]], shares: t.Sequenc
 
 
 def _has_notes(head: str, gaps: t.Sequence[str]) -> bool:
-    """Return True if the text around the shares differs in more than numbers, or may be about a single share."""
+    """Return True if a key file seems to have notes about single key shares.
+
+    `head` is the text before the first share, and `gaps` are the texts between the shares. They count as notes if they contain comments
+    or extra lines, or differ in more than numbers.
+    """
     first, *others = (re.sub(r"\d+", "", part) for part in (head, *gaps))
     lines_differ = "\n" in others[0] and first.rpartition("\n")[2] != others[0].rpartition("\n")[2]
     return len(set(others)) > 1 or lines_differ or re.search(r"#|\n\s*\S.*\n", others[0]) is not None
 
 
 def _gap_after_one(text: str, start: int, end: int) -> str:
-    """Return the separator that puts another share on a copy of the only share's line."""
+    """Return the text to insert before a second key share in a file that has only one, so that its line looks like that of the first."""
     before = text[text.rfind("\n", 0, start) + 1 : start]
     if not re.search(r"\d|^[\s-]*$", ESCAPES.sub("", before)):
         raise ValueError("a second variable of the same name would hide the first")
@@ -134,5 +141,5 @@ def _gap_after_one(text: str, start: int, end: int) -> str:
 
 
 def _renumbered(gap: str, step: int) -> str:
-    """Increase the numbers in a text such as `Unseal Key 5: `, but not those of terminal colours."""
+    """Add `step` to each number in a label such as `Unseal Key 5: `, except to those in terminal colour codes."""
     return re.sub(rf"{ESCAPES.pattern}|(\d+)", lambda found: str(int(found[1]) + step) if found[1] else found[0], gap)

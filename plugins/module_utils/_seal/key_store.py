@@ -56,7 +56,9 @@ class FileKeyStore:
         self._exclusive = False
 
     def lock(self, change: bool = True) -> None:
-        """Lock out other runs until `release`. With `change=False`, take a shared lock, create nothing and allow no changes.
+        """Lock the key file against other runs until `release`.
+
+        With `change=False`, take a shared lock, create nothing and allow no changes.
 
         Raises KeyStoreError if another run holds the lock. If the lock file cannot be created, keys cannot be stored either, which
         `prepare` reports if it is called.
@@ -102,9 +104,10 @@ class FileKeyStore:
             raise KeyStoreError(f"{self.path}.lock cannot be written: {exc.strerror}") from exc
 
     def read(self) -> bytes | None:
-        """Return the stored response, or None.
+        """Return the stored `sys/init` response, which has the unseal keys and the root token, or None if there is none.
 
-        This includes a response that a killed run wrote but did not rename. With the exclusive lock, the rename is completed.
+        This includes a response that a killed run wrote to `PATH.pending` but did not rename. With the exclusive lock, the rename is
+        completed.
         """
         if os.path.lexists(self.path):
             return _bytes(self.path)
@@ -120,11 +123,14 @@ class FileKeyStore:
         return waiting
 
     def interrupted(self) -> bool:
-        """Return whether an earlier run prepared this store but never finished storing a response."""
+        """Return whether an earlier run began to initialise a server, but never finished storing its unseal keys in this file."""
         return os.path.lexists(self.pending) and not os.path.lexists(self.path)
 
     def prepare(self) -> None:
-        """Create and test the pending file before the server is initialised. Takes the lock if necessary."""
+        """Create and test `PATH.pending`, the file that will receive the unseal keys, before the server is initialised.
+
+        Takes the lock if necessary. Raises KeyStoreError if the keys could not be stored.
+        """
         if self._is_ephemeral():
             raise KeyStoreError(self._ephemeral())
         try:
@@ -133,12 +139,12 @@ class FileKeyStore:
                 self.lock()
             if not self._exclusive:
                 raise KeyStoreError(
-                    f"unseal keys could not be kept in {self.path}: {self.path}.lock cannot be locked; nothing was initialised"
+                    f"unseal keys could not be stored in {self.path}: {self.path}.lock cannot be locked; nothing was initialised"
                 )
             if os.path.lexists(self.path):
                 raise KeyStoreError(f"{self._useless()}; nothing was initialised")
             if parsed(_bytes(self.pending)):
-                raise KeyStoreError(f"{self.pending} holds shares already, which are never overwritten; nothing was initialised")
+                raise KeyStoreError(f"{self.pending} holds unseal keys already, which are never overwritten; nothing was initialised")
             with contextlib.suppress(FileNotFoundError):
                 os.unlink(self.pending)
             self._fd = os.open(self.pending, os.O_RDWR | os.O_CREAT | os.O_EXCL | os.O_NOFOLLOW | os.O_CLOEXEC, 0o600)
@@ -151,12 +157,12 @@ class FileKeyStore:
                 raise KeyStoreError(f"{self.pending} did not read back as it was written")
         except OSError as exc:
             self.abandon()
-            raise KeyStoreError(f"unseal keys could not be kept in {self.path}: {exc.strerror}; nothing was initialised") from exc
+            raise KeyStoreError(f"unseal keys could not be stored in {self.path}: {exc.strerror}; nothing was initialised") from exc
 
     def keep(self, answer: bytes) -> None:
-        """Write the response to the prepared file, sync it and rename it.
+        """Write the `sys/init` response to `PATH.pending`, sync that file and rename it to `PATH`.
 
-        Raises KeyStoreError on failure. The message names the file that then holds the response.
+        Raises KeyStoreError on failure. The message names the file that then holds the unseal keys.
         """
         try:
             if os.pwrite(self._fd, answer, 0) != len(answer):
@@ -184,7 +190,7 @@ class FileKeyStore:
             self._close()
 
     def obstacle(self) -> str:
-        """Return the reason why a response could not be stored here, or "" if none is found. Changes nothing."""
+        """Return the reason why a new cluster's unseal keys could not be stored in this file, or "" if none is found. Changes nothing."""
         if self._is_ephemeral():
             return self._ephemeral()
         if shares_in(self.read()):
@@ -199,11 +205,11 @@ class FileKeyStore:
         while not os.path.lexists(place):
             place = os.path.dirname(place)
         if not os.path.isdir(place) or not os.access(place, os.W_OK | os.X_OK):
-            return f"unseal keys could not be kept in {self.path}: {place} is not a directory that can be written"
+            return f"unseal keys could not be stored in {self.path}: {place} is not a directory that can be written"
         return ""
 
     def abandon(self) -> None:
-        """Remove the pending file, after the server has rejected the request."""
+        """Remove the unused file `PATH.pending`, when the server has not been initialised after all."""
         with contextlib.suppress(OSError):
             if self._holds_pending():
                 os.unlink(self.pending)
@@ -246,7 +252,7 @@ class CommandKeyStore:
         self._lock = -1
 
     def lock(self, change: bool = True) -> None:
-        """Do nothing. The command may serve many clusters, so `prepare` locks it only during an initialisation."""
+        """Do nothing. The key store's command may serve many clusters, so it is locked only by `prepare`, during an initialisation."""
 
     def release(self) -> None:
         """Release the lock."""
@@ -261,17 +267,20 @@ class CommandKeyStore:
         return "holdfast_probe" in (parsed(self.read()) or {})
 
     def prepare(self) -> None:
-        """Test the command by storing a probe and reading it back. Stored keys are never overwritten, even if they just appeared."""
+        """Lock the key store's command, and test it by storing a random value and reading it back.
+
+        Raises KeyStoreError if the test fails, or if the command already holds unseal keys, which are never overwritten.
+        """
         self._lock_program()
         if shares_in(self.read()):
-            raise KeyStoreError(f"{BUSY}: {self._argv[0]} holds shares that were not there a moment ago; run again")
+            raise KeyStoreError(f"{BUSY}: {self._argv[0]} holds unseal keys that were stored since this run started; run again")
         probe = json.dumps({"holdfast_probe": secrets.token_hex(8)}).encode()
         call(self._argv, "store", probe)
         if self.read() != probe:
             raise KeyStoreError(f"{self._argv[0]} did not return the data it was given; nothing was initialised")
 
     def keep(self, answer: bytes) -> None:
-        """Store the response and verify it by reading it back, with retries.
+        """Store the `sys/init` response through the command, and verify it by reading it back, with retries.
 
         If all attempts fail, save it to a private file and raise a KeyStoreError that names the file.
         """
@@ -287,7 +296,7 @@ class CommandKeyStore:
         raise _rescued(answer, os.path.expanduser("~"), reason, f"{self._argv[0]} store")
 
     def abandon(self) -> None:
-        """Do nothing. The probe contains no secret, and the next run replaces it."""
+        """Do nothing after a failed initialisation. The test value that `prepare` stored is no secret, and the next run replaces it."""
 
     def _lock_program(self) -> None:
         """Lock the command's executable, to allow one initialisation at a time on this machine. An unreadable one is not locked."""
@@ -309,10 +318,10 @@ class CommandKeyStore:
 
 
 class NoKeyStore:
-    """A key store that stores nothing, for when the module returns the response."""
+    """A key store that stores nothing, for when the module returns the unseal keys and the root token in its result."""
 
     def lock(self, change: bool = True) -> None:
-        """Do nothing. Of two concurrent runs, the server initialises for only one."""
+        """Do nothing. No lock is needed, because a server accepts only one of two concurrent `sys/init` requests."""
 
     def release(self) -> None:
         """Do nothing, because there is no lock."""
@@ -327,7 +336,7 @@ class NoKeyStore:
         """Do nothing, because there is no storage to test."""
 
     def keep(self, answer: bytes) -> None:
-        """Do nothing. The caller returns the response."""
+        """Do nothing, because the module returns the `sys/init` response in its result instead of storing it."""
 
     def abandon(self) -> None:
         """Do nothing, because nothing was prepared."""
@@ -337,7 +346,10 @@ KeyStore = t.Union[FileKeyStore, CommandKeyStore, NoKeyStore]
 
 
 def _rescued(answer: bytes, directory: str, reason: str, place: str) -> KeyStoreError:
-    """Save a response that could not be stored in `place` to a file with mode 0600, and return the error that names this file."""
+    """Save a `sys/init` response that the key store failed to store to a fallback file with mode 0600.
+
+    Return an error that names this file, or that says that the keys are lost if no file could be written.
+    """
     for candidate in (directory, tempfile.gettempdir()):
         try:
             fd, path = tempfile.mkstemp(prefix="holdfast-init-", suffix=".json", dir=candidate)

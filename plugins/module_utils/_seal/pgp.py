@@ -90,9 +90,9 @@ def write(directory: str, keys: t.Sequence[str], shares: t.Sequence[str]) -> lis
 
 
 def files(directory: str, keys: t.Sequence[str]) -> list[str]:
-    """Return the paths that `write` uses, named after the PGP key files.
+    """Return the path in `directory` for each key holder's encrypted key share, named after their PGP key file in `keys`.
 
-    If two names clash, the key's directory name is added. If they still clash, they are numbered.
+    If two names clash, the name of the key's directory is added. If they still clash, they are numbered.
     """
     parts = [os.path.splitext(os.path.abspath(key))[0].split(os.sep) for key in keys]
     names = [part[-1] for part in parts]
@@ -104,11 +104,11 @@ def files(directory: str, keys: t.Sequence[str]) -> list[str]:
 
 
 def check_place(directory: str, keys: t.Sequence[str], allow_ephemeral: bool) -> None:
-    """Raise KeyStoreError if a share would overwrite a file, or would be lost with a job's container."""
+    """Raise KeyStoreError if an encrypted key share would overwrite a file in `directory`, or be lost with the container of an AWX job."""
     _ephemeral.check(directory, allow_ephemeral)
     for path in files(directory, keys):
         if os.path.lexists(path):
-            raise KeyStoreError(f"{path} is there already, and no share is ever overwritten: move it away; nothing was initialised")
+            raise KeyStoreError(f"{path} already exists, and key shares are never overwritten: move it away; nothing was initialised")
 
 
 def _unarmoured(content: bytes, kind: str) -> bytes:

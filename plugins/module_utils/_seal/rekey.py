@@ -33,7 +33,7 @@ BEFORE = "before-rekey-"  # the prefix of files with replaced keys
 
 
 class KeyLocation:
-    """The location of the keys: a file, or a command that accepts `read` and `store`."""
+    """The place where a cluster's unseal keys or recovery keys are stored: a file, or a command that accepts `read` and `store`."""
 
     def __init__(self, path: str, argv: t.Sequence[str]) -> None:
         self._path, self._argv = path, argv
@@ -56,10 +56,10 @@ class KeyLocation:
             )
         directory = os.path.dirname(os.path.realpath(self._path))
         if os.path.isdir(directory) and not os.access(directory, os.W_OK):
-            raise KeyStoreError(f"the new shares could not be kept, since {directory} cannot be written; nothing was changed")
+            raise KeyStoreError(f"the new key shares could not be stored, since {directory} cannot be written; nothing was changed")
 
     def store(self, content: bytes) -> None:
-        """Replace the stored content. Raises KeyStoreError unless it reads back unchanged."""
+        """Replace the content of the key file or key command. Raises KeyStoreError unless the new content reads back unchanged."""
         if self._argv:
             call(self._argv, "store", content)
         else:
@@ -102,17 +102,20 @@ class Rekey:
         self.leader.delete(f"{self._base}/init", {"nonce": nonce})
 
     def give(self, shares: t.Sequence[str], nonce: str, verify: bool = False) -> t.Mapping[str, t.Any]:
-        """Submit keys until the threshold is reached, and return the final response. Raises Refused if they are too few or wrong."""
+        """Submit key shares to the rekey `nonce` until the threshold is reached, and return the final response.
+
+        With `verify`, they are the new shares, to be verified. Raises Refused if they are too few or wrong.
+        """
         for share in shares:
             try:
                 answer = self.leader.put(f"{self._base}/{'verify' if verify else 'update'}", {"key": share, "nonce": nonce}).data
             except Forbidden:
                 raise
             except ApiError as exc:
-                raise Refused(f"the cluster does not take these shares: {exc}") from exc
+                raise Refused(f"the cluster does not accept these key shares: {exc}") from exc
             if answer.get("complete"):
                 return answer
-        raise Refused(f"the cluster needs more than the {len(shares)} shares that there are")
+        raise Refused(f"the cluster needs more key shares than the {len(shares)} given")
 
     def takes(self, shares: t.Sequence[str]) -> bool:
         """Return whether the cluster accepts these keys. The test starts a rekey, and cancels it before it takes effect."""
@@ -144,7 +147,7 @@ def rekey(
     if not _plain(kept.read()):
         what = "recovery" if job.automatic else "unseal"
         raise KeyStoreError(
-            f"{kept.place} has no {what} shares that can be used: they are missing, or encrypted for their key holders; nothing was changed"
+            f"{kept.place} has no {what} keys that can be used: they are missing, or encrypted for their key holders; nothing was changed"
         )
     other = job.under_way()
     if other and not force and not any(path.endswith(f"-{other[:8]}.keys.json") for path in saved):
@@ -193,8 +196,8 @@ def _valid(job: Rekey, kept: KeyLocation, saved: t.Sequence[str]) -> bytes:
         if job.takes(_plain(before)):
             return before
     raise Refused(
-        f"the cluster does not take the shares in {kept.place}: they are too few, or another cluster's; nothing was changed. If a rekey "
-        "with PGP keys was interrupted, retrieve the new shares from the server: operator rotate-keys -backup-retrieve"
+        f"the cluster does not accept the key shares in {kept.place}: they are too few, or another cluster's; nothing was changed. If a "
+        "rekey with PGP keys was interrupted, retrieve the new shares from the server: operator rotate-keys -backup-retrieve"
     )
 
 

@@ -26,7 +26,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources im
 WRONG = ("message authentication failed", "invalid key", "combined key", "decrypting challenge")
 
 SHAMIR = "shamir"
-OPENS_BY_RESTART = "has an automatic seal. After it was sealed over the API, it unseals only when it is restarted"
+OPENS_BY_RESTART = "uses auto-unseal. After it was sealed over the API, it unseals only when it is restarted"
 
 
 def opens_by_restart(node: Node) -> bool:
@@ -93,12 +93,12 @@ def add(client: Client, node: Node, shares: t.Sequence[str], afresh: bool = Fals
             if any(exc.says(text) for text in WRONG):
                 raise SharesRefused(
                     f"{node.url} refused the unseal keys: {'; '.join(exc.errors) or exc.status}; check that they are "
-                    "the shares of this cluster",
+                    "the unseal keys of this cluster",
                     status=exc.status,
                     url=exc.url,
                 ) from exc
             raise ApiError(
-                f"{node.url} took the unseal keys and could not be unsealed: {'; '.join(exc.errors) or exc.status}; look at the log "
+                f"{node.url} accepted the unseal keys but could not be unsealed: {'; '.join(exc.errors) or exc.status}; look at the log "
                 "of that server, remove the cause, and run again",
                 exc.status,
                 exc.url,

@@ -113,7 +113,10 @@ def as_saved(path: str) -> t.Iterator[str]:
 
 
 def _copied(path: str, stack: contextlib.ExitStack) -> str:
-    """Make the copy for `as_saved`, which is deleted when `stack` closes. Return its path, or "" if none is needed or possible."""
+    """Copy a snapshot that was gzipped again or unpacked to a temporary file in the servers' format, and return the copy's path.
+
+    Return "" if no copy is needed or possible. The copy is deleted when `stack` closes.
+    """
     try:
         with open(path, "rb") as packed, contextlib.ExitStack() as reading:
             _layer, layers, head = _unwrap_gzip(packed, reading)
@@ -144,7 +147,7 @@ def _repacked(path: str) -> str:
     source, wanted = quote(path), quote(f"{path}.snap")
     whole = head[257:262] == b"ustar"
     if whole and not layers:
-        return f"{path} is a snapshot that was unpacked on its way. Pack it again: gzip -c {source} > {wanted}, and give that file"
+        return f"{path} is a snapshot that was unpacked after it was saved. Pack it again: gzip -c {source} > {wanted}, and give that file"
     steps = ["gzip -dc"] * (layers - whole) + [command for magic, command in UNPACK.items() if head.startswith(magic)]
     if not steps or not (whole or head.startswith(tuple(UNPACK))):
         return ""
@@ -170,7 +173,7 @@ class StateScanner:
         self._left = 0  # remaining bytes of the member, including its padding
 
     def feed(self, piece: bytes) -> None:
-        """Process the next chunk, which may have any size."""
+        """Process the next chunk of the compressed snapshot, which may have any size."""
         try:
             self._rest += self._unpacker.decompress(piece)
             while len(self._rest) >= (1 if self._left else tarfile.BLOCKSIZE):

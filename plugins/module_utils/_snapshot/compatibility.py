@@ -49,7 +49,7 @@ def check_product(contents: SnapshotContents, url: str, target: Product | None) 
 def check_seal(contents: SnapshotContents, url: str, seal_type: str) -> None:
     """Refuse a snapshot with a different seal type, which no server could unseal. `seal_type` is the server's, or "" if unknown."""
     if seal_type and seal_type != contents.seal_type:
-        needed = "no stanza seal" if contents.seal_type == SHAMIR else "the stanza seal of that cluster"
+        needed = "no seal stanza" if contents.seal_type == SHAMIR else "the seal stanza of that cluster"
         raise Refused(
             f"{contents.path} is from a cluster with {_named(contents.seal_type)}, and {url} has {_named(seal_type)}: every server would "
             f"seal itself, and none could be unsealed. Nothing was sent; restore it into new servers whose configuration has {needed}"

@@ -42,7 +42,7 @@ def environment_of(url: str) -> dict[str, str]:
             found[variable(name)] = value
         elif not _LEFT_OUT.fullmatch(name):
             raise RaftError(
-                f"the parameter {name} is not known, or has no variable of the environment" if name.isidentifier() else UNREADABLE
+                f"the parameter {name} is not known, or has no equivalent environment variable" if name.isidentifier() else UNREADABLE
             )
     return found
 

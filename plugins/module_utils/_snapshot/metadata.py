@@ -46,7 +46,7 @@ class SnapshotContents:
         self._legible = True
 
     def feed(self, piece: bytes) -> None:
-        """Parse the next chunk, which may have any size. Raises ArchiveError if it is not a valid sequence of records."""
+        """Parse the next chunk of `state.bin`, which may have any size. Raises ArchiveError if it is not a valid sequence of records."""
         data = self._rest + piece
         position = 0
         while True:
@@ -81,7 +81,7 @@ class SnapshotContents:
 
     @property
     def product(self) -> Product | None:
-        """Return the product whose storage layout this state has, or None if its keys do not show that."""
+        """Return the product that wrote the snapshot, judging by the names of its storage keys, or None if they do not show that."""
         if self._names.intersection(WHOLE_TABLES):
             return VAULT
         if not any(name.startswith(b"core/mounts/") for name in self._names):
@@ -95,7 +95,7 @@ class SnapshotContents:
 
     @property
     def provable(self) -> bool:
-        """Return whether keys can be tested, which needs the encrypted root key and the seal configuration."""
+        """Return whether the snapshot has the seal configuration and the encrypted root key, which are needed to test unseal keys on it."""
         return SEAL_CONFIG in self._values and ROOT_KEY in self._values
 
     @property
@@ -105,7 +105,7 @@ class SnapshotContents:
 
     @property
     def threshold(self) -> int:
-        """Return the number of unseal keys that this state requires, or 0 with auto-unseal."""
+        """Return the number of unseal keys that are needed to unseal the snapshot's data, or 0 with auto-unseal."""
         return self._counts()[0]
 
     @property
@@ -144,9 +144,9 @@ class SnapshotContents:
         return _decrypted(seal_key, self._values.get(ROOT_KEY, b"")) is not None
 
     def accepts(self, shares: t.Sequence[str], seal_keys: t.Sequence[bytes]) -> bool | None:
-        """Return whether these are the unseal keys or the recovery keys of this state, or None if that cannot be tried.
+        """Return whether `shares` are the snapshot's unseal keys or recovery keys, or None if that cannot be tested.
 
-        Recovery keys can be tried only with the static seal key.
+        Recovery keys can be tested only if `seal_keys` includes the snapshot's static seal key.
         """
         if self.seal_type == "shamir":
             try:
@@ -160,7 +160,10 @@ class SnapshotContents:
         return parts == [secret] or ({len(part) for part in parts} == {len(secret) + 1} and combine(parts) == secret)
 
     def has_recovery_keys_of(self, other: SnapshotContents, seal_keys: t.Sequence[bytes]) -> bool:
-        """Return True if both states are known to have the same recovery keys. A new seal key also changes the stored record."""
+        """Return True if this snapshot and `other` have the same recovery keys.
+
+        Their records are decrypted with `seal_keys` if possible, because a new seal key changes the ciphertext.
+        """
         own, theirs = (state._recovery_key(seal_keys) or state._values.get(RECOVERY_KEY, b"") for state in (self, other))
         return own == theirs
 

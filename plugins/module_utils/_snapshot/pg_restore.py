@@ -27,7 +27,7 @@ DATA_VISIBLE_TIMEOUT_S = 5.0  # seconds
 
 @dataclasses.dataclass
 class Restore:
-    """One restore: call `examine`, `seal`, `keep_present`, `replace` and then `finish`."""
+    """The steps that restore a PostgreSQL dump into a cluster: call `examine`, `seal`, `keep_present`, `replace` and then `finish`."""
 
     database: Database
     path: str
@@ -65,8 +65,8 @@ class Restore:
         named = {node.leader_address for node in self.unsealed if node.leader_address}
         if named and not any(node.is_leader for node in self.unsealed):
             raise Refused(
-                f"the leader {', '.join(sorted(named))} does not answer at any of the addresses given, so it could not be sealed and would "
-                "go on with the old data; nothing was changed. Make it reachable from here, or stop it; then run the same again"
+                f"the leader {', '.join(sorted(named))} does not respond at any of the addresses given, so it could not be sealed and "
+                "would go on with the old data; nothing was changed. Make it reachable from here, or stop it; then run the same again"
             )
 
     @property

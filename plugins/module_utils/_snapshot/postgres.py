@@ -46,9 +46,10 @@ class Dump:
 
 
 class Database:
-    """The table `table` and its fence table in the database at `url`. An empty `url` means this process's `PG*` variables.
+    """A cluster's two PostgreSQL tables at `url`: `table` has the data, and `<table>_fence` records which server may write.
 
-    Raises Refused if a PostgreSQL program is missing, and RaftError for an invalid URL. Secrets are never passed as arguments.
+    An empty `url` means this process's `PG*` variables. Raises Refused if a PostgreSQL program is missing, and RaftError for an invalid
+    URL. Secrets are never passed as arguments.
     """
 
     def __init__(self, url: str, table: str) -> None:
@@ -69,7 +70,7 @@ class Database:
             if not any(given.get(name) for name in ("PGHOST", "PGHOSTADDR", "PGSERVICE")):
                 raise RaftError(
                     "the database's address is not known: give connection_url (in the playbooks: "
-                    "holdfast_postgresql_url or holdfast_postgresql_controller_url), or PGHOST and its like in the environment"
+                    "holdfast_postgresql_url or holdfast_postgresql_controller_url), or PGHOST and the other PG* environment variables"
                 )
         self._environment = {"PGCONNECT_TIMEOUT": CONNECT, **own, **with_tls(given), "LC_ALL": "C"}
         self.secrets = [given["PGPASSWORD"]] if given.get("PGPASSWORD") else []
@@ -93,7 +94,7 @@ class Database:
         return (table, fence) if table else None
 
     def contents(self) -> SnapshotContents:
-        """Read the seal records directly from the table, which must exist."""
+        """Read the seal configuration and the encrypted root key directly from the data table, which must exist."""
         found = SnapshotContents(f"the table {self.table}")
         names = ", ".join(_literal(f"/{name.decode()}") for name in (SEAL_CONFIG, ROOT_KEY))
         for row in self._query(f"SELECT path || key, encode(value, 'hex') FROM {self._place} WHERE path || key IN ({names})").splitlines():
@@ -174,7 +175,7 @@ class Database:
             raise RaftError(f"the database refused the restore, and holds what it held before: {refused or failure}")
 
     def drop(self) -> None:
-        """Drop both tables."""
+        """Drop the cluster's data table and its fence table from the database."""
         self._query(f"DROP TABLE IF EXISTS {self._place}, {self._fence}")
 
     # -- programs

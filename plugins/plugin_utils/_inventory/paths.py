@@ -44,7 +44,10 @@ class Keys:
         return cls(file, command, file, command, apart=False)
 
     def together(self) -> Keys:
-        """Return these sources with the stored root token. A cluster that this run initialized has no other token."""
+        """Return a copy that reads the token from the same file or command as the unseal keys, which yields the root token.
+
+        A cluster that this run initialized has no other token.
+        """
         return Keys(self.shares_file, self.shares_command, self.shares_file, self.shares_command, apart=False)
 
     @property
@@ -83,7 +86,7 @@ class Certificates:
 
     @property
     def known(self) -> bool:
-        """Return whether the servers' certificates can be verified. If not, no token may be sent."""
+        """Return whether the controller has a CA with which to verify the servers' certificates. If not, no token may be sent."""
         return not self.trusted or os.path.isfile(self.trusted)
 
 
@@ -132,7 +135,10 @@ class ControllerPaths:
         return f"{self.secrets}/{PREVIOUS_KEY_FILE}"
 
     def unsaved(self, occasion: str, paths: t.Collection[str]) -> list[dict[str, str]]:
-        """Return source and destination for each of these key files that is not yet in the directory of old keys."""
+        """Return a `src` and a `dest` for each key file in `paths` that has no copy yet in the directory of old keys.
+
+        `occasion` becomes part of the copy's name, as in `before-<occasion>-<time>.keys.json`.
+        """
         stem = f"{self.old_keys}/before-{occasion}-{time.strftime('%Y%m%dT%H%M%SZ', time.gmtime())}"
         saved = glob.glob(f"{glob.escape(self.old_keys)}/*")
         endings = {self.keys.shares_file: "keys.json", self.seal_key: "seal.key", self.previous_seal_key: PREVIOUS_KEY_FILE}
@@ -149,7 +155,7 @@ class ControllerPaths:
 
 
 def _old_keys(parents: t.Sequence[str], state: str) -> str:
-    """Return the default directory for the keys of old snapshots. It has to outlive both the cluster and the container of a job."""
+    """Return the default directory for the keys of old snapshots, which must survive the removal of the cluster and of an AWX container."""
     parent = next((parent for parent in parents if parent and not _ephemeral.fault(parent)), parents[0])
     return f"{state}-old-keys" if state and f"{parent}/".startswith(f"{state}/") else f"{parent}/old-keys"
 

@@ -32,11 +32,11 @@ def unmanaged_error(group: str, given: str, service: str, installs: bool) -> str
     if service and installs:
         return (
             f"somebody else has installed the servers of the group {group} (holdfast_service={service}), and this playbook installs and "
-            f"removes servers of holdfast; nothing was changed. With servers of others these work: {UNMANAGED_PLAYBOOKS}"
+            f"removes servers of holdfast; nothing was changed. These playbooks work with unmanaged servers: {UNMANAGED_PLAYBOOKS}"
         )
     if not service and not given and group in PRODUCT_GROUPS:
         return (
-            f"the playbook has to know who has installed the servers of the group {group}; nothing was changed. If they are there already, "
+            f"the playbook has to know who has installed the servers of the group {group}; nothing was changed. If they exist already, "
             f"set holdfast_service to their systemd unit, such as {group}. For new ones set holdfast_release to their release file. For "
             f"servers of holdfast, call the group holdfast, or give -e holdfast_group={group}"
         )
@@ -47,7 +47,7 @@ def unit_error(seen: t.Mapping[str, t.Any], unit: str, reboot: bool) -> str:
     """Return the reason why a systemd unit cannot be restarted, or an empty string. `seen` is the result of systemd_service."""
     status = seen.get("status") or {}
     if not status:
-        return f"the service {unit} cannot be inspected ({str(seen.get('msg') or 'systemd says nothing of it').rstrip('.')})"
+        return f"the service {unit} cannot be inspected ({str(seen.get('msg') or 'systemd reports no status for it').rstrip('.')})"
     state = status.get("LoadState", "not-found")
     if state != "loaded":
         return f"there is no service {unit} that systemd could start ({state}); set holdfast_service to its name"

@@ -20,7 +20,10 @@ from ansible_collections.holdfast.raft.plugins.modules import holdfast_node
 
 # The wording of each default is part of the released interface, which `make test-released` compares.
 class Setting(t.NamedTuple):
-    """One variable. `playbooks` lists those that use it, `default` describes its default, and `least` is the minimum of a number."""
+    """The description of one playbook variable.
+
+    `playbooks` lists the playbooks that use it, `default` describes its default, and `least` is the minimum of a number.
+    """
 
     kind: str
     about: str
@@ -288,7 +291,7 @@ def variable_errors(given: t.Mapping[str, t.Any]) -> list[str]:
     for name in sorted(set(values) - ours):
         like = difflib.get_close_matches(name, ours, n=1, cutoff=TYPO_SIMILARITY)
         if like:
-            found.append(f"there is no variable {name}; is {like[0]} meant?")
+            found.append(f"there is no variable {name}; did you mean {like[0]}?")
     settings = {**SETTINGS, **dict.fromkeys(ROLE_FLAGS, Setting("bool", ""))}
     plain = {name: value for name, value in values.items() if name in settings and _is_plain(value)}
     for name, value in plain.items():

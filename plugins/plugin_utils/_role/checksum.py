@@ -40,7 +40,10 @@ def verify(path: str, checksum: str) -> None:
 
 
 def _listed(url: str, name: str) -> str:
-    """Return the checksum that a list has for a file. The URL is left out of errors, since it may have a password."""
+    """Download the list of checksums at `url`, and return the checksum of the file `name`.
+
+    Errors do not show the URL, since it may contain a password.
+    """
     try:
         with urls.open_url(url, timeout=30) as response:
             lines = [line.strip() for line in response.read().decode("utf-8-sig", "replace").splitlines() if line.strip()]

@@ -36,7 +36,10 @@ class Package(t.NamedTuple):
 
 
 class Packages:
-    """The source of packages. `archive` is a file, or `auto` to build one with `extras` and keep it in `cache`."""
+    """A provider of the file to install on the hosts.
+
+    `archive` is the path of that file, or `auto` to build a holdfast archive with `extras` and store it in the directory `cache`.
+    """
 
     def __init__(self, archive: str, extras: t.Sequence[str], cache: str) -> None:
         self._archive = archive
@@ -91,7 +94,7 @@ def _package(made: t.Callable[[], dict[str, t.Any]]) -> Package:
     try:
         about = made()
     except (_builder().Failed, OSError) as exc:
-        raise RaftError(f"the node's archive cannot be had: {exc}") from exc
+        raise RaftError(f"the holdfast archive cannot be built or read: {exc}") from exc
     return Package(about["path"], about["version"], about["extras"])
 
 

@@ -127,7 +127,7 @@ def _stanza_errors(stanza: dict[str, t.Any]) -> t.Iterator[str]:
     for key in settings:
         if is_secret(key):
             name = f", as {VARIABLES[key]}" if key in VARIABLES else ""
-            yield f"the value of {key} in auto_join is a secret and would stand in the configuration: {SECRET_HINT}{name}"
+            yield f"the value of {key} in auto_join is a secret and would be written to the configuration: {SECRET_HINT}{name}"
     if stanza.get("auto_join_scheme") not in (None, "", "http", "https"):
         yield "auto_join_scheme must be http or https"
     port = stanza.get("auto_join_port")
@@ -150,7 +150,7 @@ def environment_errors(variables: t.Any) -> list[str]:
     found = []
     for name, value in variables.items():
         if not re.fullmatch(r"[A-Za-z_][A-Za-z0-9_]*", str(name)):
-            found.append(f"{name} is no name of a variable")
+            found.append(f"{name} is not a valid variable name")
         elif name in RESERVED_VARIABLES:
             found.append(f"{name} is set by the role itself")
         elif isinstance(value, (dict, list)) or value is None or re.search(r"[\n\r\0]", str(value)):

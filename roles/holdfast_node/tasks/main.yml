@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
-- name: Have the node {{ holdfast_node_state }}
+- name: Ensure that the node's state is {{ holdfast_node_state }}
   holdfast.raft.holdfast_node:
     state: "{{ holdfast_node_state | default(omit, true) }}"
     restart: "{{ holdfast_node_restart }}"

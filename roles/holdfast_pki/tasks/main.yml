@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
-- name: Keep the CA and the certificates, on the controller
+- name: Manage the CA and the certificates on the controller
   holdfast.raft.holdfast_pki:
     path: "{{ holdfast_pki_dir | default('~/.holdfast/pki', true) }}"
     ca_common_name: "{{ holdfast_pki_ca_common_name | default(omit, true) }}"

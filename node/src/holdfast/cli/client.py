@@ -85,7 +85,7 @@ class Settings:
     wrap_ttl: str = ""
     wrap_sys: bool = False  # Also wrap below sys/, where most commands need the response itself.
     headers: tuple[str, ...] = ()  # NAME=VALUE
-    stay: bool = False  # follow no redirect
+    disable_redirects: bool = False  # follow no redirect
     as_curl: bool = False  # print the request, and send nothing
     timeout: float = 60.0
 
@@ -117,7 +117,7 @@ class Settings:
             "skip_verify": _is_set("SKIP_VERIFY"),
             "namespace": variable("NAMESPACE"),
             "wrap_ttl": variable("WRAP_TTL"),
-            "stay": _is_set("DISABLE_REDIRECTS"),
+            "disable_redirects": _is_set("DISABLE_REDIRECTS"),
             "timeout": timeout,
         }
         values |= {name: value for name, value in given.items() if value not in (None, "", False)}
@@ -160,8 +160,11 @@ class Client:
             self._options |= _tls(settings)
         self._pools: dict[str, urllib3.PoolManager] = {}  # by proxy
 
-    def but(self, **settings: Any) -> Client:
-        """Return a client with some settings changed. Raise ClientError if they are invalid."""
+    def with_settings(self, **settings: Any) -> Client:
+        """Return a new client with this client's settings, overridden by the keyword arguments.
+
+        Raise ClientError if the resulting settings are invalid.
+        """
         return Client(replace(self.settings, **settings))
 
     def get(self, path: str) -> Any:
@@ -228,7 +231,7 @@ class Client:
             return numbers.decode(data)
         except ValueError:
             raise ClientError(
-                f"the answer of {_origin(self.settings.address)} to {method} {path} is not JSON"
+                f"the response of {_origin(self.settings.address)} to {method} {path} is not JSON"
             ) from None
 
     def _request(
@@ -262,9 +265,13 @@ class Client:
                     timeout=urllib3.Timeout(connect=self.settings.timeout, read=timeout),
                 )
             except (urllib3.exceptions.HTTPError, OSError) as error:
-                way = f" by way of the proxy {_origin(proxy)}" if proxy else ""
+                way = f" through the proxy {_origin(proxy)}" if proxy else ""
                 raise ClientError(f"cannot reach {_origin(url)}{way}: {_reason(error)}") from None
-            if self.settings.stay or response.status not in _REDIRECTS or "location" not in response.headers:
+            if (
+                self.settings.disable_redirects
+                or response.status not in _REDIRECTS
+                or "location" not in response.headers
+            ):
                 return response
             target = urljoin(url, response.headers["location"])
             if url.startswith("https:") and urlsplit(target).scheme != "https":
@@ -318,7 +325,7 @@ class Client:
             reason += f"; this server does not know the token {_where_token_is()}"
         elif "no handler for route" in reason and not path.startswith(("auth/", "sys/")):
             reason = f"{reason.rstrip('.')}; to mount an engine there: holdfast secrets enable -path={path.partition('/')[0]} kv-v2"
-        return ClientError(f"{method} {path} was answered with {status}: {reason}", status, errors, answer)
+        return ClientError(f"{method} {path} failed with status {status}: {reason}", status, errors, answer)
 
     def _headers(self, method: str, path: str, body: Any) -> dict[str, str]:
         given = (header.partition("=") for header in self.settings.headers)
@@ -342,13 +349,18 @@ class Client:
 
 
 def _where_token_is() -> str:
-    """Return where the current token comes from and how to replace it, for a token that the server does not know."""
+    """Return a hint for a rejected token: the environment variable or file that it was read from, and how to replace
+    it.
+    """
     name = next((f"{product}_TOKEN" for product in ("BAO", "VAULT") if os.environ.get(f"{product}_TOKEN")), "")
     return f"in {name}: unset {name}, or set another" if name else f"in {token_file()}: run holdfast login"
 
 
 def _with_data(answer: Any) -> Any:
-    """Put the response into an envelope if it has none, as some sys/ responses do not."""
+    """Return `{"data": answer}` for a bare JSON response, as some sys/ endpoints send.
+
+    Return other responses unchanged.
+    """
     return {"data": answer} if isinstance(answer, dict) and answer and not answer.keys() & _ENVELOPE else answer
 
 

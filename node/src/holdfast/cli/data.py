@@ -17,9 +17,12 @@ _PAIRS = click.argument("data", nargs=-1, metavar="[KEY=VALUE]...")
 _WRAP, _WRAP_TTL = "sys/wrapping/wrap", "5m"  # This path needs a wrap TTL.
 
 
-def _at(client: Client, path: str) -> Client:
-    """Return a client for a path that the user gave, on which any response may be wrapped."""
-    return client.but(
+def _wrapping_client(client: Client, path: str) -> Client:
+    """Return a client that applies `-wrap-ttl` to every API path, including those below sys/.
+
+    If `path` is sys/wrapping/wrap, which needs a wrap TTL, the TTL defaults to five minutes.
+    """
+    return client.with_settings(
         wrap_sys=True, wrap_ttl=client.settings.wrap_ttl or (_WRAP_TTL if path.strip("/") == _WRAP else "")
     )
 
@@ -31,7 +34,7 @@ def _at(client: Client, path: str) -> Client:
 @response_options
 def read(client: Client, printer: Printer, path: str, data: tuple[str, ...]) -> None:
     """Read the data at PATH. KEY=VALUE pairs are sent as request parameters."""
-    answer = _at(client, path).read(path, pairs.parse(data))
+    answer = _wrapping_client(client, path).read(path, pairs.parse(data))
     if answer is None:
         raise NotFound(f"No value found at {path.strip('/')}")
     printer.answer(answer)
@@ -41,7 +44,7 @@ def _update(method: str) -> Any:
     def run(client: Client, printer: Printer, path: str, data: tuple[str, ...], force: bool) -> None:
         if not data and not force:
             raise click.ClickException("no data was given: give KEY=VALUE, or -force to write without any")
-        answer = _at(client, path).send(method, path, pairs.parse(data))
+        answer = _wrapping_client(client, path).send(method, path, pairs.parse(data))
         printer.answer(answer, f"Success! Data written to: {path.strip('/')}")
 
     return run
@@ -70,7 +73,7 @@ patch = _update_command("patch", "PATCH", "Change some fields of data. PATH is a
 @response_options
 def delete(client: Client, printer: Printer, path: str, data: tuple[str, ...]) -> None:
     """Delete the data at PATH. KEY=VALUE pairs are sent as request parameters."""
-    answer = _at(client, path).send("DELETE", path, parameters=pairs.parse(data))
+    answer = _wrapping_client(client, path).send("DELETE", path, parameters=pairs.parse(data))
     printer.answer(answer, f"Success! Data deleted (if it existed) at: {path.strip('/')}")
 
 
@@ -80,7 +83,7 @@ def delete(client: Client, printer: Printer, path: str, data: tuple[str, ...]) -
 @client_command
 def path_help(client: Client, path: str) -> None:
     """Show what PATH does and which parameters it takes."""
-    answer = client.but(wrap_ttl="").read(path, {"help": "1"})
+    answer = client.with_settings(wrap_ttl="").read(path, {"help": "1"})
     click.echo((answer or {"data": {"help": ""}})["data"]["help"].rstrip())
 
 
@@ -92,7 +95,7 @@ def path_help(client: Client, path: str) -> None:
 @format_option
 def list_keys(client: Client, path: str, after: str, limit: int | None, form: str) -> None:
     """List the keys below PATH."""
-    answer = _at(client, path).read(path, {"list": "true", "after": after, "limit": limit})
+    answer = _wrapping_client(client, path).read(path, {"list": "true", "after": after, "limit": limit})
     Printer(form).keys(answer, path.strip("/"))
 
 
@@ -111,7 +114,7 @@ def unwrap(client: Client, printer: Printer, token: str | None) -> None:
         raise click.UsageError("a wrapping TOKEN is needed")
     body = {"token": token} if own not in ("", token) else {}
     try:
-        answer = client.but(token=own or token).send("PUT", "sys/wrapping/unwrap", body)
+        answer = client.with_settings(token=own or token).send("PUT", "sys/wrapping/unwrap", body)
     except ClientError as error:
         if error.status != 404 or error.errors or not error.answer.get("data"):
             raise

@@ -32,7 +32,7 @@ class Command(click.Command):
 
 
 class Group(click.Group):
-    """A group whose commands accept that flag syntax."""
+    """A command group whose subcommands also accept `-flag=true` and `-flag=false`."""
 
     command_class = Command
 

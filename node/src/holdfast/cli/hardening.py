@@ -14,12 +14,10 @@ _PR_SET_DUMPABLE = 4
 
 
 def protect(disable_mlock: bool | None, logger: logging.Logger) -> str:
-    """Disable core dumps and debugging by users other than root, and lock keys in memory.
+    """Disable core dumps and debugging by users other than root, and lock the memory of keys against swapping.
 
-    Return a log line about the locking.
-
-    With `disable_mlock` True, keys are not locked and the line is empty. If locking fails, None continues without it and False raises
-    NodeError.
+    Return a log message that says whether the memory is locked. If `disable_mlock` is True, skip the locking and return
+    "". If the locking fails, raise NodeError when `disable_mlock` is False, and continue when it is None.
     """
     resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
     if ctypes.CDLL(None).prctl(_PR_SET_DUMPABLE, 0, 0, 0, 0):

@@ -18,7 +18,7 @@ from holdfast.cli.output import columns, data_text, key_value, show
 from holdfast.cli.shares import public_key, show_keys
 
 _TARGETS = {"barrier": "sys/rotate/root", "recovery": "sys/rotate/recovery", "hsm": "sys/rotate/recovery"}
-_NOT_STARTED = "no rotation is in progress: begin with -init"
+_NOT_STARTED = "no rekey is in progress: begin with -init"
 _LEGACY_PATHS = {"barrier": "sys/rekey", "recovery": "sys/rekey-recovery-key", "hsm": "sys/rekey-recovery-key"}
 
 
@@ -52,17 +52,20 @@ def _show_status(client: Client, form: str) -> None:
     )
 
 
-class _KeyType:
-    """The unseal keys or recovery keys that a command works on. The older API paths need no token and have no envelope."""
+class _RekeyClient:
+    """A client for the rekey endpoints of either the unseal keys or the recovery keys.
 
-    def __init__(self, client: Client, target: str, form: str, *, older: bool) -> None:
+    `legacy` selects the legacy sys/rekey endpoints, which need no token and respond with bare JSON.
+    """
+
+    def __init__(self, client: Client, target: str, form: str, *, legacy: bool) -> None:
         self._client, self._form = client, form
-        self._path = (_LEGACY_PATHS if older else _TARGETS)[target]
+        self._path = (_LEGACY_PATHS if legacy else _TARGETS)[target]
         self._kept = "sys/rekey/recovery-key-backup" if self._path.endswith("-key") else f"{self._path}/backup"
         self.holders = "Unseal" if target == "barrier" else "Recovery"
 
-    def ask(self, method: str, part: str, body: dict[str, Any] | None = None) -> dict[str, Any]:
-        """Send a request for these keys, print its warnings, and return its data."""
+    def request(self, method: str, part: str, body: dict[str, Any] | None = None) -> dict[str, Any]:
+        """Send a request to the rekey endpoint `part` ("" for the backup), print its warnings, and return its data."""
         answer = self._client.send(method, f"{self._path}/{part}" if part else self._kept, body)
         for warning in answer.get("warnings") or ():
             click.echo(f"WARNING! {warning}", err=True)
@@ -73,12 +76,16 @@ class _KeyType:
         """Return whether the server is sealed."""
         return bool(self._client.get("sys/seal-status")["sealed"])
 
-    def give(self, body: dict[str, Any], *, sealed: bool) -> dict[str, Any]:
-        """Submit one of the current keys. If the response is lost, the error says how to get it again."""
+    def submit(self, body: dict[str, Any], *, sealed: bool) -> dict[str, Any]:
+        """Submit a current unseal or recovery key to the rekey, and return the server's response.
+
+        With `sealed`, ask for the stored response of the last rekey instead. If no response arrives, the error explains
+        how to get the new keys again.
+        """
         if sealed:
             return dict(self._client.send("PUT", "sys/rotate/last-response", body)["data"])
         try:
-            return self.ask("PUT", "update", body)
+            return self.request("PUT", "update", body)
         except ClientError as error:
             if error.errors == ("no rotation in progress",):
                 raise click.ClickException(_NOT_STARTED) from None
@@ -90,7 +97,7 @@ class _KeyType:
             ) from None
 
     def show(self, answer: dict[str, Any]) -> None:
-        """Print the progress of the rotation, or the new keys."""
+        """Print a rekey response: the new keys if it has them, and otherwise the progress of the rekey."""
         if answer.get("keys") is not None:
             self._show_keys(answer)
         elif self._form:
@@ -124,7 +131,7 @@ class _KeyType:
         else:
             lines += [
                 "These keys are valid now, and the old ones are not.",
-                "For a day, the last old key and this nonce show them again. -backup-delete ends that.",
+                "For a day, the last old key and this nonce show them again. -backup-delete disables that.",
             ]
         show_keys("\n".join(lines))
 
@@ -191,7 +198,7 @@ def rotate_keys(client: Client, **arguments: Any) -> None:
 
     Without KEY, it is prompted for without echo. `-` reads it from standard input.
     """
-    _run(client, older=False, **arguments)
+    _run(client, legacy=False, **arguments)
 
 
 @click.command("rekey", cls=Command, short_help="Replace the keys without a token, if the server allows it.")
@@ -200,13 +207,13 @@ def rotate_keys(client: Client, **arguments: Any) -> None:
 @format_option
 def rekey(client: Client, **arguments: Any) -> None:
     """Like rotate-keys, but without a token. The listener needs `disable_unauthed_rekey_endpoints = false`."""
-    _run(client, older=True, **arguments)
+    _run(client, legacy=True, **arguments)
 
 
 def _run(
     client: Client,
     *,
-    older: bool,
+    legacy: bool,
     key: str,
     init: bool,
     only_status: bool,
@@ -222,14 +229,14 @@ def _run(
     backup_delete: bool,
     form: str,
 ) -> None:
-    shares, part = _KeyType(client, target, form, older=older), "verify" if verify else "init"
+    shares, part = _RekeyClient(client, target, form, legacy=legacy), "verify" if verify else "init"
     if backup_delete:
-        shares.ask("DELETE", "")
+        shares.request("DELETE", "")
         click.echo("Success! Deleted backed up keys (if they existed)")
     elif backup_retrieve:
-        show(shares.ask("GET", ""), form or "json")
+        show(shares.request("GET", ""), form or "json")
     elif cancel:
-        shares.ask("DELETE", part)
+        shares.request("DELETE", part)
         click.echo("Success! Canceled rotation (if it was started)")
     elif init:
         body: dict[str, Any] = {"secret_shares": key_shares, "secret_threshold": key_threshold}
@@ -237,24 +244,24 @@ def _run(
             body |= {"pgp_keys": [public_key(file) for file in pgp_keys.split(",")], "backup": backup}
         elif backup:
             raise click.ClickException("-backup stores only encrypted keys: also give -pgp-keys")
-        shares.show(shares.ask("PUT", "init", {**body, "require_verification": verify}))
+        shares.show(shares.request("PUT", "init", {**body, "require_verification": verify}))
     elif only_status:
-        shares.show(shares.ask("GET", part))
+        shares.show(shares.request("GET", part))
     else:
         _submit_key(shares, key, nonce, form, verify=verify)
 
 
-def _submit_key(shares: _KeyType, key: str, nonce: str, form: str, *, verify: bool) -> None:
+def _submit_key(shares: _RekeyClient, key: str, nonce: str, form: str, *, verify: bool) -> None:
     if sys.stdout is None:
-        raise click.ClickException("standard output is closed, so nobody would get the new keys; nothing was changed")
+        raise click.ClickException("standard output is closed, so the new keys would be lost; nothing was changed")
     # With its nonce, the last key of a finished rotation can be given again, to get a response that was lost.
     repeatable = bool(nonce) and not verify
     sealed = repeatable and shares.sealed()
-    status: dict[str, Any] = {"started": False} if sealed else shares.ask("GET", "verify" if verify else "init")
+    status: dict[str, Any] = {"started": False} if sealed else shares.request("GET", "verify" if verify else "init")
     if not (status["started"] or repeatable):
         raise click.ClickException(_NOT_STARTED)
     if key and not nonce:
-        raise click.ClickException("-nonce is missing: -init has printed it")
+        raise click.ClickException("-nonce is missing: give the nonce that -init printed")
     if key == "-":
         key = stdio.read_line()
     elif not key:
@@ -262,7 +269,7 @@ def _submit_key(shares: _KeyType, key: str, nonce: str, form: str, *, verify: bo
         click.echo(f"Rotation nonce: {nonce}", err=True)
         key = click.prompt(f"{shares.holders} Key (will be hidden)", hide_input=True, err=True)
     body = {"key": key.strip(), "nonce": nonce}
-    answer = shares.ask("PUT", "verify", body) if verify else shares.give(body, sealed=sealed)
+    answer = shares.request("PUT", "verify", body) if verify else shares.submit(body, sealed=sealed)
     if verify and answer.get("complete") and not form:
         click.echo("Success! The new keys are valid now, and the old ones are not.")
     elif verify and answer.get("complete"):

@@ -28,8 +28,8 @@ class KvPath:
         """Return the API path. `kind`, such as data or metadata, is used only for version 2."""
         return f"{self.mount}{f'{kind}/' if self.version == 2 else ''}{self.key}".rstrip("/")
 
-    def versioned(self, what: str) -> None:
-        """Raise ClickException unless the mount has version 2."""
+    def require_version_2(self, what: str) -> None:
+        """Raise ClickException, naming the operation `what`, unless the secrets engine is KV version 2."""
         if self.version != 2:
             raise click.ClickException(f"{what} needs version 2 of the kv engine, and {self.mount} has version 1")
 
@@ -150,7 +150,7 @@ def _patch(
     remove_data: tuple[str, ...],
     method: str | None,
 ) -> None:
-    place.versioned("patch")
+    place.require_version_2("patch")
     if not data and not remove_data:
         raise click.ClickException("no data was given: give KEY=VALUE")
     changes = pairs.parse(data) | dict.fromkeys(remove_data)
@@ -162,7 +162,7 @@ def _patch(
             if method or error.status not in (403, 405):
                 raise
     path = place.path("data")
-    found = (client.but(wrap_ttl="").read(path) or {}).get("data") or {}
+    found = (client.with_settings(wrap_ttl="").read(path) or {}).get("data") or {}
     if found.get("data") is None:
         raise NotFound(f"No value found at {path}")
     values = {name: value for name, value in (found["data"] | changes).items() if value is not None}
@@ -182,7 +182,7 @@ def _delete(client: Client, printer: Printer, place: KvPath, versions: tuple[str
 def _on_versions(name: str, help_text: str) -> None:
     @_command(name, help_text, _VERSIONS)
     def run(client: Client, printer: Printer, place: KvPath, versions: tuple[str, ...]) -> None:
-        place.versioned(name)
+        place.require_version_2(name)
         if not versions:
             raise click.ClickException(
                 f"the versions are missing: give -versions=1,2 (holdfast kv metadata get {place.mount}{place.key})"
@@ -201,12 +201,12 @@ _on_versions("destroy", "Permanently delete versions.")
     click.option("--version", type=click.IntRange(min=1), required=True, help="The version to restore."),
 )
 def _rollback(client: Client, printer: Printer, place: KvPath, version: int) -> None:
-    place.versioned("rollback")
+    place.require_version_2("rollback")
     path = place.path("data")
-    plain = client.but(wrap_ttl="")
+    plain = client.with_settings(wrap_ttl="")
     now, then = ((plain.read(path, given) or {}).get("data") or {} for given in ({}, {"version": version}))
     if not now or then.get("data") is None:
-        raise NotFound(f"version {version} of {path} is deleted, destroyed, or was never there")
+        raise NotFound(f"version {version} of {path} is deleted, destroyed, or never existed")
     printer.answer(client.put(path, {"data": then["data"], "options": {"cas": now["metadata"]["version"]}}))
 
 
@@ -229,7 +229,7 @@ def enable_versioning(client: Client, mount: str) -> None:
 
 @_command("metadata get", "Print the settings of a key, and its versions.")
 def _get_metadata(client: Client, printer: Printer, place: KvPath) -> None:
-    place.versioned("metadata")
+    place.require_version_2("metadata")
     path = place.path("metadata")
     answer = client.read(path)
     if answer is None:
@@ -275,7 +275,7 @@ def _patch_metadata(
 
 @_command("metadata delete", "Permanently delete a key with all its versions.")
 def _delete_metadata(client: Client, printer: Printer, place: KvPath) -> None:
-    place.versioned("metadata")
+    place.require_version_2("metadata")
     path = place.path("metadata")
     printer.answer(client.send("DELETE", path), f"Success! Data deleted (if it existed) at: {path}")
 
@@ -288,7 +288,7 @@ def _settings(
     settings: dict[str, Any],
     without: tuple[str, ...] = (),
 ) -> None:
-    place.versioned("metadata")
+    place.require_version_2("metadata")
     notes = pairs.parse(settings.pop("custom_metadata")) | dict.fromkeys(without)
     body = {name: value for name, value in settings.items() if value is not None}
     path = place.path("metadata")

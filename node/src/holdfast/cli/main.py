@@ -97,7 +97,7 @@ def run(arguments: Sequence[str]) -> int:
         click.echo(f"Error: {error.format_message()}", err=True)
         return error.exit_code
     except UnicodeEncodeError:
-        click.echo("Error: a word of this command is not UTF-8, so it cannot be sent", err=True)
+        click.echo("Error: an argument of this command is not UTF-8, so it cannot be sent", err=True)
         return 1
     except OSError as error:
         if error.filename is None:

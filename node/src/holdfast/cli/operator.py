@@ -87,7 +87,7 @@ def init(
             click.echo("Vault is initialized" if done else "Vault is not initialized")
         context.exit(0 if done else 2)
     if sys.stdout is None:
-        raise click.ClickException("standard output is closed, so nobody would get the keys; nothing was initialised")
+        raise click.ClickException("standard output is closed, so the keys would be lost; nothing was initialised")
     auto = bool(client.get("sys/seal-status").get("recovery_seal"))
     body: dict[str, Any] = {
         "secret_shares": 0 if auto and _is_default(context, "key_shares") else key_shares,

@@ -38,8 +38,8 @@ _CLIENT_OPTIONS = {  # by the name of the setting
     "headers": click.option(
         "--header", "headers", multiple=True, metavar="NAME=VALUE", help="An additional request header; repeatable."
     ),
-    "stay": click.option(
-        "--disable-redirects", "stay", is_flag=True, help="Follow no redirect (BAO_DISABLE_REDIRECTS)."
+    "disable_redirects": click.option(
+        "--disable-redirects", "disable_redirects", is_flag=True, help="Follow no redirect (BAO_DISABLE_REDIRECTS)."
     ),
     "as_curl": click.option(
         "--output-curl-string", "as_curl", is_flag=True, help="Print the request as a command for curl; send nothing."

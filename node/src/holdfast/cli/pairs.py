@@ -24,7 +24,7 @@ def parse(words: Sequence[str]) -> dict[str, Any]:
         key, separator, value = word.partition("=")
         if not _is_text(word):
             raise click.ClickException(
-                f"{key if _is_text(key) else 'a word of the data'} is not UTF-8: encode it first, with base64 for instance"
+                f"{key if _is_text(key) else 'a data argument'} is not UTF-8: encode it first, with base64 for instance"
             )
         if not separator:
             data |= _whole(word)

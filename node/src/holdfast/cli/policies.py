@@ -79,7 +79,7 @@ def fmt(file: Path) -> None:
 
     text = _content(str(file))
     if text.lstrip().startswith("{"):
-        raise click.ClickException(f"{file} is JSON, which this command does not format: jq does")
+        raise click.ClickException(f"{file} is JSON, which this command does not format: use jq")
     try:
         parse_policy(text, Paths())
     except PolicySyntaxError as error:

@@ -23,7 +23,7 @@ _TIME = re.compile(r"(.+)T(.+?)(?:Z|([+-]\d\d):(\d\d))")
 
 @dataclass(frozen=True, slots=True)
 class Printer:
-    """The output format and field that the user asked for."""
+    """A printer of API responses, in the format from `-format` and limited to the field from `-field`."""
 
     form: str = ""
     field: str = ""
@@ -55,7 +55,7 @@ class Printer:
     def value(self, values: Mapping[str, Any]) -> None:
         """Print the requested field, with a newline only on a terminal. Raise ClickException if it is missing."""
         if values.get(self.field) is None:
-            raise click.ClickException(f"the answer has no field {self.field}")
+            raise click.ClickException(f"the response has no field {self.field}")
         value = values[self.field]
         text = (
             numbers.encode(value).decode() if self.form == "json" else yaml_text(value) if self.form else go_text(value)

@@ -84,7 +84,7 @@ def _share(status: dict[str, Any], key: str, nonce: str) -> dict[str, str]:
     if not status["started"]:
         raise click.ClickException("no root token generation is in progress: begin with -init")
     if key and not nonce:
-        raise click.ClickException("-nonce is missing: -init has printed it")
+        raise click.ClickException("-nonce is missing: give the nonce that -init printed")
     if key == "-":
         key = stdio.read_line()
     elif not key:

@@ -125,8 +125,9 @@ def _dev_config(address: str, folder: str) -> Config:
 
 
 def _run(config: Config, dev: str | None, reread: Callable[[], Config]) -> None:
-    """Run the server. `dev` is None for a real server, or else the root token of a development server ("" generates
-    one).
+    """Run the server until it is stopped.
+
+    `dev` is None for a production server. For a development server it is the root token, or "" to generate one.
     """
     from holdfast.cli.hardening import protect
     from holdfast.eventloop.watchdog import new_event_loop
@@ -187,7 +188,7 @@ async def _serve(
 
 
 def _notify(state: str) -> None:
-    """Send a state to the service manager (systemd or supervise.py), if it has set NOTIFY_SOCKET."""
+    """Send a status such as READY=1 to the service manager (systemd or supervise.py), if it has set NOTIFY_SOCKET."""
     address = os.environ.get("NOTIFY_SOCKET", "")
     if address:
         with contextlib.suppress(OSError), socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as manager:

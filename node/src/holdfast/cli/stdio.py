@@ -28,7 +28,7 @@ def _text(line: bool) -> str:
     context = click.get_current_context(silent=True)
     known = context.find_root().meta if context is not None else {}
     if known.setdefault(_READ, False):
-        raise click.ClickException("standard input is already read: only one `-` can have it; nothing was sent")
+        raise click.ClickException("standard input is already read: only one argument can be `-`; nothing was sent")
     known[_READ] = True
     try:
         return (sys.stdin.buffer.readline() if line else sys.stdin.buffer.read()).decode()

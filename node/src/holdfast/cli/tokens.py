@@ -168,15 +168,15 @@ def login(
         raise click.UsageError("-no-store and -no-print together do nothing")
     keep = not (no_store or token_only)
     if method == "token":
-        answer = _by_token(client.but(wrap_ttl=""), words)
+        answer = _by_token(client.with_settings(wrap_ttl=""), words)
     else:  # A token that is stored must not be wrapped.
         answer = _by_password(
-            client.but(token="", wrap_ttl="" if keep else client.settings.wrap_ttl), path or method, words
+            client.with_settings(token="", wrap_ttl="" if keep else client.settings.wrap_ttl), path or method, words
         )
     if keep:
         _store_token(answer["auth"]["client_token"])
         if variable("TOKEN"):
-            click.echo("WARNING! BAO_TOKEN is set and wins over the token that was kept: unset it.", err=True)
+            click.echo("WARNING! BAO_TOKEN is set and overrides the stored token: unset it.", err=True)
     if no_print:
         return
     if token_only:
@@ -194,7 +194,7 @@ def _by_token(client: Client, words: tuple[str, ...]) -> dict[str, Any]:
         raise click.UsageError("a name and a password need -method=userpass")
     given = _given(words[0].removeprefix("token=")) if words else ""
     given = given or click.prompt("Token (will be hidden)", hide_input=True, err=True).strip()
-    found = client.but(token=given).get("auth/token/lookup-self")["data"]
+    found = client.with_settings(token=given).get("auth/token/lookup-self")["data"]
     auth = {
         "client_token": given,
         "accessor": found["accessor"],
@@ -224,11 +224,11 @@ def _by_password(client: Client, path: str, words: tuple[str, ...]) -> dict[str,
     except ClientError as error:
         if error.status == 400 and password.endswith("\n"):
             raise ClientError(
-                f"{error.message}; the line break at its end is a part of the password: use printf %s"
+                f"{error.message}; the password ends with a line break, which counts as part of it: use printf %s"
             ) from None
         raise
     if not (answer.get("auth") or (client.settings.wrap_ttl and wrapped(answer))):
-        raise ClientError(f"the answer of {place} has no token: -path has to name a method of the type userpass")
+        raise ClientError(f"the response of {place} has no token: -path must name a userpass auth method")
     return answer
 
 

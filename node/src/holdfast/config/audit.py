@@ -40,7 +40,10 @@ def parse(raw: Block, warnings: list[str], *, by_api: bool, prefixing: bool) -> 
 
 
 def _blocks(raw: Block) -> Iterator[tuple[str, str, Block]]:
-    """Yield the type, name and block of each device. The keys `type` and `path` in a block may replace its labels."""
+    """Yield the type, name and block of each audit device in the configuration.
+
+    The caller lets the keys `type` and `path` inside a block override the type and name from its labels.
+    """
     for label, outer in labelled(raw, "audit", "type"):
         outer.fold([*SETTINGS, "options"])
         if outer.unset:

@@ -101,11 +101,10 @@ def build(raw: Block, environ: Mapping[str, str]) -> Config:
 
 
 def _seals(raw: Block, environ: Mapping[str, str], warnings: list[str]) -> tuple[AutoSeal | None, AutoSeal | None]:
-    """Return the current seal, and the disabled seal to migrate from.
+    """Return the configured seal, and the seal with `disabled = true` that a seal migration starts from.
 
-    None means Shamir for the first, and no migration for the second.
-
-    The environment can select the type of the current seal. Raise ConfigError for invalid seal blocks.
+    The first is None for Shamir, and the second is None without a migration. BAO_SEAL_TYPE overrides the type of the
+    first. Raise ConfigError for invalid seal blocks.
     """
     wanted: list[tuple[str, Block]] = []
     old: list[tuple[str, Block]] = []

@@ -67,7 +67,7 @@ def with_certificates(config: Config) -> Config:
 
 
 def _reason(certificate: str, key: str) -> str:
-    """Explain why OpenSSL rejects these files, or return "" if no cause is found."""
+    """Explain why OpenSSL rejects this certificate file and key file, or return "" if no cause is found."""
     try:
         contents = {path: Path(path).read_bytes() for path in (certificate, key)}
     except OSError:

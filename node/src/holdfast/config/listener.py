@@ -70,7 +70,7 @@ def parse(label: str, block: Block, warnings: list[str], **defaults: Any) -> Lis
     if found.get("max_request_size", 0) < 0:
         found["max_request_size"] = BODIES_LIMIT
         warnings.append(
-            f"{block.where('max_request_size')}: max_request_size: there is always a limit; it is {BODIES_LIMIT}"
+            f"{block.where('max_request_size')}: max_request_size cannot be unlimited; the limit is {BODIES_LIMIT} bytes"
         )
     if found.get("tls_cipher_suites") == "" and block["tls_cipher_suites"]:
         found["tls_min_version"] = "tls13"  # Only TLS 1.3 suites are listed, which OpenSSL always offers.
@@ -125,9 +125,9 @@ _PROXIES: dict[str, Reader] = {
 
 
 def _proxies(block: Block) -> Proxies | None:
-    """Parse the X-Forwarded-For settings.
+    """Parse a listener's `x_forwarded_for_*` settings, or return None if no proxy address is authorized.
 
-    Without authorized addresses, OpenBao ignores the others, but here setting one is an error.
+    Raise ConfigError if one is enabled without `x_forwarded_for_authorized_addrs`. OpenBao ignores it in that case.
     """
     found = {key.removeprefix(_FORWARDED_FOR): value for key, value in scalars(block, _PROXIES).items()}
     authorized = found.pop("authorized_addrs", ())

@@ -27,7 +27,10 @@ _LABELS = ("all", "approle", "userpass")
 
 
 def parse(raw: Block, environ: Mapping[str, str], warnings: list[str]) -> LockoutConfig:
-    """Return the lockout rule for each label. Settings that a block leaves out come from the block "all"."""
+    """Parse the `user_lockout` blocks into a lockout rule for each auth method type.
+
+    Settings that a block leaves out come from the block `user_lockout "all"`.
+    """
     found: dict[str, dict[str, Any]] = {}
     try:
         blocks = labelled(raw, "user_lockout", "type")

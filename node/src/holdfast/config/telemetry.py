@@ -47,7 +47,7 @@ _SINKS = (
     "circonus_broker_id circonus_broker_select_tag"
 )
 _YES = (None, "", True, "true", "1")
-_UNFILTERED = "all series are served; drop some where they are scraped"
+_UNFILTERED = "all metrics are served; filter them in the scraper"
 _UNSUPPORTED: Mapping[str, UnsupportedSetting] = {
     **dict.fromkeys(_SINKS.split(), UnsupportedSetting(False, "metrics are sent nowhere; scrape sys/metrics")),
     "disable_hostname": UnsupportedSetting(False, "the name of the host is never part of a metric's name", _YES),
@@ -65,13 +65,13 @@ def parse(top: Block, warnings: list[str]) -> Telemetry:
     try:
         blocks = as_blocks(top, "telemetry")
     except ConfigError as error:
-        warnings.append(f"{error}; it is left out")
+        warnings.append(f"{error}; it is ignored")
         return Telemetry()
     return Telemetry(**_read(blocks, KEYS, _UNSUPPORTED, warnings))
 
 
 def listener_settings(listener: Block, warnings: list[str]) -> dict[str, Any]:
-    """Return the `Listener` fields that its telemetry blocks set.
+    """Return the metrics settings from a listener's `telemetry` blocks, as fields for `Listener`.
 
     Raise ConfigError for an unsupported security setting.
     """
@@ -93,7 +93,7 @@ def _read(
             try:
                 found |= scalars(block, {key: reader})
             except ConfigError as error:
-                warnings.append(f"{error}; it is {'taken for true' if key in _FAIL_SAFE else 'left out'}")
+                warnings.append(f"{error}; it is {'treated as true' if key in _FAIL_SAFE else 'ignored'}")
                 if key in _FAIL_SAFE:
                     found[key] = _FAIL_SAFE[key]
     return found

@@ -19,9 +19,10 @@ _OFF: tuple[Any, ...] = (None, False, "false", 0, "0", "", [])
 
 @dataclass(frozen=True, slots=True)
 class UnsupportedSetting:
-    """A setting that has no effect here.
+    """An OpenBao or Vault configuration setting that holdfast does not implement.
 
-    `why` completes the message, and `off` lists the values that leave the feature disabled.
+    With `refused`, enabling it prevents the start; otherwise it causes a warning. `why` is the explanation in that
+    message. `off` lists the values that leave the feature disabled, which are accepted silently.
     """
 
     refused: bool
@@ -81,7 +82,7 @@ TOP: Mapping[str, UnsupportedSetting] = {
     "imprecise_lease_role_tracking": _IGNORED,
 }
 LISTENER: Mapping[str, UnsupportedSetting] = {
-    "proxy_protocol_behavior": _refused("the PROXY protocol is not supported; x_forwarded_for_authorized_addrs is"),
+    "proxy_protocol_behavior": _refused("the PROXY protocol is not supported; use x_forwarded_for_authorized_addrs"),
     "proxy_protocol_authorized_addrs": _refused("the PROXY protocol is not supported"),
     "tls_key_exchange_preferences": _refused("key exchanges are OpenSSL's choice"),
     "require_request_header": _refused("only OpenBao's agent and proxy look for that header"),

@@ -90,7 +90,7 @@ def _addresses(config: Config, source: str) -> Config:
         if not v.is_unspecified(host):
             api_addr = f"{listener.scheme}://{v.join_host_port(host, port)}"
         elif config.storage.clustered:
-            raise ConfigError(f"{source}: api_addr must be set, because the listener has no address of its own")
+            raise ConfigError(f"{source}: api_addr must be set, because the listener binds to all addresses")
     api_host, api_port = "", None
     try:
         if api_addr:

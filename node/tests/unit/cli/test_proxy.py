@@ -74,7 +74,7 @@ def proxy(monkeypatch: pytest.MonkeyPatch) -> Iterator[str]:
 
 def test_requests_go_through_the_proxy(proxy: str) -> None:
     assert Client(Settings(address=HTTP)).get("sys/seal-status") == {"sealed": False}
-    with pytest.raises(ClientError, match=f"cannot reach {HTTPS} by way of the proxy {proxy}") as caught:
+    with pytest.raises(ClientError, match=f"cannot reach {HTTPS} through the proxy {proxy}") as caught:
         Client(Settings(address=HTTPS)).get("sys/seal-status")
     assert "nted" not in str(caught.value)
     credentials = "Basic bWU6cGxAbnRlZA=="

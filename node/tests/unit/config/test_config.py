@@ -405,7 +405,7 @@ def test_zero_selects_the_default_for_listener_limits(tmp_path: Path) -> None:
     assert load(tmp_path, minimal(listener=f"tls_disable = true\n{zeros}")).listeners == (plain,)
     endless = load(tmp_path, minimal(listener="tls_disable = true\nmax_request_size = -1"))
     assert endless.listeners[0].max_request_size == 64 * 1024 * 1024
-    assert "there is always a limit" in endless.warnings[0]
+    assert "max_request_size cannot be unlimited" in endless.warnings[0]
 
 
 def test_tls_versions_are_ignored_when_tls_is_disabled(tmp_path: Path) -> None:

@@ -33,10 +33,10 @@ def test_supported_settings_are_honoured(tmp_path: Path) -> None:
         ('telemetry {\n prefix_filter = ["-vault.route"]\n }', "prefix_filter has no effect"),
         ("telemetry {\n other {}\n }", "unknown or unsupported key other in telemetry"),
         ('telemetry {\n metrics_prefix = "1 a"\n }', "metrics_prefix: a name of letters"),
-        ("telemetry {\n metrics_prefix {}\n }", "metrics_prefix: a string is expected; it is left out"),
+        ("telemetry {\n metrics_prefix {}\n }", "metrics_prefix: a string is expected; it is ignored"),
         ("telemetry {\n usage_gauge_period = [1]\n }", "usage_gauge_period: a duration"),
         ('telemetry {\n prometheus_retention_time = "soon"\n }', "prometheus_retention_time: a duration"),
-        ("telemetry = true", "telemetry must be a block, not a value; it is left out"),
+        ("telemetry = true", "telemetry must be a block, not a value; it is ignored"),
     ],
 )
 def test_unsupported_settings_cause_a_warning(tmp_path: Path, top: str, warning: str) -> None:
@@ -51,4 +51,4 @@ def test_an_invalid_value_does_not_expose_metrics(tmp_path: Path) -> None:
     config = load(tmp_path, 'telemetry {\n unauthenticated_metrics_access = "on"\n disallow_metrics = "on"\n }')
     (listener,) = config.listeners
     assert (listener.unauthenticated_metrics_access, listener.disallow_metrics) == (False, True)
-    assert [warning.rpartition("; ")[2] for warning in config.warnings] == ["it is left out", "it is taken for true"]
+    assert [warning.rpartition("; ")[2] for warning in config.warnings] == ["it is ignored", "it is treated as true"]

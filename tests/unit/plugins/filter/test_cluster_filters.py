@@ -136,7 +136,7 @@ def test_an_ipv6_host_gets_bracketed_default_addresses(tmp_path: pathlib.Path) -
 
 @pytest.mark.parametrize(
     ("values", "text"),
-    [({"holdfast_wait_timeout": "2m"}, "holdfast_wait_timeout"), ({"holdfast_status_fial": False}, "is holdfast_status_fail meant")],
+    [({"holdfast_wait_timeout": "2m"}, "holdfast_wait_timeout"), ({"holdfast_status_fial": False}, "did you mean holdfast_status_fail")],
 )
 def test_wrong_variables_of_the_inventory_are_refused_with_their_host(values: dict[str, t.Any], text: str) -> None:
     with pytest.raises(AnsibleFilterError, match=f"the variables of the host b: .*{text}"):

@@ -107,7 +107,7 @@ def test_a_partial_failure_reports_the_written_policies(lab: Lab, monkeypatch: p
     node = lab.nodes["n1"]
     answer = node.answer
     monkeypatch.setattr(node, "answer", lambda m, p, t, r: (400, ["no"]) if m == "PUT" and p.endswith("/b") else answer(m, p, t, r))
-    with pytest.raises(ModuleFailed, match="done by then: wrote a") as caught:
+    with pytest.raises(ModuleFailed, match="completed before the error: wrote a") as caught:
         run_module(acl_policy.main, lab.params(cluster, policies={"a": POLICY, "b": POLICY, "c": POLICY}))
     assert (caught.value.result["changed"], caught.value.result["written"]) == (True, ["a"])
 

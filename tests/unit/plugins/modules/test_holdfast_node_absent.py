@@ -104,7 +104,7 @@ def test_paths_that_cannot_be_removed_are_reported(host: Host, mount: Mount) -> 
     ):
         with pytest.raises(ModuleFailed) as failed:
             host.run("absent")
-        assert f"could not be removed: {fault}. Make it" in str(failed.value)
+        assert f"could not be removed: {fault}. Make them" in str(failed.value)
         assert (host.root / "config" / "a" / "holdfast.hcl").exists() is configured
         subprocess.run(["umount", path], check=True)
     host.run("absent")
@@ -122,7 +122,7 @@ def test_a_symlink_owned_by_the_servers_account_is_not_followed(host: Host) -> N
     (host.root / "data" / "a").symlink_to(other)
     for path in (host.root / "data", host.root / "data" / "a"):
         os.chown(path, 65534, 65534, follow_symlinks=False)
-    with pytest.raises(ModuleFailed, match=r"data/a .a link that is not of root"):
+    with pytest.raises(ModuleFailed, match=r"data/a .a symbolic link that root does not own"):
         host.run("absent")
     assert (other / "file").exists()
 
@@ -150,5 +150,5 @@ def test_another_users_link_in_a_world_writable_directory_is_not_followed(tmp_pa
     link.parent.chmod(0o1777)
     link.symlink_to(tmp_path / "other")
     os.chown(link, 65534, 65534, follow_symlinks=False)
-    assert removal.remove(str(link)) == [f"{link} (a link that is not of root)"]
+    assert removal.remove(str(link)) == [f"{link} (a symbolic link that root does not own)"]
     assert (tmp_path / "other" / "file").exists()

@@ -105,13 +105,13 @@ def test_the_old_ca_is_kept_while_a_server_still_uses_it(lab: Lab, tmp_path: pat
         with pytest.raises(ModuleFailed, match="n1: still using a certificate of the old CA"):
             run(tmp_path, check, ca_rotation="finish", **wish)
     lab.nodes["n1"].stop()
-    with pytest.raises(ModuleFailed, match=r"n1 .*: no answer"):
+    with pytest.raises(ModuleFailed, match=r"n1 .*: no response"):
         run(tmp_path, ca_rotation="finish", **wish)
     assert trusted(tmp_path) == both
     for name in ("pem", "key"):
         (lab.tls / f"switched.{name}").write_bytes((tmp_path / f"n1.{name}").read_bytes())
     wish["servers"][0]["url"] = lab.node("n2", certificate="switched").url
-    assert run(tmp_path, ca_rotation="finish", **wish)["issued"] == {"ca.pem": ["the CA before is no longer trusted"]}
+    assert run(tmp_path, ca_rotation="finish", **wish)["issued"] == {"ca.pem": ["the previous CA is no longer trusted"]}
 
 
 def test_a_renewed_ca_keeps_the_others_that_are_trusted(tmp_path: pathlib.Path) -> None:

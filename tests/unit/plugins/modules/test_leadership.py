@@ -182,7 +182,7 @@ def test_seal_advises_stopping_servers_that_a_restart_would_unseal(lab: Lab, clu
     for node in lab.nodes.values():
         node.seal_type = "transit"
     run_module(raft_seal.main, lab.params(cluster))
-    assert "Stop those: a restart would unseal them" in said[0]
+    assert "Stop those servers: a restart would unseal them" in said[0]
 
 
 def test_ansible_can_render_the_diff(lab: Lab, cluster: FakeCluster) -> None:
@@ -247,7 +247,7 @@ def test_a_partial_seal_reports_sealed_and_unsealed_servers(lab: Lab, cluster: F
     for name in ("n2", "n3"):
         answer = lab.nodes[name].answer
         monkeypatch.setattr(lab.nodes[name], "answer", lambda m, p, t, r, a=answer: (500, ["no"]) if p == "sys/seal" else a(m, p, t, r))
-    with pytest.raises(ModuleFailed, match=r"not every server could be sealed: .*Restart those: they come up sealed") as caught:
+    with pytest.raises(ModuleFailed, match=r"not every server could be sealed: .*Restart those servers: they come up sealed") as caught:
         run_module(raft_seal.main, lab.params(cluster))
     assert (caught.value.result["changed"], caught.value.result["sealed"]) == (True, [lab.nodes["n1"].url])
 

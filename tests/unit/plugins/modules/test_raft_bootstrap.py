@@ -90,7 +90,7 @@ def test_nothing_to_do_when_a_peer_is_initialised(lab: Lab, params: dict[str, t.
 
 
 def test_an_unreachable_peer_prevents_initialisation(node: FakeNode, params: dict[str, t.Any]) -> None:
-    with pytest.raises(ModuleFailed, match=r"127\.0\.0\.1:1 did not answer, so there may be a cluster that is initialised"):
+    with pytest.raises(ModuleFailed, match=r"127\.0\.0\.1:1 did not respond, so there may be a cluster that is initialised"):
         run({**params, "peers": ["https://127.0.0.1:1"], "wait_timeout": 1})
     assert not node.initialized
 
@@ -124,7 +124,7 @@ def test_an_unreachable_peer_is_not_waited_for_when_another_is_initialised(lab: 
 
 
 def test_check_mode_does_not_wait_for_peers(node: FakeNode, params: dict[str, t.Any]) -> None:
-    with pytest.raises(ModuleFailed, match="did not answer"):
+    with pytest.raises(ModuleFailed, match="did not respond"):
         run({**params, "peers": ["https://127.0.0.1:1"], "wait_timeout": 600}, check=True)
 
 
@@ -229,7 +229,7 @@ def killed(params: dict[str, t.Any], at: str) -> None:
 def test_a_kill_between_init_and_storing_the_keys_is_reported(node: FakeNode, params: dict[str, t.Any]) -> None:
     killed(params, "before-write")
     assert node.initialized
-    with pytest.raises(ModuleFailed, match=r"interrupted before its shares were written.*move its data directory away") as caught:
+    with pytest.raises(ModuleFailed, match=r"interrupted before its unseal keys were stored.*move its data directory away") as caught:
         run(params)
     assert node.url in caught.value.result["msg"]
     node.cluster, node.sealed = None, True  # Wipe and restart the server, as the error advises.
@@ -254,9 +254,9 @@ def test_a_kill_before_init_is_harmless(node: FakeNode, params: dict[str, t.Any]
 
 def test_a_lost_init_response_is_reported(node: FakeNode, params: dict[str, t.Any]) -> None:
     node.drop_init_answer = True
-    with pytest.raises(ModuleFailed, match="interrupted before its shares were written"):
+    with pytest.raises(ModuleFailed, match="interrupted before its unseal keys were stored"):
         run(params)
-    with pytest.raises(ModuleFailed, match="interrupted before its shares were written"):
+    with pytest.raises(ModuleFailed, match="interrupted before its unseal keys were stored"):
         run(params)
 
 
@@ -267,9 +267,9 @@ def test_an_error_after_initialisation_is_reported_as_lost_keys(
     """The next run must fail too, instead of assuming that the keys are stored elsewhere."""
     init = node.init
     monkeypatch.setattr(node, "init", lambda body: (status, ["error decoding given PGP key"] if init(body) else []))
-    with pytest.raises(ModuleFailed, match=rf"shares were written.*move its data directory away.*answered {status}"):
+    with pytest.raises(ModuleFailed, match=rf"unseal keys were stored.*move its data directory away.*answered {status}"):
         run(params)
-    with pytest.raises(ModuleFailed, match="interrupted before its shares were written"):
+    with pytest.raises(ModuleFailed, match="interrupted before its unseal keys were stored"):
         run(params)
 
 
@@ -281,7 +281,7 @@ def test_a_gateway_that_gives_up_before_the_server_is_initialised(
     with pytest.raises(ModuleFailed, match="answered 504"):
         run(params)
     init(sent[0])
-    with pytest.raises(ModuleFailed, match="interrupted before its shares were written"):
+    with pytest.raises(ModuleFailed, match="interrupted before its unseal keys were stored"):
         run(params)
 
 
@@ -352,7 +352,7 @@ def test_each_key_holder_gets_a_file(node: FakeNode, params: dict[str, t.Any], t
     taken = tmp_path / "shares" / "eve.asc"
     taken.parent.mkdir()
     taken.touch()
-    with pytest.raises(ModuleFailed, match=r"eve\.asc is there already, and no share is ever overwritten"):
+    with pytest.raises(ModuleFailed, match=r"eve\.asc already exists, and key shares are never overwritten"):
         run(wish)
     taken.unlink()
     done = run(wish)

@@ -170,7 +170,7 @@ def test_supplied_certificates_are_validated(server: dict[str, t.Any], ca: dict[
     assert certificate_faults(certificate, other_key, anchor) == ["the key does not belong to the certificate"]
     assert certificate_faults(certificate, "", anchor) == ["the key is missing"]
     assert certificate_faults("", key, anchor) == ["the certificate is missing"]
-    assert certificate_faults(certificate, key, "rubbish") == ["the CA is damaged, or something else than PEM"]
+    assert certificate_faults(certificate, key, "rubbish") == ["the CA is damaged, or is not PEM"]
     for days, text in ((1, "the certificate is not valid before"), (-366, "the certificate expired at")):
         issued(server, at(days))
         (fault,) = certificate_faults(*read(server["path"], server["privatekey_path"]), anchor)

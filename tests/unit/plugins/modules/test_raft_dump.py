@@ -316,6 +316,6 @@ def test_a_restore_is_refused_when_the_leader_is_unreachable(place: Place) -> No
     leader, other = place.nodes
     assert other.cluster is not None
     other.sealed, other.cluster.members[other.node_id] = False, Member(other.address, voter=True)
-    with pytest.raises(ModuleFailed, match=f"the leader {leader.url} does not answer .* nothing was changed"):
+    with pytest.raises(ModuleFailed, match=f"the leader {leader.url} does not respond .* nothing was changed"):
         place.run("restored", url=["https://127.0.0.1:1", other.url])
     assert (leader.seals, other.seals) == (0, 0)

@@ -82,7 +82,7 @@ def test_the_serving_check_needs_an_unsealed_healthy_member(lab: Lab, cluster: F
     del cluster.members["n2"]
     refused(lab, cluster, "serving", "n2 is not a member")
     lab.nodes["n2"].stop()
-    refused(lab, cluster, "serving", "n2 does not answer", leave_sealed=True)
+    refused(lab, cluster, "serving", "n2 does not respond", leave_sealed=True)
 
 
 def test_a_voter_that_gets_no_log_is_not_healthy_whatever_autopilot_says(
@@ -139,7 +139,7 @@ def test_a_sealed_openbao_member_is_not_matched_by_address(lab: Lab, cluster: Fa
     cluster.forgetful = True
     members = {f"vault{name[1]}": node.url for name, node in lab.nodes.items()}
     lab.nodes["n2"].sealed = True
-    refused(lab, cluster, "dispensable", "n2 does not answer", members=members, node_id="vault3")
+    refused(lab, cluster, "dispensable", "n2 does not respond", members=members, node_id="vault3")
     refused(lab, cluster, "dispensable", "vault2 is no member of this cluster", members=members, node_id="vault2")
 
 

@@ -266,5 +266,5 @@ def test_quorum_loss_is_reported_with_advice(lab: Lab, monkeypatch: pytest.Monke
     monkeypatch.setattr(standby, "answer", lambda *request: (500, ["no leader"]) if "storage/raft" in str(request) else answer(*request))
     info = run_module(raft_info.main, lab.params(cluster))
     (text,) = (text for text in info["problems"] if "the membership cannot be read" in text)
-    assert f"names {lab.nodes['n1'].url}, which does not answer" in text
-    assert "Without a majority no leader can be elected (quorum loss): start the servers that do not answer" in text
+    assert f"reports the leader {lab.nodes['n1'].url}, which does not respond" in text
+    assert "Without a majority no leader can be elected (quorum loss): start the servers that do not respond" in text

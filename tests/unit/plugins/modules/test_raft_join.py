@@ -218,7 +218,7 @@ def test_a_server_of_a_restored_copy_of_the_cluster_is_refused(lab: Lab, cluster
 def test_an_address_that_belongs_to_another_member_is_refused(lab: Lab, cluster: FakeCluster, params: dict[str, t.Any]) -> None:
     """Two hosts have the same address. The server there may be its cluster's only member, so its data must not be touched."""
     for node in [node for node in lab.nodes.values() if node.cluster is cluster]:
-        with pytest.raises(ModuleFailed, match=f"is answered by {node.node_id} of this cluster, which has no member n8") as caught:
+        with pytest.raises(ModuleFailed, match=f"belongs to {node.node_id} of this cluster, which has no member n8") as caught:
             run({**params, "url": node.url, "node_id": "n8"})
         assert "If that server was removed" in str(caught.value)
 
@@ -244,7 +244,7 @@ def test_a_failed_challenge_suggests_the_missing_tls_option(
     """OpenBao and Vault write the reason only to their logs."""
     joiner.join = lambda _body: (500, ["failed to join raft cluster: failed to get raft challenge"])  # type: ignore[method-assign]
     wish = {**params, "leader_ca_cert_file": str(lab.tls / trusted) if trusted else None}
-    with pytest.raises(ModuleFailed, match=f"failed to get raft challenge; it does not reach the leader, or .*{cure}"):
+    with pytest.raises(ModuleFailed, match=f"failed to get raft challenge; the joining server cannot reach the leader, or .*{cure}"):
         run(wish)
 
 

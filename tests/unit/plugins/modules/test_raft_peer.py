@@ -76,7 +76,7 @@ def test_dead_servers_are_removed_before_live_ones(lab: Lab, cluster: FakeCluste
 def test_an_unsafe_removal_is_refused_before_any_step(lab: Lab, cluster: FakeCluster) -> None:
     """The second removal would be unsafe, so the first is not done either."""
     cluster.members["n4"].healthy = cluster.members["n5"].healthy = False
-    with pytest.raises(ModuleFailed, match="not a majority"):
+    with pytest.raises(ModuleFailed, match="not a quorum"):
         run(lab.params(cluster, node_ids=["n2", "n3"], state="absent"))
     assert cluster.calls == []
     run(lab.params(cluster, node_ids=["n2"], state="absent", force=True))
@@ -161,7 +161,7 @@ def test_permissions_for_later_steps_are_checked_first(lab: Lab, cluster: FakeCl
 def test_a_partial_failure_reports_the_completed_steps(lab: Lab, cluster: FakeCluster, monkeypatch: pytest.MonkeyPatch) -> None:
     """The token cannot query its capabilities, so the failure is not detected in advance."""
     cluster.capabilities, cluster.denied = [], {"sys/step-down"}
-    with pytest.raises(ModuleFailed, match="permission denied; done by then: remove n4") as caught:
+    with pytest.raises(ModuleFailed, match="permission denied; completed before the error: remove n4") as caught:
         run(lab.params(cluster, node_ids=["n1", "n4"], state="absent"))
     assert (caught.value.result["changed"], caught.value.result["steps"]) == (True, ["remove n4"])
 

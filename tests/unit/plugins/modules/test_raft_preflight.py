@@ -173,7 +173,7 @@ def silent_command(build: Build) -> None:
 
 
 FAULTS: list[tuple[t.Callable[[Build], None], str]] = [
-    (no_file, "init.json is not there"),
+    (no_file, "init.json does not exist"),
     (a_directory, "cannot be read: Is a directory"),
     (empty, "contains no unseal keys"),
     (broken, "contains no unseal keys"),
@@ -205,7 +205,7 @@ def test_a_denied_token_from_the_environment_is_named_as_such(build: Build, monk
     monkeypatch.setenv("VAULT_TOKEN", "s.of-another-cluster")
     build.pending()
     build.options = {"token": "s.of-another-cluster", "token_file": ""}
-    assert "permission denied; it was asked with the token of the environment variable VAULT_TOKEN" in build.refused()
+    assert "permission denied; the request used the token of the environment variable VAULT_TOKEN" in build.refused()
 
 
 @pytest.mark.parametrize(("fault", "text"), FAULTS, ids=lambda value: getattr(value, "__name__", None))
@@ -351,7 +351,7 @@ def test_a_new_cluster_is_recognised(lab: Lab, tmp_path: pathlib.Path) -> None:
         lab.nodes[node_id].stop()
     assert build.run()["initialized"] is False
     build.hosts["n2"].update(present=False)
-    assert "n2 of the group do not answer" in build.refused()
+    assert "n2 of the group do not respond" in build.refused()
 
 
 def test_a_new_cluster_is_refused_if_its_keys_cannot_be_stored(lab: Lab, tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -365,7 +365,7 @@ def test_a_new_cluster_is_refused_if_its_keys_cannot_be_stored(lab: Lab, tmp_pat
         build.run()
     (tmp_path / "file").write_text("")
     build.options = {"shares_file": str(tmp_path / "file" / "keys" / "init.json")}
-    assert "could not be kept" in build.refused()
+    assert "could not be stored" in build.refused()
     build.options = {"shares_file": str(tmp_path / "new" / "keys" / "init.json")}
     assert build.run()["initialized"] is False
     monkeypatch.setenv("AWX_PRIVATE_DATA_DIR", "/runner")
@@ -411,7 +411,7 @@ def test_invalid_init_settings_are_refused_before_installation(lab: Lab, tmp_pat
     assert build.run()["initialized"] is False
     (tmp_path / "shares").mkdir()
     (tmp_path / "shares" / "ann.asc").write_text("another's")
-    assert "no share is ever overwritten" in build.refused()
+    assert "key shares are never overwritten" in build.refused()
     program = tmp_path / "keep"
     build.options = {"shares_file": None, "token_file": None, "shares_command": [str(program)]}
     assert "keep read failed: No such file" in build.refused()
@@ -447,7 +447,7 @@ def test_an_interrupted_init_is_left_to_raft_bootstrap(build: Build) -> None:
     build.keys.with_name("init.json.pending").write_text(" " * 100)
     assert build.run()["shares"]
     build.pending("n2")
-    assert "init.json is not there" in build.refused()
+    assert "init.json does not exist" in build.refused()
 
 
 def test_a_first_build_with_limit_is_refused_before_there_is_a_ca(build: Build, tmp_path: pathlib.Path) -> None:

@@ -144,7 +144,7 @@ def test_replaced_keys_are_not_reinstalled(two_controllers: tuple[Build, pathlib
     build, first = two_controllers
     assert build.run()["certificates_due"] is False
     made(build, first, "2026-01-03")
-    assert "n1, n2, n3: the certificate there is newer than" in build.refused()
+    assert "n1, n2, n3: the host's certificate is newer than" in build.refused()
     for node_id in build.hosts:
         (pathlib.Path(build.options["certificate_dir"]) / f"{node_id}.pem").unlink()
     assert "n1, n2, n3: " in build.refused(), "the leaked key would get a new certificate"

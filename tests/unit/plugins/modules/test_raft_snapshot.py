@@ -382,7 +382,7 @@ def test_a_snapshot_is_restored_only_into_a_compatible_product(
 
 
 def test_a_missing_file_is_reported_before_any_request(lab: Lab, cluster: FakeCluster, path: pathlib.Path) -> None:
-    with pytest.raises(ModuleFailed, match=r"is not there .*nothing was restored"):
+    with pytest.raises(ModuleFailed, match=r"does not exist .*nothing was restored"):
         run(lab.params(cluster, path=str(path), state="restored"))
     assert lab.nodes["n1"].requests == []
 

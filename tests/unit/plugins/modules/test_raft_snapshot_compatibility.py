@@ -35,8 +35,8 @@ def untouched(cluster: FakeCluster, path: pathlib.Path) -> bool:
 @pytest.mark.parametrize(
     ("theirs", "ours", "text"),
     [
-        ("shamir", "static", "with unseal keys, and .* has the seal static.*Nothing was sent.*no stanza seal"),
-        ("static", "shamir", "with the seal static, and .* has unseal keys.*Nothing was sent.*the stanza seal of that cluster"),
+        ("shamir", "static", "with unseal keys, and .* has the seal static.*Nothing was sent.*no seal stanza"),
+        ("static", "shamir", "with the seal static, and .* has unseal keys.*Nothing was sent.*the seal stanza of that cluster"),
         ("awskms", "transit", "with the seal awskms, and .* has the seal transit"),
     ],
 )

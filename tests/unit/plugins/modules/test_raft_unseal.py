@@ -155,7 +155,7 @@ def test_shares_are_not_blamed_for_other_faults(lab: Lab, cluster: FakeCluster, 
     monkeypatch.setattr(lab.nodes["n2"], "unseal", lambda body: (500, ["failed to join: address already in use"]))
     with pytest.raises(ModuleFailed, match="could not be unsealed: failed to join: address already in use") as caught:
         run(params(lab, shares=cluster.shares))
-    assert "the shares of this cluster" not in str(caught.value)
+    assert "the unseal keys of this cluster" not in str(caught.value)
 
 
 def test_too_few_keys_are_reported_before_anything_is_sent(lab: Lab, cluster: FakeCluster) -> None:

@@ -109,7 +109,9 @@ def test_an_http_address_from_the_user_is_used(lab: Lab, plain: Plain) -> None:
 @pytest.mark.parametrize("given", [(), ("https://127.0.0.1:1",), ("https://127.0.0.1:1", "http://127.0.0.1"), ("http://h", "https://h")])
 def test_a_discovered_http_address_is_refused(plain: Plain, given: tuple[str, ...]) -> None:
     client = Client(plain.url, Settings(token="s.x", given=given, timeout=5))
-    with pytest.raises(Unreachable, match=r"the servers name http://.*a token is never sent over plain http .*; check api_addr"):
+    with pytest.raises(
+        Unreachable, match=r"the servers report the address http://.*a token is never sent over plain http .*; check api_addr"
+    ):
         client.put("sys/unseal", {"key": "secret"})
     assert plain.heard == []
 

@@ -60,7 +60,7 @@ def test_a_port_holder_is_reported_without_permission_to_inspect_it(monkeypatch:
         own, other = (f'  address = "127.0.0.1:1"\n  cluster_address = "{place}"\n' for place in (address, "127.0.0.1:2"))
         assert neighbours.holder_of(address, os.getpid(), own) == ""
         for pid, configuration in ((os.getpid(), other), (0, own)):
-            assert "which this task may not look at" in neighbours.holder_of(address, pid, configuration)
+            assert "which this task may not inspect" in neighbours.holder_of(address, pid, configuration)
 
 
 def test_a_unit_left_by_an_earlier_attempt_is_reported(

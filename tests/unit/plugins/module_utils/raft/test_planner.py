@@ -151,7 +151,7 @@ def test_role_changes_are_planned() -> None:
     [
         (view(server("n1", leader=True)), {"n1": "absent"}, "last voter"),
         (view(server("n1", leader=True), server("n2", "learner")), {"n1": "absent"}, "last voter"),
-        (three(n2=False, n3=False), {"n2": "absent"}, "not a majority"),
+        (three(n2=False, n3=False), {"n2": "absent"}, "not a quorum"),
         (three(n2=False), {"n3": "absent"}, "after remove of n3 only 1 of 2"),
         (three(n2=False), {"n3": "non_voter"}, "after demote of n3"),
         (three(n2=False), {"n1": "absent"}, "after remove of n1 only 1 of 2"),

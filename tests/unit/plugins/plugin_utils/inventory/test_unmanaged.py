@@ -36,7 +36,7 @@ def test_the_inventory_group_is_selected(groups: dict[str, list[str]], given: st
         ("openbao", "", "", False, "give -e holdfast_group=openbao"),
         ("vault", "", "vault", False, ""),
         ("vault", "", "vault", True, "holdfast_service=vault"),
-        ("holdfast", "", "bao", True, "these work: status"),
+        ("holdfast", "", "bao", True, "work with unmanaged servers: status"),
     ],
 )
 def test_unsuitable_playbooks_are_refused(group: str, given: str, service: str, installs: bool, text: str) -> None:
@@ -59,7 +59,7 @@ LOADED = {"LoadState": "loaded", "ActiveState": "active", "UnitFileState": "enab
         ({"status": {"LoadState": "not-found"}}, False, "no service vault"),
         ({"status": {"LoadState": "masked"}}, False, "(masked)"),
         ({"status": {}, "msg": "Failed to find required executable systemctl."}, False, "executable systemctl)"),
-        ({}, False, "systemd says nothing"),
+        ({}, False, "systemd reports no status"),
     ],
 )
 def test_the_systemd_unit_is_validated(seen: dict[str, t.Any], reboot: bool, text: str) -> None:

@@ -28,8 +28,8 @@ SOURCES = PLAYBOOKS + "".join(path.read_text() for path in (ROOT / "plugins" / "
 @pytest.mark.parametrize(
     ("given", "text"),
     [
-        ({"holdfast_snapshot_fil": "a"}, "there is no variable holdfast_snapshot_fil; is holdfast_snapshot_file meant?"),
-        ({"holdfast_node_log_lvel": "debug"}, "is holdfast_node_log_level meant?"),
+        ({"holdfast_snapshot_fil": "a"}, "there is no variable holdfast_snapshot_fil; did you mean holdfast_snapshot_file?"),
+        ({"holdfast_node_log_lvel": "debug"}, "did you mean holdfast_node_log_level?"),
         ({"holdfast_wait_timeout": "soon"}, "holdfast_wait_timeout"),
         ({"holdfast_restart": "maybe"}, "holdfast_restart"),
         ({"holdfast_wait_timeout": "0"}, "holdfast_wait_timeout must be at least 1, not 0"),

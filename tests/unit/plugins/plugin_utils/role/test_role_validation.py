@@ -39,7 +39,7 @@ WRONG: list[tuple[t.Any, str]] = [
     ([{"auto_join": "provider=dns host"}], "auto_join has a word without an equals sign after it"),
     (
         [{"auto_join": "provider=aws secret_access_key=planted"}],
-        "the value of secret_access_key in auto_join is a secret and would stand in the configuration: put it into "
+        "the value of secret_access_key in auto_join is a secret and would be written to the configuration: put it into "
         "holdfast_environment, which is kept in a file that only the node's account may read, as AWS_SECRET_ACCESS_KEY",
     ),
     ([{"auto_join": "provider=aws access_key_id=planted"}], "put it into holdfast_environment"),
@@ -99,8 +99,8 @@ def test_the_extras_match_the_server_package() -> None:
     ("value", "text"),
     [
         ("A=b", "it must be a dictionary"),
-        ({"A-B": "planted"}, "A-B is no name of a variable"),
-        ({"1A": "planted"}, "1A is no name"),
+        ({"A-B": "planted"}, "A-B is not a valid variable name"),
+        ({"1A": "planted"}, "1A is not a valid variable name"),
         ({"HOLDFAST_CONFIG_HASH": "planted"}, "HOLDFAST_CONFIG_HASH is set by the role itself"),
         ({"A": "planted\nB"}, "the value of A must be one line of text"),
         ({"A": None}, "the value of A must be one line of text"),
