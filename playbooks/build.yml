@@ -17,7 +17,7 @@
   any_errors_fatal: true
   vars_files: [vars/plan.yml]
   tasks:
-    - name: Keep the CA and the certificates, on the controller
+    - name: Manage the CA and the certificates on the controller
       holdfast.raft.on_controller:
         pki: "{{ holdfast_plan.pki }}"
       run_once: true
@@ -58,7 +58,7 @@
   any_errors_fatal: true
   vars_files: [vars/plan.yml]
   tasks:
-    - name: Initialise the first server, unless one is
+    - name: Initialise the first server of a new cluster
       holdfast.raft.raft_bootstrap:
         url: "{{ holdfast_plan.first }}"
         peers: "{{ holdfast_plan.api.url | difference([holdfast_plan.first]) }}"

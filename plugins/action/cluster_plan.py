@@ -45,11 +45,11 @@ class ActionModule(ActionBase):  # type: ignore[misc]
             return {**result, "failed": True, "msg": "there is no plan of this cluster: run the playbook from its beginning"}
         plan = Plan(
             playbook=options["playbook"] or earlier["playbook"],
-            given=RunVariables(given),
+            variables=RunVariables(given),
             groups=values["groups"],
             hostvars=values["hostvars"],
-            here=values["ansible_play_hosts"],
-            called=values["ansible_play_hosts_all"],
+            play_hosts=values["ansible_play_hosts"],
+            initial_hosts=values["ansible_play_hosts_all"],
             environment=os.environ,
             check_mode=bool(self._task.check_mode),
             result=options["result"],
@@ -71,7 +71,7 @@ class ActionModule(ActionBase):  # type: ignore[misc]
             names |= used_by("build")
         of_first = values["hostvars"].raw_get(first)
         of_play = {name: value for name, value in values.items() if name not in of_first}
-        for host in plan.here:
+        for host in plan.play_hosts:
             check_templates(self._templar, host, values if host == first else {**of_play, **values["hostvars"].raw_get(host)}, names)
 
     def _run_step(self, plan: Plan, name: str, earlier: PlanResult, values: Values) -> Values:
@@ -83,7 +83,11 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         def run(module: str, tolerate: bool = False, **options: t.Any) -> Values:
             api = plan.api() if name in PLANNING_STEPS else earlier["api"]
             return run_module(
-                self, values, module, tolerate, **with_api_defaults(module, options, {**api, "token": plan.given.text("holdfast_token")})
+                self,
+                values,
+                module,
+                tolerate,
+                **with_api_defaults(module, options, {**api, "token": plan.variables.text("holdfast_token")}),
             )
 
         function = step(plan.playbook, name)

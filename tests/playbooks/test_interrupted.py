@@ -49,7 +49,7 @@ def killed_at(cluster: LocalCluster, task: str, playbook: str, *arguments: str, 
 
 
 POINTS: list[tuple[str, str]] = [
-    ("Keep the CA and the certificates", "changed: [n"),
+    ("Manage the CA and the certificates", "changed: [n"),
     ("Ensure that the node's state is present", ""),
     ("Ensure that the node's state is present", "changed: [n"),
     ("Initialise the first server", "changed: [n1"),

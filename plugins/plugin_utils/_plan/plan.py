@@ -29,33 +29,35 @@ RunModule = t.Callable[..., t.Dict[str, t.Any]]  # Runs a module on the controll
 class Plan:
     """The inventory and variables of one playbook run.
 
-    `given` holds the play's variables, and `hostvars` those of each host. `here` lists the hosts that are still in the play, which are
-    fewer than the group with --limit. `called` lists the hosts that the play started with. In the step `end`, `result` is the result of
+    `variables` holds the play's variables, and `hostvars` those of each host. `play_hosts` lists the hosts that are still in the play,
+    which are
+    fewer than the group with --limit. `initial_hosts` lists the hosts that the play started with. In the step `end`, `result` is the
+    result of
     the task that made the changes.
     """
 
     playbook: str
-    given: RunVariables
+    variables: RunVariables
     groups: t.Mapping[str, t.Sequence[str]]
     hostvars: t.Mapping[str, Variables]
-    here: t.Sequence[str]
-    called: t.Sequence[str]
+    play_hosts: t.Sequence[str]
+    initial_hosts: t.Sequence[str]
     environment: t.Mapping[str, str]
     check_mode: bool = False
     result: t.Mapping[str, t.Any] = dataclasses.field(default_factory=dict)
 
     @functools.cached_property
     def group(self) -> str:
-        return group_of(self.groups, self.given.text("holdfast_group"))
+        return group_of(self.groups, self.variables.text("holdfast_group"))
 
     @functools.cached_property
     def name(self) -> str:
-        return self.given.text("holdfast_cluster_name", "holdfast")
+        return self.variables.text("holdfast_cluster_name", "holdfast")
 
     @functools.cached_property
     def service(self) -> str:
         """Return the systemd unit of unmanaged servers, or an empty string if this collection installs them."""
-        return self.given.text("holdfast_service")
+        return self.variables.text("holdfast_service")
 
     def service_of(self, host: str) -> str:
         """Return the systemd unit on one host, which may differ from that of the others."""
@@ -64,23 +66,23 @@ class Plan:
     @functools.cached_property
     def release(self) -> str:
         """Return the OpenBao or Vault release file to install, or an empty string for holdfast."""
-        return self.given.text("holdfast_release")
+        return self.variables.text("holdfast_release")
 
     def foreign(self, installs: bool) -> str:
         """Return the reason why a playbook must not run on unmanaged servers, or an empty string.
 
         A group named openbao or vault counts as managed if holdfast_release is set.
         """
-        return unmanaged_error(self.group, self.given.text("holdfast_group") or self.release, self.service, installs)
+        return unmanaged_error(self.group, self.variables.text("holdfast_group") or self.release, self.service, installs)
 
     @functools.cached_property
-    def places(self) -> ControllerPaths:
-        return ControllerPaths.of(self.given, self.name, not self.foreign(installs=True), self.environment)
+    def paths(self) -> ControllerPaths:
+        return ControllerPaths.of(self.variables, self.name, not self.foreign(installs=True), self.environment)
 
     @functools.cached_property
     def removed(self) -> list[str]:
         """Return the hosts named in holdfast_remove."""
-        return self.given.names("holdfast_remove")
+        return self.variables.names("holdfast_remove")
 
     @functools.cached_property
     def wanted(self) -> list[str]:
@@ -111,54 +113,54 @@ class Plan:
     @functools.cached_property
     def pgp_keys(self) -> list[str]:
         """Return the files with the public PGP keys of the key holders."""
-        return [absolute(path) for path in self.given.names("holdfast_pgp_keys")]
+        return [absolute(path) for path in self.variables.names("holdfast_pgp_keys")]
 
     @functools.cached_property
     def leave_sealed(self) -> bool:
         """Return whether the key holders unseal the servers, instead of the playbook."""
-        return bool(self.pgp_keys) or self.given.flag("holdfast_leave_sealed")
+        return bool(self.pgp_keys) or self.variables.flag("holdfast_leave_sealed")
 
     @functools.cached_property
     def seal_key(self) -> str:
         """Return the path of the static seal key that the playbooks manage, or an empty string if they manage none."""
-        seal = self.given.value("holdfast_seal")
+        seal = self.variables.value("holdfast_seal")
         if not isinstance(seal, dict) or "static" not in seal:  # The role reports a malformed value.
             return ""
-        return "" if isinstance(seal["static"], dict) and seal["static"].get("current_key") else self.places.seal_key
+        return "" if isinstance(seal["static"], dict) and seal["static"].get("current_key") else self.paths.seal_key
 
     @functools.cached_property
     def previous_seal_key(self) -> str:
         """Return the path of the previous seal key. The file exists during a rotation, and for restoring an older snapshot."""
-        return self.places.previous_seal_key if self.seal_key else ""
+        return self.paths.previous_seal_key if self.seal_key else ""
 
     @functools.cached_property
     def disabled_seals(self) -> list[str]:
         """Return the seals that the cluster is migrating away from, or has already left."""
-        seal = self.given.value("holdfast_seal")
+        seal = self.variables.value("holdfast_seal")
         blocks = seal.items() if isinstance(seal, dict) else ()
         return [name for name, block in blocks if isinstance(block, dict) and is_disabled(block.get("disabled"))]
 
     @functools.cached_property
     def rotates_seal_key(self) -> bool:
-        return self.playbook == "rekey" and self.given.flag("holdfast_rotate_seal_key")
+        return self.playbook == "rekey" and self.variables.flag("holdfast_rotate_seal_key")
 
     @functools.cached_property
     def reboots(self) -> bool:
-        return self.given.flag("holdfast_reboot")
+        return self.variables.flag("holdfast_reboot")
 
     @functools.cached_property
     def in_database(self) -> bool:
         """Return whether the data is in PostgreSQL. Raft then only elects the active server (ha_storage)."""
-        return self.given.text("holdfast_storage", "raft") != "raft"
+        return self.variables.text("holdfast_storage", "raft") != "raft"
 
     def api(self, kept: bool = False) -> Options:
         """Return the value of holdfast_api, without a token that was given as a variable.
 
         If `kept` is true, use the root token that is stored with the unseal keys.
         """
-        keys = self.places.keys.together() if kept else self.places.keys
+        keys = self.paths.keys.together() if kept else self.paths.keys
         places = {name: value for name, value in dataclasses.asdict(keys).items() if name != "apart"}
-        return {"url": [member.url for member in self.members.values()], "ca_cert": self.places.certificates.trusted, **places}
+        return {"url": [member.url for member in self.members.values()], "ca_cert": self.paths.certificates.trusted, **places}
 
     def described(self) -> PlanResult:
         """Return the plan as plain data for the playbooks."""
@@ -167,19 +169,19 @@ class Plan:
             "playbook": self.playbook,
             "name": self.name,
             "group": self.group,
-            "home": self.places.home,
-            "ca": self.places.certificates.ca,
-            "certificate_dir": self.places.certificates.directory,
+            "home": self.paths.home,
+            "ca": self.paths.certificates.ca,
+            "certificate_dir": self.paths.certificates.directory,
             "seal_key": self.seal_key,
             "stored_seal_key": self.seal_key if os.path.isfile(self.seal_key) else "",
             "previous_seal_key": self.previous_seal_key,
             "leaves_a_seal": bool(self.disabled_seals),
-            "old_keys": self.places.old_keys,
+            "old_keys": self.paths.old_keys,
             "service": self.service,
             "wanted": self.wanted,
             "ours": [] if self.service else self.wanted,
             "others": self.wanted if self.service else [],  # unmanaged servers
-            "here": [member.url for member in self.servers(host for host in self.here if host in self.groups[self.group]).values()],
+            "here": [member.url for member in self.servers(host for host in self.play_hosts if host in self.groups[self.group]).values()],
             **self.named({}),
             "api": self.api(),
             "leave_sealed": self.leave_sealed,

@@ -38,9 +38,9 @@ def check_unique_settings(plan: Plan) -> str:
 
 def check_ca_change_covers_all(plan: Plan) -> str:
     """Refuse to change the CA with --limit. The skipped hosts would keep certificates of the old CA."""
-    rotated = plan.playbook == "rotate_certificates" and plan.given.text("holdfast_rotate").startswith("ca_")
-    left_out = sorted(set(plan.wanted) - set(plan.called))
-    if not left_out or not (rotated or plan.given.flag("holdfast_pki_new_ca")):
+    rotated = plan.playbook == "rotate_certificates" and plan.variables.text("holdfast_rotate").startswith("ca_")
+    left_out = sorted(set(plan.wanted) - set(plan.initial_hosts))
+    if not left_out or not (rotated or plan.variables.flag("holdfast_pki_new_ca")):
         return ""
     return (
         f"All servers of a cluster have one CA, and the play leaves out {', '.join(left_out)}; nothing was changed. Run it without "
@@ -50,7 +50,7 @@ def check_ca_change_covers_all(plan: Plan) -> str:
 
 def check_ca_is_present(plan: Plan) -> str:
     """Refuse to grow a cluster whose CA certificate is not on this controller."""
-    certificates = plan.places.certificates
+    certificates = plan.paths.certificates
     if certificates.known:
         return ""
     return (
@@ -62,7 +62,7 @@ def check_ca_is_present(plan: Plan) -> str:
 
 def check_own_certificates(plan: Plan) -> str:
     """Refuse to rotate certificates that this collection did not issue."""
-    if plan.places.certificates.own_ca:
+    if plan.paths.certificates.own_ca:
         return ""
     return (
         f"The certificates of the cluster {plan.name} are not made by this collection (holdfast_pki, holdfast_ca_cert). Nothing was "
@@ -72,17 +72,17 @@ def check_own_certificates(plan: Plan) -> str:
 
 def check_ca_to_rotate(plan: Plan) -> str:
     """Refuse a rotation without the CA on this controller. The servers are not contacted, as their certificates may have expired."""
-    if os.path.isfile(plan.places.certificates.ca):
+    if os.path.isfile(plan.paths.certificates.ca):
         return ""
     return (
-        f"{plan.places.certificates.ca} is not on this controller, so there is nothing to rotate. Nothing was changed. Copy the PKI "
+        f"{plan.paths.certificates.ca} is not on this controller, so there is nothing to rotate. Nothing was changed. Copy the PKI "
         "directory of the controller that built the cluster (holdfast_pki_dir), or build it first, with the playbook holdfast.raft.build."
     )
 
 
 def check_hook_files(plan: Plan) -> str:
     """Refuse a holdfast_before_host or holdfast_after_host file that does not exist."""
-    given = [plan.given.path(f"holdfast_{name}_host") for name in ("before", "after")]
+    given = [plan.variables.path(f"holdfast_{name}_host") for name in ("before", "after")]
     lacking = [path for path in given if path and not os.path.isfile(path)]
     return f"There is no file {' and no file '.join(lacking)} on this controller. Nothing was restarted." if lacking else ""
 
@@ -108,7 +108,7 @@ def check_removed_hosts_cluster(plan: Plan) -> str:
 
 def check_pgp_keys_with_seal(plan: Plan) -> str:
     """Refuse PGP keys together with auto-unseal. Key holders get their recovery keys from the rekey playbook instead."""
-    if not (plan.pgp_keys and plan.given.value("holdfast_seal")):
+    if not (plan.pgp_keys and plan.variables.value("holdfast_seal")):
         return ""
     return (
         "With holdfast_seal nobody has to unseal a server, and holdfast_pgp_keys has no use in this playbook; nothing was changed. Leave "
@@ -118,7 +118,7 @@ def check_pgp_keys_with_seal(plan: Plan) -> str:
 
 def check_seal_key_storage(plan: Plan) -> str:
     """Refuse to create the static seal key on storage that ends with the job's container. No server unseals without it."""
-    if not plan.seal_key or os.path.isfile(plan.seal_key) or plan.given.flag("holdfast_allow_ephemeral"):
+    if not plan.seal_key or os.path.isfile(plan.seal_key) or plan.variables.flag("holdfast_allow_ephemeral"):
         return ""
     fault = _ephemeral.fault(plan.seal_key)
     return f"{fault}. Nothing was changed" if fault else ""
@@ -128,8 +128,8 @@ def check_seal_key_rotation(plan: Plan) -> str:
     """Refuse holdfast_rotate_seal_key unless build made the key, and every server can get the new one."""
     if not plan.rotates_seal_key:
         return ""
-    static = plan.given.value("holdfast_seal")["static"] if plan.seal_key else None
-    left_out = sorted(set(plan.groups[plan.group]) - (set(plan.called) - set(plan.removed)))
+    static = plan.variables.value("holdfast_seal")["static"] if plan.seal_key else None
+    left_out = sorted(set(plan.groups[plan.group]) - (set(plan.initial_hosts) - set(plan.removed)))
     if not plan.seal_key or static:
         reason = "replaces only a key that build made, while holdfast_seal is exactly {static: {}}. Otherwise see docs/rekey.md"
     elif plan.in_database:
@@ -140,7 +140,7 @@ def check_seal_key_rotation(plan: Plan) -> str:
         reason = f"needs the present key, and {plan.seal_key} is not on this controller. Copy it from the one that built the cluster"
     elif is_vault_encrypted(plan.seal_key):
         reason = f"cannot write {plan.seal_key} back encrypted. Run ansible-vault decrypt on it, then the rekey, then ansible-vault encrypt"
-    elif not plan.given.flag("holdfast_allow_ephemeral") and (fault := _ephemeral.fault(plan.seal_key)):
+    elif not plan.variables.flag("holdfast_allow_ephemeral") and (fault := _ephemeral.fault(plan.seal_key)):
         reason = f"would lose the new key: {fault}"
     else:
         return check_managed_servers(plan) or check_unique_settings(plan)
@@ -149,10 +149,10 @@ def check_seal_key_rotation(plan: Plan) -> str:
 
 def check_snapshot_file(plan: Plan) -> str:
     """Refuse a restore without a snapshot file. In an AWX workflow, the file that an earlier job saved is the default."""
-    path = snapshot_given(plan) or absolute(plan.given.text("holdfast_result_snapshot"))
+    path = snapshot_given(plan) or absolute(plan.variables.text("holdfast_result_snapshot"))
     if path and os.path.isfile(path):
         return ""
-    found = sorted(glob.glob(f"{glob.escape(plan.places.snapshots)}/{glob.escape(plan.name)}-*"))
+    found = sorted(glob.glob(f"{glob.escape(plan.paths.snapshots)}/{glob.escape(plan.name)}-*"))
     cause = f"There is no file {path} on this controller; nothing was restored. " if path else ""
     newest = f". The newest here is {found[-1]}" if found else ""
     return f"{cause}Name the file of a snapshot: -e holdfast_snapshot_file=FILE{newest}"
@@ -160,14 +160,14 @@ def check_snapshot_file(plan: Plan) -> str:
 
 def check_restore_confirmation(plan: Plan) -> str:
     """Refuse a restore if holdfast_confirm names another cluster. The confirmation itself is optional."""
-    confirmed = plan.given.text("holdfast_confirm")
+    confirmed = plan.variables.text("holdfast_confirm")
     return f"This is the cluster {plan.name}, not {confirmed}; nothing was restored." if confirmed not in ("", plan.name) else ""
 
 
 def check_key_storage(plan: Plan) -> str:
     """Refuse to store the snapshot's keys on ephemeral storage. After the restore they are the only valid keys."""
-    path = plan.places.keys.shares_file
-    if not path or not plan.given.text("holdfast_restore_shares_file") or plan.given.flag("holdfast_allow_ephemeral"):
+    path = plan.paths.keys.shares_file
+    if not path or not plan.variables.text("holdfast_restore_shares_file") or plan.variables.flag("holdfast_allow_ephemeral"):
         return ""
     fault = _ephemeral.fault(path)
     return f"{fault}. Nothing was restored" if fault else ""
@@ -175,7 +175,7 @@ def check_key_storage(plan: Plan) -> str:
 
 def check_key_encryption(plan: Plan) -> str:
     """Refuse to replace a key file that is encrypted with Ansible Vault by a plain one."""
-    present, other = plan.places.keys.shares_file, plan.given.path("holdfast_restore_shares_file")
+    present, other = plan.paths.keys.shares_file, plan.variables.path("holdfast_restore_shares_file")
     if not other or not is_vault_encrypted(present) or is_vault_encrypted(other):
         return ""
     return (
@@ -186,7 +186,7 @@ def check_key_encryption(plan: Plan) -> str:
 
 def check_old_keys_directory(plan: Plan) -> str:
     """Refuse a directory for old keys that the removal of the cluster would delete."""
-    places = plan.places
+    places = plan.paths
     if not places.state or not f"{places.old_keys}/".startswith(f"{places.state}/"):
         return ""
     return f"{places.old_keys} would go with holdfast_state_dir; nothing was changed. Move it, and name it in holdfast_old_keys_dir"
@@ -194,14 +194,14 @@ def check_old_keys_directory(plan: Plan) -> str:
 
 def check_clean_confirmation(plan: Plan) -> str:
     """Refuse to delete a cluster's data unless holdfast_clean is its name. An inventory of test clusters may set it."""
-    if plan.given.text("holdfast_clean") == plan.name:
+    if plan.variables.text("holdfast_clean") == plan.name:
         return ""
     return f"All data of the cluster {plan.name} would be lost; to confirm, set holdfast_clean={plan.name}"
 
 
 def check_clean_covers_all(plan: Plan) -> str:
     """Refuse to clean with --limit. The skipped servers would lose their keys and database tables while they still run."""
-    left_out = sorted(set(plan.groups[plan.group]) - set(plan.called))
+    left_out = sorted(set(plan.groups[plan.group]) - set(plan.initial_hosts))
     if not left_out:
         return ""
     return (
@@ -213,16 +213,16 @@ def check_clean_covers_all(plan: Plan) -> str:
 
 def check_decommission_confirmation(plan: Plan) -> str:
     """Refuse to decommission a cluster unless holdfast_confirm is its name."""
-    if plan.given.text("holdfast_confirm") == plan.name:
+    if plan.variables.text("holdfast_confirm") == plan.name:
         return ""
     return f"The cluster {plan.name} would be gone for good; nothing was changed. To confirm, set holdfast_confirm={plan.name}"
 
 
 def check_snapshot_directory(plan: Plan) -> str:
     """Refuse to leave snapshots in holdfast_state_dir, which is deleted as a whole."""
-    places, given = plan.places, snapshot_given(plan)
+    places, given = plan.paths, snapshot_given(plan)
     found = {places.snapshots} if os.path.exists(places.snapshots) else set()
-    if plan.given.flag("holdfast_backup", True):
+    if plan.variables.flag("holdfast_backup", True):
         found.add(os.path.dirname(given) if given else places.snapshots)
     lost = sorted(path for path in found if places.state and f"{path}/".startswith(f"{places.state}/"))
     if not lost:
@@ -235,7 +235,7 @@ def check_snapshot_directory(plan: Plan) -> str:
 
 def snapshot_given(plan: Plan) -> str:
     """Return the absolute path of holdfast_snapshot_file. A relative path starts at ansible-playbook's working directory."""
-    return plan.given.path("holdfast_snapshot_file")
+    return plan.variables.path("holdfast_snapshot_file")
 
 
 BUILD = (check_managed_servers, check_unique_settings, check_ca_change_covers_all, check_pgp_keys_with_seal, check_seal_key_storage)

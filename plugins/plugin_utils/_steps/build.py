@@ -24,12 +24,12 @@ PKI = ("ca_common_name", "ca_valid_days", "valid_days", "renew_before_days")
 PREFLIGHT_RESULTS = ("initialized", "settled", "info", "restarting", "waiting", "fresh")  # copied into the plan
 
 
-def build(plan: Plan, ask: RunModule, _earlier: PlanResult) -> PlanResult:
+def build(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> PlanResult:
     """Plan build, grow, upgrade or rotate_certificates. Raise RaftError if the run could not be finished."""
-    pki = _pki(plan) if plan.places.certificates.kept else {}
-    restart = plan.given.flag("holdfast_restart", True)
-    more = {"restart": restart, "pki": pki or None, "ca_key": _ca_key(plan), "audit": bool(plan.given.value("holdfast_audit"))}
-    found = ask("raft_preflight", **_options(plan), hosts=_survey(plan), **more)
+    pki = _pki(plan) if plan.paths.certificates.kept else {}
+    restart = plan.variables.flag("holdfast_restart", True)
+    more = {"restart": restart, "pki": pki or None, "ca_key": _ca_key(plan), "audit": bool(plan.variables.value("holdfast_audit"))}
+    found = run_module("raft_preflight", **_options(plan), hosts=_survey(plan), **more)
     if plan.playbook == "grow" and not found["initialized"]:
         raise RaftError("No server of the inventory is initialised; build the cluster first, with the playbook holdfast.raft.build.")
     seal_key_due = _seal_key_due(plan, found)
@@ -50,7 +50,7 @@ def build(plan: Plan, ask: RunModule, _earlier: PlanResult) -> PlanResult:
 def _needs_audit_api(plan: Plan, initialized: bool) -> bool:
     """Return whether audit devices must be enabled through the API, because some servers cannot declare them in their configuration."""
     kinds = {server.partition(" ")[0] for server in _servers(plan)}
-    asked = bool(plan.given.value("holdfast_audit")) and not all(KINDS[kind].declares_audit for kind in kinds)
+    asked = bool(plan.variables.value("holdfast_audit")) and not all(KINDS[kind].declares_audit for kind in kinds)
     return asked and (initialized or not (plan.leave_sealed or plan.check_mode))
 
 
@@ -67,21 +67,21 @@ def _seal_key_due(plan: Plan, found: ModuleResult) -> bool:
     return True
 
 
-def rolling_restart(plan: Plan, ask: RunModule, _earlier: PlanResult) -> PlanResult:
+def rolling_restart(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> PlanResult:
     """Plan a restart of every server. Raise RaftError if the cluster is not ready for it."""
     service, reboots = plan.service, plan.reboots
-    for host in plan.here if service else ():
+    for host in plan.play_hosts if service else ():
         if fault := unit_error(plan.hostvars[host].get("_hf_unit") or {}, plan.service_of(host), reboots):
             raise RaftError(f"{host}: {fault}. Nothing was changed")
     hosts = [{**host, "restart": True} for host in _survey(plan)]
     installs = not (service or reboots)
-    audit = installs and bool(plan.given.value("holdfast_audit"))
-    found = ask("raft_preflight", **_options(plan), hosts=hosts, restart=True, installs=installs, audit=audit)
+    audit = installs and bool(plan.variables.value("holdfast_audit"))
+    found = run_module("raft_preflight", **_options(plan), hosts=hosts, restart=True, installs=installs, audit=audit)
     away = found["unsealing"] if service and not plan.leave_sealed else []
     if away:
         units = ", ".join(dict.fromkeys(map(plan.service_of, away)))
         raise RaftError(f"{', '.join(away)}: sealed or stopped. Nothing was restarted; start {units} there, and unseal it, first.")
-    if found["failing_seal"] and not plan.given.flag("holdfast_force"):
+    if found["failing_seal"] and not plan.variables.flag("holdfast_force"):
         raise RaftError(
             f"{', '.join(found['failing_seal'])}: the seal does not work, so a restart would leave the server sealed. Nothing was "
             "restarted; its log says why. If the restart brings the repair, such as a new token, set holdfast_force=true."
@@ -94,31 +94,31 @@ def rolling_restart(plan: Plan, ask: RunModule, _earlier: PlanResult) -> PlanRes
     return {**_restart_entries(plan, found), "restart_tasks": "restart_service" if service else "restart"}
 
 
-def upgrade(plan: Plan, ask: RunModule, _earlier: PlanResult) -> PlanResult:
+def upgrade(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> PlanResult:
     """Record the versions before an upgrade saves its snapshot. Raise RaftError if unmanaged servers answer."""
     if not plan.release:  # With a release file, the build inspects the hosts first.
         hosts = [preflight_host(member, plan.hostvars[host], present=False) for host, member in plan.members.items()]
-        ask("raft_preflight", hosts=hosts, shares_file="", shares_command=[])  # No unseal keys are needed yet.
-    return {"versions": ask("raft_info", token="", token_file="", token_command=[])["nodes"]}
+        run_module("raft_preflight", hosts=hosts, shares_file="", shares_command=[])  # No unseal keys are needed yet.
+    return {"versions": run_module("raft_info", token="", token_file="", token_command=[])["nodes"]}
 
 
 def _survey(plan: Plan) -> list[Options]:
-    return [preflight_host(member, plan.hostvars[host], host in plan.here) for host, member in plan.members.items()]
+    return [preflight_host(member, plan.hostvars[host], host in plan.play_hosts) for host, member in plan.members.items()]
 
 
 def _options(plan: Plan) -> Options:
     """Return the raft_preflight options that builds and rolling restarts share."""
-    given, places, audit = plan.given, plan.places, plan.given.value("holdfast_audit")
+    variables, paths, audit = plan.variables, plan.paths, plan.variables.value("holdfast_audit")
     return {
         "servers": _servers(plan),
         "audit_devices": json.dumps(audit, default=str) if audit and _servers(plan) and not plan.reboots else None,
-        "ca_cert": places.certificates.ca,
-        "ca_common_name": given.text("holdfast_pki_ca_common_name", "holdfast API CA"),
-        "new_ca": given.flag("holdfast_pki_new_ca"),
-        "certificate_dir": places.certificates.directory,
+        "ca_cert": paths.certificates.ca,
+        "ca_common_name": variables.text("holdfast_pki_ca_common_name", "holdfast API CA"),
+        "new_ca": variables.flag("holdfast_pki_new_ca"),
+        "certificate_dir": paths.certificates.directory,
         # With the collection's own CA, the better remedy is to issue new keys for all hosts.
-        "older_certificates": not places.certificates.own_ca and given.flag("holdfast_force"),
-        "force_seal": given.flag("holdfast_force"),
+        "older_certificates": not paths.certificates.own_ca and variables.flag("holdfast_force"),
+        "force_seal": variables.flag("holdfast_force"),
         "leave_sealed": plan.leave_sealed,
         "ha_storage": plan.in_database,
         **new_cluster(plan),
@@ -127,40 +127,40 @@ def _options(plan: Plan) -> Options:
 
 def _servers(plan: Plan) -> list[str]:
     """Return the products and versions that the hosts will run, such as `Vault 2.0.1`."""
-    seen = [(plan.hostvars[host].get("_holdfast_node_seen") or {}).get("server") for host in plan.here]
+    seen = [(plan.hostvars[host].get("_holdfast_node_seen") or {}).get("server") for host in plan.play_hosts]
     return sorted(set(filter(None, seen)))
 
 
 def new_cluster(plan: Plan) -> Options:
     """Return the initialization options of a new cluster, for raft_preflight and raft_bootstrap."""
     return {
-        "secret_shares": plan.given.number("holdfast_secret_shares", 5),
-        "secret_threshold": plan.given.number("holdfast_secret_threshold", 3),
+        "secret_shares": plan.variables.number("holdfast_secret_shares", 5),
+        "secret_threshold": plan.variables.number("holdfast_secret_threshold", 3),
         "pgp_key_files": plan.pgp_keys or None,
-        "share_dir": plan.places.shares if plan.pgp_keys else None,
-        "allow_ephemeral": plan.given.flag("holdfast_allow_ephemeral"),
+        "share_dir": plan.paths.shares if plan.pgp_keys else None,
+        "allow_ephemeral": plan.variables.flag("holdfast_allow_ephemeral"),
     }
 
 
 def _ca_key(plan: Plan) -> str:
-    certificates = plan.places.certificates
+    certificates = plan.paths.certificates
     return f"{certificates.directory}/ca.key" if certificates.own_ca else ""
 
 
 def _pki(plan: Plan) -> Options:
     """Return the options for the holdfast_pki module."""
-    given = plan.given
-    wanted = {name: given.value(f"holdfast_pki_{name}") for name in PKI}
-    wanted["clients"] = given.value("holdfast_pki_client_names")
+    variables = plan.variables
+    wanted = {name: variables.value(f"holdfast_pki_{name}") for name in PKI}
+    wanted["clients"] = variables.value("holdfast_pki_client_names")
     found = {
-        "path": plan.places.certificates.directory,
+        "path": plan.paths.certificates.directory,
         **{name: value for name, value in wanted.items() if value is not None},
-        "servers": [vars(member) for host, member in plan.members.items() if host in plan.here],
-        "allow_ephemeral": given.flag("holdfast_allow_ephemeral"),
+        "servers": [vars(member) for host, member in plan.members.items() if host in plan.play_hosts],
+        "allow_ephemeral": variables.flag("holdfast_allow_ephemeral"),
     }
     if plan.playbook != "rotate_certificates":
         return found
-    what = given.text("holdfast_rotate", "certificates")
+    what = variables.text("holdfast_rotate", "certificates")
     if what != "certificates":
         return {**found, "ca_rotation": what.removeprefix("ca_")}
     return {**found, "new_keys": True, "older_than": rotated_after(plan)}
@@ -168,7 +168,7 @@ def _pki(plan: Plan) -> Options:
 
 def rotated_after(plan: Plan) -> int:
     """Return the age in days above which a rotation replaces certificates. With one day, a second run changes nothing."""
-    return 0 if plan.given.flag("holdfast_force") else 1
+    return 0 if plan.variables.flag("holdfast_force") else 1
 
 
 def _restart_entries(plan: Plan, found: ModuleResult) -> PlanResult:
@@ -182,17 +182,17 @@ def _restart_entries(plan: Plan, found: ModuleResult) -> PlanResult:
         **plan.named(found["called"]),
         "api": plan.api(kept=not found["initialized"]),
         "turn": {
-            "holder": holder(plan.places.home),
+            "holder": holder(plan.paths.home),
             "description": _describe_run(plan),
             "seconds": seconds,
-            "timeout": max(plan.given.number("holdfast_wait_timeout", 120), seconds + 10),  # Another run's lock expires by then.
+            "timeout": max(plan.variables.number("holdfast_wait_timeout", 120), seconds + 10),  # Another run's lock expires by then.
         },
     }
 
 
 def _describe_run(plan: Plan) -> str:
     """Return the name under which other operators see this run when it holds the restart lock."""
-    if job := plan.given.text("awx_job_id"):
+    if job := plan.variables.text("awx_job_id"):
         return f"job {job} of AWX"
     return f"a playbook of {plan.environment.get('USER') or 'somebody'} on {os.uname().nodename}"
 
@@ -202,7 +202,7 @@ def _membership(plan: Plan, found: ModuleResult) -> PlanResult:
 
     If the keys are missing, no API work is due. Otherwise raft_preflight would have refused the run.
     """
-    here = {host: member for host, member in plan.members.items() if host in plan.here}
+    here = {host: member for host, member in plan.members.items() if host in plan.play_hosts}
     asked, api = found["asked"], plan.api()
     works = bool(asked) and not found["settled"] and (found["shares"] or plan.leave_sealed or not found["initialized"])
     first = next((member.url for member in here.values() if member.url in asked), "") if works else ""
@@ -231,13 +231,13 @@ def _membership(plan: Plan, found: ModuleResult) -> PlanResult:
     }
 
 
-def key_holder_steps(plan: Plan, _ask: RunModule, earlier: PlanResult) -> ModuleResult:
+def key_holder_steps(plan: Plan, _run_module: RunModule, earlier: PlanResult) -> ModuleResult:
     """Tell the operator how the key holders unseal a cluster that raft_bootstrap has just initialized."""
     files = ", ".join(plan.result.get("share_files") or ())
     hand_out = (
         f"Give each key holder their encrypted share: {files}."
         if files
-        else f"Give each key holder one of the unseal keys in {plan.places.keys.place}, and delete them there."
+        else f"Give each key holder one of the unseal keys in {plan.paths.keys.place}, and delete them there."
     )
     return {
         "said": f"The cluster {plan.name} is initialised, and {earlier['first']} is sealed: 0 of "

@@ -18,22 +18,22 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import RE
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import ModuleResult, Options, PlanResult
 
 
-def all_hosts(plan: Plan, _ask: RunModule, _earlier: PlanResult) -> PlanResult:
+def all_hosts(plan: Plan, _run_module: RunModule, _earlier: PlanResult) -> PlanResult:
     """List the cluster's hosts, including retired ones."""
     retired = [host for host in plan.leavers if host in plan.groups.get(RETIRED, ())]
     return {"everybody": list(dict.fromkeys([*plan.groups[plan.group], *retired]))}
 
 
-def clean(plan: Plan, ask: RunModule, earlier: PlanResult) -> PlanResult:
+def clean(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResult:
     """Find out which cluster the stored keys belong to, while the servers can still answer."""
-    path = plan.places.keys.shares_file
+    path = plan.paths.keys.shares_file
     addresses = [member.url.rstrip("/") for member in plan.servers(plan.groups[plan.group]).values()]
     owners = _owners(path)
     here, noted = bool(path) and os.path.isfile(path), bool(set(owners) & set(addresses))
     ours = noted
-    if here and not noted and plan.places.certificates.known:
+    if here and not noted and plan.paths.certificates.known:
         # Keys from another controller or from a restore have no recorded owner. The file may hold no token.
-        ours = bool(ask("raft_info", tolerate=True, url=addresses, token_file=path).get("members"))
+        ours = bool(run_module("raft_info", tolerate=True, url=addresses, token_file=path).get("members"))
     return {
         "everybody": earlier["everybody"],
         "needing": list(dict.fromkeys([*addresses, *(owners if noted else [])])),
@@ -43,48 +43,54 @@ def clean(plan: Plan, ask: RunModule, earlier: PlanResult) -> PlanResult:
     }
 
 
-def controller_files(plan: Plan, ask: RunModule, earlier: PlanResult) -> ModuleResult:
+def controller_files(plan: Plan, run_module: RunModule, earlier: PlanResult) -> ModuleResult:
     """List the files to delete from the controller after the servers are removed.
 
     Raise RaftError if a server that needs the keys is still running, for example one from another group or directory.
     """
     # No secret is sent, so the certificates need not be verified.
-    asked = {} if plan.check_mode else ask("raft_info", url=earlier["needing"], ca_cert="", validate_certs=False, token="", token_file="")
+    asked = (
+        {}
+        if plan.check_mode
+        else run_module("raft_info", url=earlier["needing"], ca_cert="", validate_certs=False, token="", token_file="")
+    )
     running = [node["url"] for node in asked.get("nodes", ()) if node["initialized"]]
     if running:
         raise RaftError(
             f"{', '.join(running)}: initialised, and still there though the servers of the group {plan.group} were removed. Keys and "
             "certificates stay on the controller. Correct the inventory (holdfast_node_instance, directories, the group), and run it again"
         )
-    places = plan.places
+    paths = plan.paths
     if earlier["keeps"]:
         return {
-            "kept": f"{places.keys.shares_file} holds the unseal keys of "
+            "kept": f"{paths.keys.shares_file} holds the unseal keys of "
             f"{', '.join(earlier['owners']) or 'a cluster that is not known'}, not known to be those of the cluster {plan.name}. They were "
-            f"left there, and so were the certificates in {places.certificates.directory}. If their cluster is gone, remove them by hand"
+            f"left there, and so were the certificates in {paths.certificates.directory}. If their cluster is gone, remove them by hand"
         }
-    shares = places.keys.shares_file
+    shares = paths.keys.shares_file
     files = [shares, f"{shares}.pending", f"{shares}.lock"] if shares else []
-    files += [places.shares, places.seal_key, places.previous_seal_key, places.environment]
-    if places.state and not _has_other_servers(places.state):
-        files.append(places.state)
-    gone = [host for host in plan.here if (plan.hostvars[host].get("_holdfast_node_seen") or {"kept": "never seen"}).get("kept") == ""]
+    files += [paths.shares, paths.seal_key, paths.previous_seal_key, paths.environment]
+    if paths.state and not _has_other_servers(paths.state):
+        files.append(paths.state)
+    gone = [
+        host for host in plan.play_hosts if (plan.hostvars[host].get("_holdfast_node_seen") or {"kept": "never seen"}).get("kept") == ""
+    ]
     return {
         "saved": _keys_of_snapshots(plan),
         "files": [path for path in files if os.path.lexists(path)],
-        "directories": [places.secrets, places.home],
-        "certified": [vars(member) for member in plan.servers(gone).values()] if places.certificates.kept else [],
+        "directories": [paths.secrets, paths.home],
+        "certified": [vars(member) for member in plan.servers(gone).values()] if paths.certificates.kept else [],
     }
 
 
-def last_snapshot_keys(plan: Plan, _ask: RunModule, earlier: PlanResult) -> ModuleResult:
+def last_snapshot_keys(plan: Plan, _run_module: RunModule, earlier: PlanResult) -> ModuleResult:
     """List the key files to save for the last snapshot of a decommissioned cluster. Raise RaftError if its seal key is missing."""
     if plan.seal_key and not os.path.isfile(plan.seal_key):
         raise RaftError(
             f"{plan.seal_key} is not on this controller, and nothing else opens the last snapshot. Nothing was removed. Copy it from the "
             "controller that built the cluster, or set holdfast_backup=false"
         )
-    stem = f"{plan.places.old_keys}/{os.path.basename(earlier['snapshot_file'])}"
+    stem = f"{plan.paths.old_keys}/{os.path.basename(earlier['snapshot_file'])}"
     saved, notes = [], []
     if plan.seal_key:
         saved.append({"src": plan.seal_key, "dest": f"{stem}.seal.key"})
@@ -92,8 +98,8 @@ def last_snapshot_keys(plan: Plan, _ask: RunModule, earlier: PlanResult) -> Modu
             f"the last snapshot opens only with the key in {stem}.seal.key (mode 0600): copy it to secrets/seal.key before you build the "
             "new cluster"
         )
-    if os.path.isfile(plan.places.keys.shares_file):  # Otherwise a command stores the keys, and continues to do so.
-        saved.append({"src": plan.places.keys.shares_file, "dest": f"{stem}.keys.json"})
+    if os.path.isfile(plan.paths.keys.shares_file):  # Otherwise a command stores the keys, and continues to do so.
+        saved.append({"src": plan.paths.keys.shares_file, "dest": f"{stem}.keys.json"})
         notes.append(
             f"the unseal keys and the token that open the last snapshot are in {stem}.keys.json (mode 0600). To restore it into a new "
             "cluster, give this file as holdfast_restore_shares_file"
@@ -103,10 +109,10 @@ def last_snapshot_keys(plan: Plan, _ask: RunModule, earlier: PlanResult) -> Modu
 
 def _keys_of_snapshots(plan: Plan) -> list[Options]:
     """Return source and destination of each key file that snapshots on this controller need, and that is not saved yet."""
-    places = plan.places
-    if not any(glob.glob(f"{glob.escape(places.snapshots)}/**/*.{ending}", recursive=True) for ending in ("snap", "dump")):
+    paths = plan.paths
+    if not any(glob.glob(f"{glob.escape(paths.snapshots)}/**/*.{ending}", recursive=True) for ending in ("snap", "dump")):
         return []
-    return places.unsaved("clean", [places.keys.shares_file, places.seal_key, places.previous_seal_key])
+    return paths.unsaved("clean", [paths.keys.shares_file, paths.seal_key, paths.previous_seal_key])
 
 
 def _owners(path: str) -> list[str]:

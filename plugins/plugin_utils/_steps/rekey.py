@@ -16,26 +16,26 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._steps.show import r
 from ansible_collections.holdfast.raft.plugins.plugin_utils._steps.shrink import leaving
 
 
-def hosts(plan: Plan, _ask: RunModule, _earlier: PlanResult) -> PlanResult:
+def hosts(plan: Plan, _run_module: RunModule, _earlier: PlanResult) -> PlanResult:
     """Skip the hosts, unless their servers get a new seal key."""
     return {} if plan.rotates_seal_key else {"ours": [], "others": []}
 
 
-def rekey(plan: Plan, ask: RunModule, earlier: PlanResult) -> PlanResult:
+def rekey(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResult:
     """Plan the new shares like those of a new cluster. Each rekey has its own directory, so that no key holder's share is overwritten."""
     wanted = new_cluster(plan)
     for name in ("secret_shares", "secret_threshold"):
-        wanted[name] = plan.given.number(f"holdfast_{name}", 0)  # 0 keeps the current number.
+        wanted[name] = plan.variables.number(f"holdfast_{name}", 0)  # 0 keeps the current number.
     if wanted["share_dir"]:
         wanted["share_dir"] += time.strftime("/%Y%m%dT%H%M%SZ", time.gmtime())
-    rotation: PlanResult = _rotation(plan, ask, earlier) if plan.rotates_seal_key else {"rotating": []}
-    return {"new_cluster": wanted, "snapshots": plan.places.snapshots, **rotation}
+    rotation: PlanResult = _rotation(plan, run_module, earlier) if plan.rotates_seal_key else {"rotating": []}
+    return {"new_cluster": wanted, "snapshots": plan.paths.snapshots, **rotation}
 
 
-def outcome(plan: Plan, ask: RunModule, earlier: PlanResult) -> ModuleResult:
+def outcome(plan: Plan, run_module: RunModule, earlier: PlanResult) -> ModuleResult:
     """Say where the old and the new keys are, and prove the new ones. The token may not be allowed to read the membership."""
     said = [
-        f"The new keys are in {plan.places.keys.place}. The old ones are in {plan.result['former_shares_file']}, with the token that is "
+        f"The new keys are in {plan.paths.keys.place}. The old ones are in {plan.result['former_shares_file']}, with the token that is "
         "stored beside them. They open the snapshots that were saved until now, so delete the file with the last of those."
     ]
     if earlier["rotating"]:
@@ -46,27 +46,27 @@ def outcome(plan: Plan, ask: RunModule, earlier: PlanResult) -> ModuleResult:
     if plan.result.get("share_files"):
         said.append(f"Give each key holder their encrypted share: {', '.join(plan.result['share_files'])}.")
     try:
-        lines, fault = report_keys(plan, ask, ask("raft_info", token="", token_file="", token_command=[]))
+        lines, fault = report_keys(plan, run_module, run_module("raft_info", token="", token_file="", token_command=[]))
     except RaftError as exc:  # The operator must still learn where the keys are.
         lines, fault = [], str(exc)
     return {"said": [*said, *lines], "key_fault": fault}
 
 
-def _rotation(plan: Plan, ask: RunModule, earlier: PlanResult) -> PlanResult:
+def _rotation(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResult:
     """Plan the rotation of the seal key, or the rest of one that was interrupted. Raise RaftError if it could not be finished."""
-    restarts = rolling_restart(plan, ask, earlier)
-    proofs = ask("raft_keys_info", seal_key_file=plan.seal_key, previous_seal_key_file=plan.previous_seal_key)
+    restarts = rolling_restart(plan, run_module, earlier)
+    proofs = run_module("raft_keys_info", seal_key_file=plan.seal_key, previous_seal_key_file=plan.previous_seal_key)
     if proofs["seal_type"] != "static":
         raise RaftError(f"The cluster has the seal {proofs['seal_type']}, not static. Nothing was changed; run the playbook build first")
-    for name, what in (("seal_key", f"seal key in {plan.seal_key}"), ("shares", f"recovery keys in {plan.places.keys.place}")):
+    for name, what in (("seal_key", f"seal key in {plan.seal_key}"), ("shares", f"recovery keys in {plan.paths.keys.place}")):
         if proofs[name]["status"] != "proven":
             reason = proofs[name]["reason"] or "the cluster has another one"
             raise RaftError(f"A new seal key needs the {what}, and the proof failed: {reason}. Nothing was changed")
-    if unnamed := leaving(ask("raft_info"), map(vars, plan.members.values()), ()).unnamed:
+    if unnamed := leaving(run_module("raft_info"), map(vars, plan.members.values()), ()).unnamed:
         raise RaftError(
             f"The members {', '.join(unnamed)} are not in the inventory, so they would not get the new seal key. Nothing was changed. Add "
             "them, or remove them with the playbook shrink"
         )
     resumed = proofs["previous_seal_key_needed"]
     retired = [plan.previous_seal_key] if resumed else [plan.previous_seal_key, plan.seal_key]
-    return {**restarts, "rotating": plan.wanted, "saved": plan.places.unsaved("rekey", retired), "resumed": resumed}
+    return {**restarts, "rotating": plan.wanted, "saved": plan.paths.unsaved("rekey", retired), "resumed": resumed}

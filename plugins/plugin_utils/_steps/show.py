@@ -24,17 +24,17 @@ BUILDS = ("build", "grow", "rotate_certificates")
 PROVING = ("build", "grow", "rekey", "restore")  # The playbook upgrade runs build.
 
 
-def show(plan: Plan, ask: RunModule, earlier: PlanResult) -> ModuleResult:
+def show(plan: Plan, run_module: RunModule, earlier: PlanResult) -> ModuleResult:
     """Return the summary (`said`), any errors, and the new content of the shell file (`shell`) if it has to change."""
-    info = earlier["info"] if earlier.get("settled") else _read(plan, ask)
+    info = earlier["info"] if earlier.get("settled") else _read(plan, run_module)
     shell = _shell(plan, earlier) if plan.playbook in BUILDS and not plan.check_mode else ""
-    run = _run_facts(plan, info, earlier, bool(shell) or os.path.isfile(plan.places.environment))
-    keys, key_fault = report_keys(plan, ask, info)
+    run = _run_facts(plan, info, earlier, bool(shell) or os.path.isfile(plan.paths.environment))
+    keys, key_fault = report_keys(plan, run_module, info)
     run = dataclasses.replace(run, keys=keys)
     command = functools.partial(
         command_line.command,
-        playbooks=plan.given.text("playbook_dir"),
-        sources=list(map(str, plan.given.value("ansible_inventory_sources") or ())),
+        playbooks=plan.variables.text("playbook_dir"),
+        sources=list(map(str, plan.variables.value("ansible_inventory_sources") or ())),
     )
     problems, following = summary.problems(info, run), summary.next_steps(info, run, command)
     said = summary.lines(info, run) + (["next:", *following] if following else [])
@@ -46,22 +46,22 @@ def show(plan: Plan, ask: RunModule, earlier: PlanResult) -> ModuleResult:
         "fault": f"cluster {plan.name}: {'; '.join(problems)}{advice}" if problems else "",
         "key_fault": key_fault,
         "shell": shell,
-        "shell_file": plan.places.environment,
+        "shell_file": plan.paths.environment,
         **({"ansible_stats": _workflow_stats(info)} if info["initialized"] else {}),
     }
 
 
-def report_keys(plan: Plan, ask: RunModule, info: ModuleResult) -> tuple[list[str], str]:
+def report_keys(plan: Plan, run_module: RunModule, info: ModuleResult) -> tuple[list[str], str]:
     """Return the lines about keys, and the error for wrong ones. Playbooks that can change the keys prove them."""
-    places = plan.places
-    ca_key = f"{places.certificates.directory}/ca.key"
+    paths = plan.paths
+    ca_key = f"{paths.certificates.directory}/ca.key"
     stored = key_summary.StoredKeys(
-        shares=places.keys.place if places.keys.shares_command or os.path.isfile(places.keys.shares_file) else "",
+        shares=paths.keys.place if paths.keys.shares_command or os.path.isfile(paths.keys.shares_file) else "",
         seal_key=plan.seal_key if os.path.isfile(plan.seal_key) else "",
         previous_seal_key=plan.previous_seal_key if os.path.isfile(plan.previous_seal_key) else "",
-        unused_seal_key=places.seal_key if not plan.seal_key and os.path.isfile(places.seal_key) else "",
+        unused_seal_key=paths.seal_key if not plan.seal_key and os.path.isfile(paths.seal_key) else "",
         ca_key=ca_key if os.path.isfile(ca_key) else "",
-        old_keys=places.old_keys if glob.glob(f"{glob.escape(places.old_keys)}/*") else "",
+        old_keys=paths.old_keys if glob.glob(f"{glob.escape(paths.old_keys)}/*") else "",
     )
     seal_type = next((node["seal_type"] for node in info["nodes"] if node["initialized"] and node["seal_type"]), "")
     lines = key_summary.backups(stored, seal_type)
@@ -70,19 +70,19 @@ def report_keys(plan: Plan, ask: RunModule, info: ModuleResult) -> tuple[list[st
     if plan.playbook not in PROVING or plan.check_mode or not info["initialized"]:
         return lines, ""
     proofs = {"failed": True, "msg": "the cluster has no leader, or its CA is not here"}
-    if any(node["is_leader"] for node in info["nodes"]) and places.certificates.known:
-        proofs = ask(
+    if any(node["is_leader"] for node in info["nodes"]) and paths.certificates.known:
+        proofs = run_module(
             "raft_keys_info", tolerate=True, seal_key_file=stored.seal_key or None, previous_seal_key_file=stored.previous_seal_key or None
         )
     verdict, fault = key_summary.verdict(stored, proofs, held_by_others=plan.leave_sealed)
     return [*verdict, *lines], fault
 
 
-def _read(plan: Plan, ask: RunModule) -> ModuleResult:
+def _read(plan: Plan, run_module: RunModule) -> ModuleResult:
     """Read the cluster's state. Without the CA the servers cannot be verified, so no token is sent."""
-    if plan.places.certificates.known:
-        return ask("raft_info")
-    return ask("raft_info", ca_cert="", validate_certs=False, token="", token_file="", token_command=[])
+    if plan.paths.certificates.known:
+        return run_module("raft_info")
+    return run_module("raft_info", ca_cert="", validate_certs=False, token="", token_file="", token_command=[])
 
 
 def _run_facts(plan: Plan, info: ModuleResult, earlier: PlanResult, has_shell: bool) -> summary.Run:
@@ -105,17 +105,17 @@ def _run_facts(plan: Plan, info: ModuleResult, earlier: PlanResult, has_shell: b
         waiting=[host for host in outdated if (plan.hostvars[host].get("_holdfast_node_seen") or {}).get("restart")],
         joining=[host for host in members if host not in named.called],
         service=next((plan.service_of(host) for host, member in members.items() if member["url"] in info["not_answering"]), plan.service),
-        environment=plan.places.environment if has_shell else "",
+        environment=plan.paths.environment if has_shell else "",
         client="holdfast" if _program(plan) else next(filter(shutil.which, ("holdfast", "bao", "vault")), ""),
         before=earlier["versions"],
         # OpenBao and Vault cannot roll back once the new version has been leader.
-        finished=plan.given.flag("holdfast_finish_upgrade") or bool(plan.release),
+        finished=plan.variables.flag("holdfast_finish_upgrade") or bool(plan.release),
     )
 
 
 def _program(plan: Plan) -> str:
     """Return the path of the holdfast CLI on this machine, or an empty string."""
-    path = f"{plan.given.text('holdfast_node_prefix', '/opt/holdfast')}/current/bin/holdfast"
+    path = f"{plan.variables.text('holdfast_node_prefix', '/opt/holdfast')}/current/bin/holdfast"
     return path if os.path.isfile(path) else ""
 
 
@@ -125,7 +125,7 @@ def _shell(plan: Plan, earlier: PlanResult) -> str:
     token_file = "" if is_vault_encrypted(api["token_file"]) else api["token_file"]  # A shell cannot read such a file.
     text = summary.environment(api["url"][0], api["ca_cert"], api["token_command"], token_file, _program(plan))
     try:
-        with open(plan.places.environment, encoding="utf-8") as stream:
+        with open(plan.paths.environment, encoding="utf-8") as stream:
             return "" if stream.read() == text else text
     except OSError:
         return text

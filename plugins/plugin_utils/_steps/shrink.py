@@ -19,28 +19,28 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import 
 Members = t.Iterable[t.Mapping[str, t.Any]]
 
 
-def all_hosts(plan: Plan, _ask: RunModule, _earlier: PlanResult) -> PlanResult:
+def all_hosts(plan: Plan, _run_module: RunModule, _earlier: PlanResult) -> PlanResult:
     """List the hosts of the group, and the removed and retired hosts."""
     return {"everybody": list(dict.fromkeys([*plan.groups[plan.group], *plan.leavers]))}
 
 
-def shrink(plan: Plan, ask: RunModule, _earlier: PlanResult) -> PlanResult:
+def shrink(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> PlanResult:
     """Plan the removal. Raise RaftError if it might remove a different member than intended."""
     everybody = [vars(member) for member in plan.servers(plan.groups[plan.group]).values()]
     going = plan.servers(host for host in plan.leavers if host not in plan.wanted)
     asked = [member["url"] for member in everybody]
-    info = ask("raft_info", url=asked)
+    info = run_module("raft_info", url=asked)
     if not info["members"]:
         raise RaftError(f"The membership cannot be read: {info['membership_error']}")
     found = leaving(info, map(vars, plan.members.values()), map(vars, going.values()), only=bool(plan.removed))
     if found.problem:
         raise RaftError(f"{found.problem}. Nothing was removed. Set holdfast_node_id to the name that the server has in the cluster")
-    if len(found.stay) < 2 and len(info["members"]) > 2 and plan.given.text("holdfast_confirm") != plan.name:
+    if len(found.stay) < 2 and len(info["members"]) > 2 and plan.variables.text("holdfast_confirm") != plan.name:
         raise RaftError(
             f"Of the {len(info['members'])} members of the cluster {plan.name} only {''.join(found.stay)} would be left, so that one lost "
             f"disk would cost all data. Nothing was changed; to confirm, set holdfast_confirm={plan.name}"
         )
-    wipes = plan.given.flag("holdfast_wipe", True)
+    wipes = plan.variables.flag("holdfast_wipe", True)
     warnings = _not_wiped(plan, info, found, list(going) if wipes else [])
     if found.answering and not (plan.service and wipes):  # OpenBao does not seal a removed server, but its service may be stopped next.
         warnings.append(

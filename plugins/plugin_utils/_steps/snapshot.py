@@ -15,15 +15,15 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import 
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.validation import snapshot_given
 
 
-def snapshot(plan: Plan, ask: RunModule, _earlier: PlanResult) -> PlanResult:
+def snapshot(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> PlanResult:
     """Choose the snapshot's file name. It includes the cluster ID, because a new cluster may reuse an old one's name and directory."""
-    given, keep = snapshot_given(plan), plan.given.number("holdfast_snapshot_keep", 0)
+    given, keep = snapshot_given(plan), plan.variables.number("holdfast_snapshot_keep", 0)
     identity = ""
     if keep or not given:
         # A database can be dumped while its servers are down. For Raft storage, the snapshot task reports the error.
-        nodes = ask("raft_info", tolerate=True, timeout=5).get("nodes", ())
+        nodes = run_module("raft_info", tolerate=True, timeout=5).get("nodes", ())
         identity = next((node["cluster_id"] for node in nodes if node["cluster_id"]), "")
-    stem = "-".join(filter(None, (f"{plan.places.snapshots}/{plan.name}", identity[:8])))
+    stem = "-".join(filter(None, (f"{plan.paths.snapshots}/{plan.name}", identity[:8])))
     ending = "dump" if plan.in_database else "snap"
     path = given or f"{stem}-{time.strftime('%Y%m%dT%H%M%SZ', time.gmtime())}.{ending}"
     return {
@@ -34,7 +34,7 @@ def snapshot(plan: Plan, ask: RunModule, _earlier: PlanResult) -> PlanResult:
     }
 
 
-def outcome(plan: Plan, _ask: RunModule, earlier: PlanResult) -> ModuleResult:
+def outcome(plan: Plan, _run_module: RunModule, earlier: PlanResult) -> ModuleResult:
     """Describe the saved file, and list the snapshots to delete. In check mode no file was saved, so `said` is empty."""
     saved, said = plan.result, ""
     if "index" in saved:

@@ -260,7 +260,7 @@ def main() -> None:
             found = build(sorted(set(options.target)), options.cache.resolve(), source, options.check, sorted(set(options.extra)))
         print(json.dumps(found))
     except (Failed, OSError) as exc:
-        sys.exit(f"the node's archive cannot be had: {exc}")
+        sys.exit(f"the server's archive could not be built: {exc}")
 
 
 if __name__ == "__main__":

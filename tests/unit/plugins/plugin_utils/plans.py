@@ -24,11 +24,11 @@ def plan(playbook: str = "build", limit: t.Sequence[str] = (), env: t.Mapping[st
     here = [host for host in groups.get("holdfast") or next(iter(groups.values())) if not limit or host in limit]
     return Plan(
         playbook=playbook,
-        given=RunVariables({"holdfast_home": f"{HOME}/prod", **given}),
+        variables=RunVariables({"holdfast_home": f"{HOME}/prod", **given}),
         groups={"all": list(hosts), **groups},
         hostvars=hosts,
-        here=here,
-        called=here,
+        play_hosts=here,
+        initial_hosts=here,
         environment=env or {},
         check_mode=check_mode,
         result=result,

@@ -37,7 +37,7 @@ def test_empty_variables_count_as_unset() -> None:
     ],
 )
 def test_the_token_source_is_selected(given: dict[str, t.Any], env: dict[str, str], file: str, command: list[str], apart: bool) -> None:
-    keys = plan(**given, env=env).places.keys
+    keys = plan(**given, env=env).paths.keys
     assert (keys.token_file, keys.token_command, keys.apart) == (file, command, apart)
 
 
@@ -62,7 +62,7 @@ def test_a_newly_initialised_cluster_uses_its_own_token() -> None:
 )
 def test_the_ca_is_selected(given: dict[str, t.Any], env: dict[str, str], ca: str, trusted: str, own: bool) -> None:
     """The first CA is installed on the hosts, and the second verifies API requests."""
-    found = plan(**given, env=env).places.certificates
+    found = plan(**given, env=env).paths.certificates
     assert (found.ca, found.trusted, found.own_ca) == (ca, trusted, own)
 
 
@@ -104,7 +104,7 @@ def test_node_ids_map_to_hosts_and_urls() -> None:
 def test_false_and_decimal_values_are_normalised() -> None:
     """A playbook's own variables use false for unset, and may write integers with a decimal point."""
     given = plan(holdfast_service=False, holdfast_ca_cert=False, holdfast_wait_timeout="120.0", holdfast_secret_shares=5.0)
-    assert (given.service, given.given.number("holdfast_wait_timeout", 1)) == ("", 120)
+    assert (given.service, given.variables.number("holdfast_wait_timeout", 1)) == ("", 120)
     assert given.places.certificates.own_ca
 
 

@@ -73,10 +73,10 @@ def test_a_cluster_that_does_not_exist_cannot_grow() -> None:
     ],
 )
 def test_the_rotation_mode_selects_the_certificates_to_reissue(rotate: str, force: str, options: ModuleResult) -> None:
-    ask = Servers(raft_preflight=JUDGED)
-    found = build.build(plan("rotate_certificates", holdfast_rotate=rotate, holdfast_force=force), ask, {})
+    run_module = Servers(raft_preflight=JUDGED)
+    found = build.build(plan("rotate_certificates", holdfast_rotate=rotate, holdfast_force=force), run_module, {})
     assert {name: found["pki"].get(name) for name in ("new_keys", "older_than", "ca_rotation") if name in found["pki"]} == options
-    assert ask.asked[0][1]["pki"] == found["pki"]
+    assert run_module.asked[0][1]["pki"] == found["pki"]
 
 
 UNIT = {"_hf_unit": {"status": {"LoadState": "loaded", "ActiveState": "active", "UnitFileState": "enabled"}}}
@@ -161,10 +161,10 @@ def test_clean_keeps_keys_that_belong_to_another_cluster(tmp_path: pathlib.Path,
         (tmp_path / "init.json.lock").write_text(noted)
     (tmp_path / "ca.pem").touch()
     given = {"holdfast_shares_file": str(shares), "holdfast_ca_cert": str(tmp_path / "ca.pem"), "holdfast_home": str(tmp_path)}
-    ask = Servers(raft_info=[members("n1") if known else {}, {"nodes": []}] if noted != "https://n1:8200" else {"nodes": []})
-    found = clean.clean(plan("clean", **given), ask, {"everybody": ["n1", "n2", "n3"]})
+    run_module = Servers(raft_info=[members("n1") if known else {}, {"nodes": []}] if noted != "https://n1:8200" else {"nodes": []})
+    found = clean.clean(plan("clean", **given), run_module, {"everybody": ["n1", "n2", "n3"]})
     assert found["keeps"] == keeps
-    left = clean.controller_files(plan("clean", **given), ask, found)
+    left = clean.controller_files(plan("clean", **given), run_module, found)
     assert (str(shares) in left.get("files", ())) == (not keeps)
     assert ("They were left there" in left.get("kept", "")) == keeps
 
