@@ -167,12 +167,3 @@
 
     - name: Show the cluster
       ansible.builtin.import_tasks: tasks/show.yml
-
-    - name: Write the shell variables for clients on the controller
-      holdfast.raft.on_controller:
-        copy:
-          content: "{{ _hf_shown.shell | string }}"
-          dest: "{{ _hf_shown.shell_file }}"
-          mode: "0600"
-      run_once: true
-      when: _hf_shown.shell | length > 0

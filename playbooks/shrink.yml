@@ -122,8 +122,6 @@
 
     - name: Warn about removed hosts that are still in the group
       ansible.builtin.debug:
-        msg: >-
-          {{ holdfast_plan.returning | join(', ') }}: still in the inventory group {{ holdfast_plan.group }}. Take it out of the group, or the
-          next build lets it join again.
+        msg: "{{ holdfast_plan.still_listed }}"
       run_once: true
-      when: holdfast_plan.returning | length > 0
+      when: holdfast_plan.still_listed | length > 0

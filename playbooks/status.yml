@@ -1,19 +1,30 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
-# Shows the cluster of the inventory group holdfast, and changes nothing. It fails if there is no leader, if the state cannot be read, or if
-# a server is sealed, unhealthy or unreachable. With holdfast_status_fail=false, it only reports such problems.
+# Diagnoses the cluster of the inventory group holdfast, and changes nothing. It names the cause and the remedy of each fault, and fails if
+# one of them is a problem. With holdfast_status_fail=false, it only reports them. It needs no access to the hosts, but finds more with it.
 # A cluster that was never built (no keys or CA on this controller, and no initialized server) is not a failure.
 - name: Show the cluster
   hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true)) }}"
   strategy: linear
   gather_facts: false
   any_errors_fatal: true
+  vars_files: [vars/plan.yml]
   tasks:
-    - name: Read the inventory
+    - name: Query the servers
       holdfast.raft.cluster_plan:
         playbook: status
+        step: plan
       register: holdfast_plan
       run_once: true
+
+    - name: Inspect the hosts
+      holdfast.raft.raft_host_info:
+        location: "{{ _hf_location }}"
+      register: _hf_host
+      become: "{{ _hf_become }}"
+      vars:
+        ansible_ssh_timeout: 3
+      when: inventory_hostname in holdfast_plan.inspecting
 
     - name: Show the cluster
       ansible.builtin.import_tasks: tasks/show.yml

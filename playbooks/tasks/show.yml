@@ -6,6 +6,15 @@
   register: _hf_shown
   run_once: true
 
+- name: Write the shell variables for clients on the controller
+  holdfast.raft.on_controller:
+    copy:
+      content: "{{ _hf_shown.shell | string }}"
+      dest: "{{ _hf_shown.shell_file }}"
+      mode: "0600"
+  run_once: true
+  when: _hf_shown.shell | length > 0
+
 - name: Show the cluster, and what to do next
   ansible.builtin.debug:
     msg: "{{ _hf_shown.said }}"

@@ -12,6 +12,8 @@ short_description: Read the state of a Raft cluster and of its servers
 version_added: 0.1.0
 description:
   - Returns the health, seal status, leader, membership and autopilot state of one or more API addresses.
+  - Diagnoses the cluster. Each finding names a cause and its remedy. The playbook C(status) applies the same rules, and finds more because
+    it also knows the inventory and the hosts.
   - A missing token is not an error. The state of each address can be read without one.
   - The membership and the autopilot state need a token that may read C(sys/storage/raft/configuration) and
     C(sys/storage/raft/autopilot/state). They are read from the leader, or through a standby if the leader's API address is unusable, for
@@ -28,7 +30,24 @@ extends_documentation_fragment:
 options:
   url:
     description: The API addresses to query, in parallel. An unreachable address is reported and does not fail the task.
+  probe:
+    description:
+      - Whether to run the extra checks for RV(findings). They read each listener's certificate, connect to the API
+        addresses that the members advertise, and wait up to 5 seconds for a member that lacks the leader's latest log entry.
+    type: bool
+    default: true
+    version_added: 0.3.0
+  read_metrics:
+    description: With O(probe), whether to read C(sys/metrics) for the free disk space, the number of leases and frequent elections.
+    type: bool
+    default: true
+    version_added: 0.3.0
+  status_timeout:
+    description: Seconds to wait for a server's status before it counts as unreachable. By default, O(timeout) applies.
+    type: float
+    version_added: 0.3.0
 seealso:
+  - module: holdfast.raft.raft_host_info
   - module: holdfast.raft.raft_peer
   - module: holdfast.raft.raft_unseal
 """
@@ -120,8 +139,52 @@ failure_tolerance:
   returned: success
   type: int
   sample: 1
+findings:
+  description: The faults of the cluster, in the order in which to repair them. A cause hides its symptoms.
+  returned: success
+  type: list
+  elements: dict
+  version_added: 0.3.0
+  contains:
+    rule:
+      description: The kind of fault. The manual's page on the playbook C(status) lists them.
+      type: str
+      sample: sealed
+    severity:
+      description: V(problem) or V(warning).
+      type: str
+      sample: problem
+    server:
+      description: The server's node ID or, if that is unknown, its API address. Empty if the fault concerns the whole cluster.
+      type: str
+      sample: n3
+    cause:
+      description: A description of the fault.
+      type: str
+      sample: n3 at https://10.0.0.3:8200 is sealed
+    remedy:
+      description: The advice on how to repair it.
+      type: str
+      sample: Unseal it
+    commands:
+      description: The commands that repair it, if there are any. Words in capitals stand for values that the module cannot know.
+      type: list
+      elements: str
+      sample: [ansible-playbook -i INVENTORY holdfast.raft.unseal]
+not_checked:
+  description: The checks that were left out because the token lacks a permission, each with the reason.
+  returned: success
+  type: list
+  elements: str
+  sample: []
+  version_added: 0.3.0
+observed:
+  description: The input of the diagnosis, for the playbooks of this collection. Its content may change in any version.
+  returned: success
+  type: dict
+  version_added: 0.3.0
 problems:
-  description: One sentence for each reason why the cluster is unhealthy or cannot be fully inspected. Empty if there are no problems.
+  description: The cause of each finding with the severity V(problem). Empty if the cluster is healthy.
   returned: success
   type: list
   elements: str
@@ -142,23 +205,31 @@ table:
 from ansible.module_utils.basic import AnsibleModule
 
 from ansible_collections.holdfast.raft.plugins.module_utils import _module
-from ansible_collections.holdfast.raft.plugins.module_utils._api.session import Cluster, read_nodes
 from ansible_collections.holdfast.raft.plugins.module_utils._raft import info as raft_info
 
 
 def info(module: AnsibleModule) -> dict[str, object]:
     settings = _module.settings_of(module, needs_token=False)
-    cluster = Cluster(module.params["url"], settings)
     place = module.params["token_file"] or (module.params["token_command"] or [""])[0]
     hint = (
         f"; {'it was asked with the' if settings.token else 'there is no'} token in {place}" if place else _module.from_environment(module)
     )
-    return {"changed": False, **raft_info.read(cluster, read_nodes(cluster.urls, settings), hint)}
+    options = {name: module.params[name] for name in ("probe", "read_metrics")}
+    return {
+        "changed": False,
+        **raft_info.read(module.params["url"], settings, hint, **options, timeout=module.params["status_timeout"] or 0),
+    }
 
 
 def main() -> None:
     module = AnsibleModule(
-        argument_spec={**_module.connection(), **_module.authentication()},
+        argument_spec={
+            **_module.connection(),
+            **_module.authentication(),
+            "probe": {"type": "bool", "default": True},
+            "read_metrics": {"type": "bool", "default": True},
+            "status_timeout": {"type": "float"},
+        },
         supports_check_mode=True,
     )
     _module.run(module, info)

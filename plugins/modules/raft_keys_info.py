@@ -29,6 +29,10 @@ options:
   seal_key_file:
     description: The file with the key of the C(static) seal.
     type: path
+  try_rekey:
+    description: Whether to begin and cancel a rekey if the keys cannot be tried in any other way.
+    type: bool
+    default: true
   previous_seal_key_file:
     description: The file with the previous seal key, which the servers still have. Ignored if it does not exist.
     type: path
@@ -99,7 +103,9 @@ def run(module: AnsibleModule) -> dict[str, object]:
         seal_keys = [seal_key_from_file(path) for path in paths] if current else []
     except KeyStoreError as exc:
         unread["seal_key"] = Proof("unproven", str(exc))
-    proofs = prove_keys(_module.cluster_of(module).leader(), shares, seal_keys, may_begin_rekey=not module.check_mode)
+    proofs = prove_keys(
+        _module.cluster_of(module).leader(), shares, seal_keys, may_begin_rekey=module.params["try_rekey"] and not module.check_mode
+    )
     return {
         "changed": False,
         "shares": unread.get("shares", proofs.shares)._asdict(),
@@ -118,6 +124,7 @@ def main() -> None:
             **_module.shares(),
             "seal_key_file": {"type": "path", "no_log": False},
             "previous_seal_key_file": {"type": "path", "no_log": False},
+            "try_rekey": {"type": "bool", "default": True, "no_log": False},
         },
         supports_check_mode=True,
     )

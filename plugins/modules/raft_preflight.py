@@ -407,7 +407,7 @@ def preflight(module: AnsibleModule) -> dict[str, object]:
         "initialized": work.initialized,
         "settled": settled,
         "certificates_due": certificates_due,
-        **({"info": info.read(Cluster(list(nodes), settings), list(nodes.values()))} if settled else {}),
+        **({"info": info.read(list(nodes), settings)} if settled else {}),
         "restarting": [host.host for host in preflight_checks.leader_last(work.restarting, observed)],
         "waiting": [host.host for host in preflight_checks.leader_last(waiting, observed)],
         "stuck": [

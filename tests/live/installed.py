@@ -146,9 +146,10 @@ class Installed:
         servers = self.ask("GET", "sys/storage/raft/configuration").json()["data"]["config"]["servers"]
         return {server["node_id"] for server in servers}
 
-    def typed(self, command: str) -> Run:
-        """Run a shell command on the controller, in the directory with the inventory production.yml."""
-        environment = {
+    @property
+    def environment(self) -> dict[str, str]:
+        """Return the controller's environment, in which `systemctl` is the fake."""
+        return {
             **os.environ,
             "ANSIBLE_CONFIG": str(ROOT / "ansible.cfg"),
             "ANSIBLE_COLLECTIONS_PATH": str(ROOT / "build"),
@@ -156,9 +157,17 @@ class Installed:
             "ANSIBLE_NOCOLOR": "1",
             "PATH": f"{self.place / 'bin'}:{pathlib.Path(sys.executable).parent}:{os.environ['PATH']}",
         }
+
+    def write_inventory(self) -> None:
         (self.place / "production.yml").write_text(json.dumps({"vault": self.group}))
+
+    def typed(self, command: str) -> Run:
+        """Run a shell command on the controller, in the directory with the inventory production.yml."""
+        self.write_inventory()
         words = ["sh", "-ec", command]
-        done = subprocess.run(words, env=environment, cwd=self.place, capture_output=True, text=True, stdin=subprocess.DEVNULL, check=False)
+        done = subprocess.run(
+            words, env=self.environment, cwd=self.place, capture_output=True, text=True, stdin=subprocess.DEVNULL, check=False
+        )
         return Run(done.returncode, " ".join((done.stdout + done.stderr).split()))
 
     def play(self, playbook: str, *arguments: str) -> Run:

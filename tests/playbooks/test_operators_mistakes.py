@@ -140,7 +140,7 @@ def test_status_reports_an_unreadable_membership(cluster: LocalCluster, tmp_path
     assert "not built yet" in cluster.play("status", *silent).output
     (tmp_path / "pki").mkdir()
     shutil.copy(cluster.ca_cert, tmp_path / "pki")
-    assert "and there is no answer from https://127.0.0.1:1" in said(cluster, "status", *silent)
+    assert "n1 at https://127.0.0.1:1 is stopped" in said(cluster, "status", *silent)
 
 
 def test_shrink_of_a_host_that_cannot_be_reached(cluster: LocalCluster, tmp_path: pathlib.Path) -> None:
@@ -171,7 +171,7 @@ def test_status_without_a_leader(cluster: LocalCluster) -> None:
     """One of the two remaining servers stops."""
     cluster.stop("n2")
     output = said(cluster, "status")
-    assert "the cluster has no leader that any address knows" in output
+    assert "The cluster has no leader until a quorum of voters is back" in output
     assert "failure tolerance: unknown" in output
-    assert output.split("Fail when something is wrong")[1].count(cluster.url("n2")) == 1
+    assert output.split("Fail when something is wrong")[1].count("is stopped") == 1
     assert "problem: " in cluster.play("status", "-e", "holdfast_status_fail=false").output

@@ -56,6 +56,7 @@ NAVIGATION = {
         "docs/add-remove-servers",
         "docs/restart-and-upgrade",
         "docs/backup-and-restore",
+        "docs/status",
         "docs/quorum-loss",
         "docs/seal",
         "docs/rekey",

@@ -16,3 +16,7 @@ path "sys/storage/raft/autopilot/configuration" {
 path "sys/ha-status" {
   capabilities = ["read"]
 }
+
+path "sys/metrics" {
+  capabilities = ["read"]
+}

@@ -208,6 +208,8 @@ class Node:
     applied_index: int | None = None
     committed_index: int | None = None
     seal_warning: str = ""  # the server's explanation of why auto-unseal is failing
+    active_time: str = ""  # when this server became the leader
+    clock_offset: int | None = None  # seconds by which the server's clock is ahead of this machine's
 
     @property
     def reachable(self) -> bool:
@@ -256,6 +258,7 @@ def parse_node(url: str, seal: Json, health: Json, leader: Json) -> Node:
         leader_address=leader.get("leader_address", ""),
         applied_index=leader.get("raft_applied_index"),
         committed_index=leader.get("raft_committed_index"),
+        active_time=leader.get("active_time") or "",
         seal_warning="; ".join(map(str, seal.get("warnings") or ())),
     )
 

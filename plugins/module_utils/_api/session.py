@@ -52,13 +52,14 @@ def read_node(client: Client) -> Node:
             raise
         return parse_node(client.url, {"initialized": True, "sealed": False, "commit_date": ""}, {}, client.get("sys/leader").body)
     health = client.get(HEALTH, ok=(200, 429, 472, 473, 474, 501, 503, 530)).body
+    clock_offset = int(health["server_time_utc"]) - int(time.time()) if health.get("server_time_utc") else None
     leader: t.Mapping[str, t.Any] = {}
     if seal.get("initialized") and not seal.get("sealed"):
         try:
             leader = client.get("sys/leader").body
         except (ApiError, Unreachable):
             leader = {}  # it was sealed or lost its cluster between the two requests, which is a valid state
-    return parse_node(client.url, seal, health, leader)
+    return dataclasses.replace(parse_node(client.url, seal, health, leader), clock_offset=clock_offset)
 
 
 def is_holdfast(leader: Client) -> bool:
@@ -177,6 +178,7 @@ class Cluster:
         self._clients: dict[str, Client] = {}  # one persistent connection per server
         self._leader: _Leader | None = None
         self._patience = patience
+        self.failed: dict[str, str] = {}  # addresses that the leader search does not try, with the error that they have just given
 
     def leader(self, confirm: bool = True) -> Client:
         """Return a client for the leader. Raises Unreachable if no address leads to a reachable leader.
@@ -214,14 +216,14 @@ class Cluster:
         """Return the leader found through `url`, or a string that explains why none was found."""
         try:
             client = self._client(url)
-            named, leads = _leader_of(client)
+            named, leads = self._leader_of(client)
             address = named
             if named and not leads and self.settings.refuses(named):
                 return _Leader(client, named, direct=False)
             if named and not leads:
                 client = self._client(named)
                 try:
-                    address, leads = _leader_of(client)
+                    address, leads = self._leader_of(client)
                 except Unreachable as exc:
                     # OpenBao and Vault keep reporting the old leader after quorum loss.
                     return _Leaderless(f"{url} reports the leader {named}, which does not respond ({exc})")
@@ -232,6 +234,15 @@ class Cluster:
             return _Sealed(f"{url} is sealed or not initialised")
         except (ApiError, Unreachable) as exc:
             return str(exc)
+
+    def _leader_of(self, client: Client) -> tuple[str, bool]:
+        """Return the leader address that the server reports ("" if none), and whether the server itself is the leader."""
+        if client.url in self.failed:
+            raise Unreachable(self.failed[client.url])
+        found = client.get("sys/leader").body
+        if found.get("ha_enabled") is False:  # a single server whose storage has no HA support
+            return client.url, True
+        return found.get("leader_address", "").rstrip("/"), bool(found.get("is_self"))
 
     def forget(self) -> None:
         """Drop the cached leader, so that the next request looks it up again."""
@@ -315,14 +326,6 @@ def _staggered(ask: t.Callable[[str], T], urls: t.Sequence[str]) -> t.Iterator[T
         if isinstance(found, Exception):
             raise found
         yield found
-
-
-def _leader_of(client: Client) -> tuple[str, bool]:
-    """Return the leader address that the server reports ("" if none), and whether the server itself is the leader."""
-    found = client.get("sys/leader").body
-    if found.get("ha_enabled") is False:  # a single server whose storage has no HA support
-        return client.url, True
-    return found.get("leader_address", "").rstrip("/"), bool(found.get("is_self"))
 
 
 def _optional(client: Client, path: str) -> tuple[t.Mapping[str, t.Any] | None, str]:

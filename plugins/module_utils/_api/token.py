@@ -25,6 +25,12 @@ def renew(client: Client) -> None:
             client.put("auth/token/renew-self", {})
 
 
+def time_left(client: Client) -> int | None:
+    """Return the seconds until the client's token expires, or None if it is periodic, never expires, or cannot be looked up."""
+    about = _lookup_self(client)
+    return None if _period(about) else _number(about, "ttl") or None
+
+
 def check_survives_restore(client: Client, path: str, made: int) -> None:
     """Raise Refused if the client's token would be invalid after restoring the snapshot `path`.
 

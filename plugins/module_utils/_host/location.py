@@ -48,6 +48,12 @@ class Installation:
         """Return the certificate file of the first TLS listener, or ""."""
         return string_setting(_configuration(self.configuration_files), "tls_cert_file")
 
+    @property
+    def node_id(self) -> str:
+        """Return the node ID from the configuration or, if the server has generated one, from its data directory."""
+        generated = text_of(f"{self.data_dir}/node-id").strip() if self.data_dir else ""
+        return string_setting(_configuration(self.configuration_files), "node_id") or generated
+
 
 def locate(module: AnsibleModule) -> Installation:
     """Find the server that the option `location` describes. With `service`, it is one that this collection did not install."""

@@ -21,6 +21,8 @@ from ansible_collections.holdfast.raft.plugins.module_utils._host.config import 
 from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import hash_of_process, text_of
 
 LINES = 5
+RECENT_LINES = 50
+RECENT_BYTES = 1 << 16
 QUIET = tuple(f'{{"@level":"{level}"' for level in ("trace", "debug", "info"))  # log lines that cannot explain a failure
 
 
@@ -84,8 +86,8 @@ class Service(t.Protocol):
     def stop(self) -> None:
         """Stop the server and remove its service."""
 
-    def last_lines(self) -> str:
-        """Return the end of the log as one line."""
+    def recent_log(self) -> str:
+        """Return the end of the log."""
 
 
 class Systemd:
@@ -102,7 +104,7 @@ class Systemd:
         status, output, error = self._module.run_command(["systemctl", *arguments])
         if status and not patient:
             reason = " ".join((error or output).split())
-            lines = self.last_lines() if arguments[0] in ("restart", "start") else ""
+            lines = failure_lines(self.recent_log()) if arguments[0] in ("restart", "start") else ""
             raise RaftError(f"systemctl {' '.join(arguments)} failed: {reason}{f'. The last lines of its log: {lines}' if lines else ''}")
         return str(output)
 
@@ -176,11 +178,11 @@ class Systemd:
             os.unlink(self._paths.unit_file)
             self._call("daemon-reload")
 
-    def last_lines(self) -> str:
+    def recent_log(self) -> str:
         _status, output, _error = self._module.run_command(
-            ["journalctl", "-u", self._paths.unit, "-n", str(10 * LINES), "-o", "cat", "--no-pager"]
+            ["journalctl", "-u", self._paths.unit, "-n", str(RECENT_LINES), "-o", "cat", "--no-pager"]
         )
-        return failure_lines(str(output))
+        return str(output)
 
 
 class Process:
@@ -251,5 +253,10 @@ class Process:
         if os.path.exists(f"{self._current}/libexec/supervise.py"):
             self._call(self._current, "stop", "--run", self._paths.run)
 
-    def last_lines(self) -> str:
-        return failure_lines(text_of(self._paths.log_file))
+    def recent_log(self) -> str:
+        try:
+            with open(self._paths.log_file, "rb") as stream:
+                stream.seek(max(0, os.fstat(stream.fileno()).st_size - RECENT_BYTES))
+                return "\n".join(stream.read().decode("utf-8", "replace").splitlines()[-RECENT_LINES:])
+        except OSError:
+            return ""

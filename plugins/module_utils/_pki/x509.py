@@ -90,3 +90,12 @@ def _verified(certificate: x509.Certificate, key: t.Any) -> bool:
     else:
         key.verify(*signed)
     return True
+
+
+def host_names(certificate: x509.Certificate) -> list[str]:
+    """Return the DNS names and IP addresses for which a certificate is valid."""
+    try:
+        names = certificate.extensions.get_extension_for_class(x509.SubjectAlternativeName).value
+    except x509.ExtensionNotFound:
+        return []
+    return [*names.get_values_for_type(x509.DNSName), *map(str, names.get_values_for_type(x509.IPAddress))]

@@ -7,14 +7,21 @@
 from __future__ import annotations
 
 import contextlib
-import re
+import dataclasses
+import time
 import typing as t
+from concurrent.futures import ThreadPoolExecutor
 
 from ansible_collections.holdfast.raft.plugins.module_utils._api import token as api_token
-from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client
+from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client, Settings
 from ansible_collections.holdfast.raft.plugins.module_utils._api.models import ClusterView, Node, role_of
-from ansible_collections.holdfast.raft.plugins.module_utils._api.session import RAFT, Cluster
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import Forbidden, RaftError, Unreachable
+from ansible_collections.holdfast.raft.plugins.module_utils._api.session import RAFT, Cluster, read_nodes
+from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis import probes
+from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.evidence import Evidence, Expected, Observation, Probe
+from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.finding import Shell
+from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.rules import diagnose
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import ApiError, Forbidden, RaftError, Unreachable
+from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST
 from ansible_collections.holdfast.raft.plugins.module_utils._raft.membership import patient_view
 
 UNKNOWN = (
@@ -46,7 +53,10 @@ def member_rows(view: ClusterView, nodes: list[Node]) -> list[dict[str, object]]
 
 
 def tolerance_of(view: ClusterView, nodes: list[Node]) -> int:
-    """Return autopilot's failure tolerance, capped so that a server that can lead remains. A sealed server votes but cannot lead."""
+    """Return autopilot's failure tolerance, reduced by the faults that autopilot has not noticed.
+
+    A sealed holdfast server votes but cannot lead. A sealed OpenBao or Vault server does neither.
+    """
     if view.failure_tolerance is None:
         return -1
     sealed = {node.url for node in nodes if node.reachable and node.sealed}
@@ -54,7 +64,9 @@ def tolerance_of(view: ClusterView, nodes: list[Node]) -> int:
     # OpenBao and Vault do not report a sealed member's address, so any member without an address may be the sealed one.
     unnamed = len(sealed - {server.api_address.rstrip("/") for server in view.servers})
     able_at_least = len(able) - min(unnamed, sum(1 for server in able if not server.api_address))
-    return max(0, min(view.failure_tolerance, able_at_least - 1))
+    sealed_votes = any(node.product == HOLDFAST.name for node in nodes)
+    voting = sum(1 for server in view.voters if not server.behind) if sealed_votes else able_at_least
+    return max(0, min(view.failure_tolerance, able_at_least - 1, voting - view.majority))
 
 
 def lines(rows: list[dict[str, object]]) -> list[str]:
@@ -63,25 +75,6 @@ def lines(rows: list[dict[str, object]]) -> list[str]:
     table = [heading, *[[str(row[name]) for name in heading] for row in rows]]
     widths = [max(len(cells[column]) for cells in table) for column in range(len(heading))]
     return ["  ".join(cell.ljust(width) for cell, width in zip(cells, widths)).rstrip() for cells in table]
-
-
-def problems_of(nodes: list[Node], view: ClusterView | None, leader: str, membership_error: str) -> list[str]:
-    """Return the problems that an operator should know about, without duplicates."""
-    found = [node.error for node in nodes if not node.reachable]
-    answering = [node for node in nodes if node.reachable]
-    found += [f"{node.url} is not initialised" for node in answering if not node.initialized]
-    found += [f"{node.url} is sealed" for node in answering if node.initialized and node.sealed]
-    found += [f"{node.url}: {node.seal_warning}" for node in answering if node.seal_warning and not node.sealed]
-    found += [f"{node.url} has been removed from its cluster" for node in answering if node.removed]
-    if not leader:
-        found += ["the cluster has no leader that any address knows", *re.findall("Without a majority.*", membership_error)]
-    elif view is None:
-        found.append(f"the membership cannot be read: {membership_error}")
-    else:
-        named = [node.url for node in nodes if not node.reachable or node.sealed]
-        found += [f"the server {s.node_id} is not healthy" for s in view.servers if s.healthy is False and s.api_address not in named]
-        found += [f"it is not known whether {', '.join(view.unknown)} are healthy: {view.silence}"] if view.unknown and view.unread else []
-    return list(dict.fromkeys(found))
 
 
 def serving(cluster: Cluster, nodes: list[Node]) -> tuple[Client, str, str]:
@@ -99,37 +92,94 @@ def serving(cluster: Cluster, nodes: list[Node]) -> tuple[Client, str, str]:
         return Client(standby.url, cluster.settings), standby.leader_address.rstrip("/"), str(exc)
 
 
-def read(cluster: Cluster, nodes: list[Node], hint: str = "") -> dict[str, t.Any]:
-    """Return the status of `nodes` and the membership. If that cannot be read, `membership_error` has the reason and `hint`."""
-    result: dict[str, t.Any] = {
+def read(
+    urls: t.Sequence[str], settings: Settings, hint: str = "", probe: bool = True, read_metrics: bool = False, timeout: float = 0
+) -> dict[str, t.Any]:
+    """Return the status of each address, the membership and the findings.
+
+    - `hint`: is added to the error if the membership cannot be read.
+    - `probe`: whether to run the extra checks of a diagnosis. `read_metrics`: whether they include those that need sys/metrics.
+    - `timeout`: seconds to wait for a server's status, if that is shorter than the timeout of `settings`.
+    """
+    urls = [url.rstrip("/") for url in urls]
+    short = dataclasses.replace(settings, timeout=min(settings.timeout, timeout or settings.timeout))
+    # Both wait for an unreachable host, so they run at the same time. Only a request knows the way through a proxy.
+    with ThreadPoolExecutor(max_workers=len(urls)) as pool:
+        listeners = {url: pool.submit(probes.listener, url, short) for url in urls if probe and not settings.use_proxy}
+        nodes = read_nodes(urls, short)
+    ports = {node.url: listeners[node.url].result() if listeners else probes.from_status(node) for node in nodes}
+    cluster_id = examined_cluster(nodes, settings)
+    cluster = _cluster(nodes, cluster_id, settings)
+    observed, result = _read_membership(Observation(time.time(), cluster_id, probes=ports), cluster, nodes, short, hint)
+    if probe:
+        observed = probes.examine(observed, cluster, nodes, short.timeout, read_metrics)
+    evidence = Evidence(observed, nodes, [Expected(node.url) for node in nodes])
+    findings = diagnose(evidence)
+    rows = member_rows(observed.view, nodes) if observed.view else []
+    return {
+        **result,
         "nodes": [node.as_dict() for node in nodes],
         "initialized": any(node.initialized for node in nodes),
         "sealed": [node.url for node in nodes if node.reachable and node.sealed],
         "not_answering": [node.url for node in nodes if not node.reachable],
-        "members": [],
-        "table": [],
-        "failure_tolerance": -1,
-        "autopilot": {},
+        "members": rows,
+        "table": lines(rows) if observed.view else [],
+        "failure_tolerance": tolerance_of(observed.view, nodes) if observed.view else -1,
+        "membership_error": observed.membership_error,
+        "findings": [finding.as_dict(Shell()) for finding in findings],
+        "problems": [finding.cause for finding in findings if finding.severity == "problem"],
+        "not_checked": list(observed.not_checked),
+        "observed": dataclasses.asdict(observed),
     }
-    leader, unled, error, view, known = "", "", "", None, True
-    client: Client | None = None
+
+
+def examined_cluster(nodes: t.Sequence[Node], settings: Settings) -> str:
+    """Return the ID of the cluster to report on. Of several, that is the one that knows the token, or else the one with most servers."""
+    found = [node.cluster_id for node in nodes if node.cluster_id]
+    if len(set(found)) > 1 and settings.token:
+        leaders = (node for node in nodes if node.is_leader and not settings.refuses(node.url))
+        found = [node.cluster_id for node in leaders if api_token.is_known(Client(node.url, settings))] or found
+    return max(found, key=found.count, default="")
+
+
+def _cluster(nodes: t.Sequence[Node], cluster_id: str, settings: Settings) -> Cluster:
+    """Return a cluster that asks the known leader first, and that waits for no address which has just failed."""
+    ours = [node for node in nodes if node.cluster_id in ("", cluster_id)]
+    cluster = Cluster([node.url for node in sorted(ours, key=lambda node: not node.is_leader)], settings)
+    cluster.failed = {node.url: node.error for node in nodes if not node.reachable}
+    return cluster
+
+
+def _read_membership(
+    observed: Observation, cluster: Cluster, nodes: list[Node], short: Settings, hint: str
+) -> tuple[Observation, dict[str, t.Any]]:
+    """Add the leader and the membership, or the reason why they are unknown. Also return the result's entries that come with them."""
+    result: dict[str, t.Any] = {"leader": "", "autopilot": {}, "token_known": True}
     try:
-        client, leader, unled = serving(cluster, nodes)
-        api_token.renew(client)
-        view = patient_view(lambda: cluster.view_at(client), AUTOPILOT_TIMEOUT_S)
-        rows = member_rows(view, nodes)
-        result.update(members=rows, table=lines(rows), failure_tolerance=tolerance_of(view, nodes))
-        with contextlib.suppress(RaftError):
-            result["autopilot"] = dict(client.get(f"{RAFT}/autopilot/configuration").data)
-    except Forbidden as exc:
-        known = client is None or api_token.is_known(client)
-        error = f"{exc}{hint}{'' if known or not cluster.settings.token else UNKNOWN}"
+        client, result["leader"], unconfirmed = serving(cluster, [node for node in nodes if node.url in cluster.urls])
     except RaftError as exc:
-        error = unled or f"{exc}{hint}"
-    return {
-        **result,
-        "token_known": known,
-        "leader": leader,
-        "membership_error": error,
-        "problems": problems_of(nodes, view, leader, error),
-    }
+        return dataclasses.replace(observed, membership_error=f"{exc}{hint}"), result
+    if not unconfirmed:
+        observed = dataclasses.replace(observed, leader=result["leader"])
+    elif observed.probes.get(result["leader"], Probe()).port != "open" and 2 * sum(not node.sealed for node in nodes) <= len(nodes):
+        return dataclasses.replace(observed, membership_error=unconfirmed), result  # The standby still names its dead leader.
+    else:
+        client = Client(client.url, short)
+    try:
+        view = patient_view(lambda: cluster.view_at(client), min(AUTOPILOT_TIMEOUT_S, short.timeout))
+    except RaftError as exc:
+        error, status = unconfirmed or f"{exc}{hint}", exc.status if isinstance(exc, ApiError) else 0
+        if isinstance(exc, Forbidden):  # Only a leader can deny a request.
+            result["token_known"] = api_token.is_known(client)
+            error = f"{exc}{hint}{'' if result['token_known'] or not cluster.settings.token else UNKNOWN}"
+            observed = dataclasses.replace(observed, leader=result["leader"])
+        return dataclasses.replace(observed, membership_error=error, membership_status=status), result
+    api_token.renew(client)
+    with contextlib.suppress(RaftError):
+        result["autopilot"] = dict(client.get(f"{RAFT}/autopilot/configuration").data)
+    denied = [
+        f"{what}: {error}" for what, error in (("autopilot's view", view.unread), ("the members' API addresses", view.unlisted)) if error
+    ]
+    return dataclasses.replace(
+        observed, leader=result["leader"], view=view, token_ttl=api_token.time_left(client), not_checked=denied
+    ), result

@@ -28,12 +28,14 @@ ENTRY = "cubbyhole/holdfast-check"  # private to the token, and allowed by the d
 REPLICATION_TIMEOUT_S = 5.0  # seconds for the entry to reach every voter
 
 
-def proven(cluster: Cluster, view: ClusterView, urls: t.Mapping[str, str] | None = None, write: bool = True) -> ClusterView:
+def proven(
+    cluster: Cluster, view: ClusterView, urls: t.Mapping[str, str] | None = None, write: bool = True, timeout: float = 0
+) -> ClusterView:
     """Test that every voter receives the Raft log, and return `view` with the reachable voters that do not marked `behind` and unhealthy.
 
     The test writes a log entry that changes nothing. Without `write`, the latest existing entry is used. That also happens, with a
-    warning, if the token may not write. `urls` overrides the members' API addresses, by node ID. Raises Unreachable or ApiError if the
-    write fails.
+    warning, if the token may not write. `urls` overrides the members' API addresses, by node ID. `timeout` shortens the wait, in
+    seconds. Raises Unreachable or ApiError if the write fails.
     """
     leader = cluster.leader(confirm=False)
     if write:
@@ -53,7 +55,7 @@ def proven(cluster: Cluster, view: ClusterView, urls: t.Mapping[str, str] | None
         return not clients
 
     with contextlib.suppress(TimedOut):
-        Waiter(REPLICATION_TIMEOUT_S).until(arrived, bool, "the entry")
+        Waiter(min(timeout or REPLICATION_TIMEOUT_S, REPLICATION_TIMEOUT_S)).until(arrived, bool, "the entry")
     marked = (dataclasses.replace(s, behind=True, healthy=False) if s.node_id in clients else s for s in view.servers)
     return dataclasses.replace(view, servers=tuple(marked))
 

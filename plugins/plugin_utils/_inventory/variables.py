@@ -220,6 +220,12 @@ SETTINGS = {
     "holdfast_clean": Setting("str", "The name of the cluster, to confirm its removal.", "clean"),
     "holdfast_wait_timeout": Setting("int", "Seconds that each wait may take.", default="120"),
     "holdfast_status_fail": Setting("bool", "Fail when something is wrong.", "status", "true"),
+    "holdfast_status_hosts": Setting(
+        "bool", "Log in to the hosts to look for causes: after a problem, and always for OpenBao and Vault.", "status", "true"
+    ),
+    "holdfast_certificate_days": Setting(
+        "int", "A certificate that expires within this many days is a problem. Lower it for short-lived ones.", "status", "14", least=0
+    ),
 }
 ROLES = {"holdfast_node": holdfast_node.SPEC, "holdfast_pki": {**store.SPEC, "dir": {}, "client_names": {}, "api_addr": {}}}
 for name in ("state", "older_than"):  # Only the playbooks set these.

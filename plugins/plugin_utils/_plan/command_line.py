@@ -39,13 +39,18 @@ def command(words: str, playbooks: str, sources: t.Sequence[str]) -> str:
     inventories.
     """
     name, space, more = words.partition(" ")
-    if os.environ.get("MAKELEVEL") and name in BY_MAKE:
+    if os.environ.get("MAKELEVEL") and name in BY_MAKE and not more:
         return f"make {BY_MAKE[name] or name}"
     installed = "ansible_collections/holdfast/raft" in playbooks
     called = f"holdfast.raft.{name}" if installed else shlex.quote(os.path.relpath(os.path.join(playbooks, f"{name}.yml")))
-    beside, found = os.path.join(os.path.dirname(sys.executable), "ansible-playbook"), shutil.which("ansible-playbook")
-    program = "ansible-playbook" if found and os.path.realpath(found) == os.path.realpath(beside) else shlex.quote(beside)
-    return f"{program}{options([min(source, os.path.relpath(source), key=len) for source in sources])} {called}{space}{more}"
+    sources = [min(source, os.path.relpath(source), key=len) for source in sources]
+    return f"{program('ansible-playbook')}{options(sources)} {called}{space}{more}"
+
+
+def program(name: str) -> str:
+    """Return the command for one of Ansible's programs: its name if PATH leads to this installation, or else its path."""
+    beside, found = os.path.join(os.path.dirname(sys.executable), name), shutil.which(name)
+    return name if found and os.path.realpath(found) == os.path.realpath(beside) else shlex.quote(beside)
 
 
 def options(sources: t.Sequence[str] | None) -> str:

@@ -55,24 +55,44 @@ def after_migration(disabled_seals: t.Iterable[str], seal_type: str) -> list[str
     ]
 
 
+def wrong_keys(stored: StoredKeys, proofs: t.Mapping[str, t.Any], held_by_others: bool) -> list[str]:
+    """Return the stored keys that the cluster has rejected. Keys that were handed out to key holders do not count."""
+    return [
+        f"the {name} in {place}"
+        for name, place, proof in _tried(stored, proofs)
+        if proof["status"] == "wrong" and not (held_by_others and name != "seal key")
+    ]
+
+
+def _tried(stored: StoredKeys, proofs: t.Mapping[str, t.Any]) -> list[tuple[str, str, t.Mapping[str, str]]]:
+    """Return the name, the place and the proof of each kind of key in the result of raft_keys_info."""
+    if proofs.get("failed"):
+        return []
+    tried = [("unseal keys" if proofs["seal_type"] == "shamir" else "recovery keys", stored.shares, proofs["shares"])]
+    if stored.seal_key and proofs["seal_type"] == "static":
+        tried.append(("seal key", stored.seal_key, proofs["seal_key"]))
+    return tried
+
+
+def unproven(stored: StoredKeys, proofs: t.Mapping[str, t.Any]) -> list[str]:
+    """Return each kind of stored key that could not be tried, with the reason."""
+    if proofs.get("failed"):
+        return [f"the stored keys: {proofs['msg']}"]
+    return [f"the {name}: {proof['reason']}" for name, place, proof in _tried(stored, proofs) if place and proof["status"] == "unproven"]
+
+
 def verdict(stored: StoredKeys, proofs: t.Mapping[str, t.Any], held_by_others: bool) -> tuple[list[str], str]:
     """Return the lines about the result of raft_keys_info, and the error with which the run has to fail, if any."""
     if proofs.get("failed"):
         return [f"WARNING: the stored keys are not proven: {proofs['msg']}"], ""
-    shares = "unseal keys" if proofs["seal_type"] == "shamir" else "recovery keys"
-    tried = [(shares, stored.shares, proofs["shares"])]
-    if stored.seal_key and proofs["seal_type"] == "static":
-        tried.append(("seal key", stored.seal_key, proofs["seal_key"]))
-    lines, wrong = [], []
-    for name, place, proof in tried:
+    lines, wrong = [], wrong_keys(stored, proofs, held_by_others)
+    for name, place, proof in _tried(stored, proofs):
         if proof["status"] == "proven":
             lines.append(f"{name}: proven against the cluster")
         elif proof["status"] == "unproven":
             lines.append(f"WARNING: {name}: not proven ({proof['reason']})")
-        elif held_by_others and name == shares:
+        elif held_by_others and name != "seal key":
             lines.append(f"WARNING: the {name} in {place} are not this cluster's. Make sure that the key holders have valid ones")
-        else:
-            wrong.append(f"the {name} in {place}")
     if not wrong:
         return lines, ""
     hint = f" Keys from before a rekey or a restore are in {stored.old_keys}." if stored.old_keys else ""

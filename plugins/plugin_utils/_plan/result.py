@@ -94,6 +94,11 @@ class PlanResult(t.TypedDict, total=False):
     seal_key_due: bool
     audited: bool
 
+    # status
+    inspecting: list[str]
+    wrong_keys: list[str]  # descriptions of the stored keys that the cluster does not accept
+    unproven_keys: list[str]  # those that could not be tried, each with the reason
+
     # rekey
     rotating: list[str]
     saved: list[dict[str, str]]  # the source and destination of each key file to save
@@ -107,7 +112,7 @@ class PlanResult(t.TypedDict, total=False):
     wiped: list[str]
     left_behind: dict[str, str]  # the warning for each host, in case it is unreachable
     removal_warnings: list[str]
-    returning: list[str]  # removed hosts that are still in the group
+    still_listed: str  # the warning about removed hosts that are still in the group
     needing: list[str]  # the API addresses of the servers that may need the stored keys
     shares_file: str
     keeps: bool  # The stored keys may belong to another cluster.

@@ -18,6 +18,7 @@ STEPS: dict[tuple[str, str], Step] = {
     ("build", "end"): build.key_holder_steps,
     ("rolling_restart", "plan"): build.rolling_restart,
     ("upgrade", "plan"): build.upgrade,
+    ("status", "plan"): show.status,
     ("shrink", "read"): shrink.all_hosts,
     ("shrink", "plan"): shrink.shrink,
     ("clean", "read"): clean.all_hosts,

@@ -99,7 +99,7 @@ def upgrade(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> PlanResu
     if not plan.release:  # With a release file, the build inspects the hosts first.
         hosts = [preflight_host(member, plan.hostvars[host], present=False) for host, member in plan.members.items()]
         run_module("raft_preflight", hosts=hosts, shares_file="", shares_command=[])  # No unseal keys are needed yet.
-    return {"versions": run_module("raft_info", token="", token_file="", token_command=[])["nodes"]}
+    return {"versions": run_module("raft_info", probe=False, token="", token_file="", token_command=[])["nodes"]}
 
 
 def _survey(plan: Plan) -> list[Options]:

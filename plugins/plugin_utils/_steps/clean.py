@@ -33,7 +33,7 @@ def clean(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResult:
     ours = noted
     if here and not noted and plan.paths.certificates.known:
         # Keys from another controller or from a restore have no recorded owner. The file may hold no token.
-        ours = bool(run_module("raft_info", tolerate=True, url=addresses, token_file=path).get("members"))
+        ours = bool(run_module("raft_info", probe=False, tolerate=True, url=addresses, token_file=path).get("members"))
     return {
         "everybody": earlier["everybody"],
         "needing": list(dict.fromkeys([*addresses, *(owners if noted else [])])),
@@ -52,7 +52,7 @@ def controller_files(plan: Plan, run_module: RunModule, earlier: PlanResult) -> 
     asked = (
         {}
         if plan.check_mode
-        else run_module("raft_info", url=earlier["needing"], ca_cert="", validate_certs=False, token="", token_file="")
+        else run_module("raft_info", probe=False, url=earlier["needing"], ca_cert="", validate_certs=False, token="", token_file="")
     )
     running = [node["url"] for node in asked.get("nodes", ()) if node["initialized"]]
     if running:

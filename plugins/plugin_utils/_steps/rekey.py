@@ -46,7 +46,7 @@ def outcome(plan: Plan, run_module: RunModule, earlier: PlanResult) -> ModuleRes
     if plan.result.get("share_files"):
         said.append(f"Give each key holder their encrypted share: {', '.join(plan.result['share_files'])}.")
     try:
-        lines, fault = report_keys(plan, run_module, run_module("raft_info", token="", token_file="", token_command=[]))
+        lines, fault = report_keys(plan, run_module, run_module("raft_info", probe=False, token="", token_file="", token_command=[]))
     except RaftError as exc:  # The operator must still learn where the keys are.
         lines, fault = [], str(exc)
     return {"said": [*said, *lines], "key_fault": fault}
@@ -62,7 +62,7 @@ def _rotation(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanRes
         if proofs[name]["status"] != "proven":
             reason = proofs[name]["reason"] or "the cluster has another one"
             raise RaftError(f"A new seal key needs the {what}, and the proof failed: {reason}. Nothing was changed")
-    if unnamed := leaving(run_module("raft_info"), map(vars, plan.members.values()), ()).unnamed:
+    if unnamed := leaving(run_module("raft_info", probe=False), map(vars, plan.members.values()), ()).unnamed:
         raise RaftError(
             f"The members {', '.join(unnamed)} are not in the inventory, so they would not get the new seal key. Nothing was changed. Add "
             "them, or remove them with the playbook shrink"

@@ -22,10 +22,10 @@ def restore(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResul
     with the unseal keys is tried.
     """
     variables, keys = plan.variables, plan.paths.keys
-    now = run_module("raft_info", tolerate=True)  # The CA or the token may be missing. The tasks that need them report that.
+    now = run_module("raft_info", probe=False, tolerate=True)  # The CA or the token may be missing. The tasks that need them report that.
     kept = False
     if keys.apart and now.get("leader") and not now.get("token_known", True):  # Never bypass a policy that denies access.
-        again = run_module("raft_info", tolerate=True, token="", **_token_options(plan.api(kept=True)))
+        again = run_module("raft_info", probe=False, tolerate=True, token="", **_token_options(plan.api(kept=True)))
         kept = bool(again.get("members"))
         now = again if kept else now
     knows, leader, others = bool(now.get("members")), now.get("leader") or "", variables.path("holdfast_restore_shares_file")

@@ -11,39 +11,72 @@ import functools
 import glob
 import os
 import shutil
+import typing as t
 
 from ansible import constants
 
+from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.finding import Shell
+from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.rules import diagnose
+from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import is_vault_encrypted
+from ansible_collections.holdfast.raft.plugins.plugin_utils._controller import with_api_defaults
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import command_line, key_summary, summary
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.evidence import gather, missing_files, needed_files, uninspected
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan, RunModule
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import ModuleResult, PlanResult
-from ansible_collections.holdfast.raft.plugins.plugin_utils._steps.shrink import leaving
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import ModuleResult, Options, PlanResult
 
 BUILDS = ("build", "grow", "rotate_certificates")
+REMOVING = ("shrink", "recover_quorum")  # The shell file may name a host that has left.
+STATUS_TIMEOUT_S = 2.0  # A dead host must not delay the playbook status for long.
 PROVING = ("build", "grow", "rekey", "restore")  # The playbook upgrade runs build.
+
+
+def status(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> PlanResult:
+    """Read the cluster's state, try the stored keys, and choose the hosts to inspect.
+
+    Hosts are inspected only after a problem, because a monitoring job may have no access to them. OpenBao and Vault are an exception,
+    since their API does not reveal a full disk. A host that has not responded would only cause another wait.
+    """
+    patient = any(plan.environment.get(f"{prefix}_CLIENT_TIMEOUT") for prefix in ("BAO", "VAULT"))
+    info = _read(plan, run_module, status_timeout=None if patient else STATUS_TIMEOUT_S)
+    known: PlanResult = {"info": info, "settled": True, **_try_keys(plan, run_module, info)}
+    evidence = gather(plan, info, {**plan.described(), **known})
+    wanted = summary.problems(diagnose(evidence)) or evidence.product != HOLDFAST.name
+    exists = summary.is_built(info, _run_facts(plan, {**plan.described(), "versions": []}, has_shell=False))
+    hosts = [server.name for server in evidence.servers if server.probe.port != "silent"]
+    return {**known, "inspecting": hosts if wanted and exists and plan.variables.flag("holdfast_status_hosts", True) else []}
+
+
+def _try_keys(plan: Plan, run_module: RunModule, info: ModuleResult) -> PlanResult:
+    """Try the stored keys without side effects. A command that stores them is not run, because it may prompt or log the access."""
+    stored = _stored_keys(plan)
+    stored = dataclasses.replace(stored, shares="") if plan.paths.keys.shares_command else stored
+    if not info["members"] or not (stored.shares or stored.seal_key):
+        return {}
+    proofs = _prove(run_module, stored, url=[info["leader"]], shares_file=stored.shares, shares_command=[], try_rekey=False)
+    return {"wrong_keys": key_summary.wrong_keys(stored, proofs, plan.leave_sealed), "unproven_keys": key_summary.unproven(stored, proofs)}
 
 
 def show(plan: Plan, run_module: RunModule, earlier: PlanResult) -> ModuleResult:
     """Return the summary (`said`), any errors, and the new content of the shell file (`shell`) if it has to change."""
-    info = earlier["info"] if earlier.get("settled") else _read(plan, run_module)
-    shell = _shell(plan, earlier) if plan.playbook in BUILDS and not plan.check_mode else ""
-    run = _run_facts(plan, info, earlier, bool(shell) or os.path.isfile(plan.paths.environment))
+    info = earlier["info"] if earlier.get("settled") else _read(plan, run_module, read_metrics=False)
+    writes_shell = plan.playbook in BUILDS or (plan.playbook in REMOVING and os.path.isfile(plan.paths.environment))
+    shell = _shell(plan, earlier) if writes_shell and not plan.check_mode else ""
     keys, key_fault = report_keys(plan, run_module, info)
-    run = dataclasses.replace(run, keys=keys)
-    command = functools.partial(
-        command_line.command,
-        playbooks=plan.variables.text("playbook_dir"),
-        sources=list(map(str, plan.variables.value("ansible_inventory_sources") or ())),
-    )
-    problems, following = summary.problems(info, run), summary.next_steps(info, run, command)
-    said = summary.lines(info, run) + (["next:", *following] if following else [])
+    run = _run_facts(plan, earlier, bool(shell) or os.path.isfile(plan.paths.environment))
+    unchecked = [*info["not_checked"], *earlier.get("unproven_keys", ()), *uninspected(plan)] if plan.playbook == "status" else []
+    run = dataclasses.replace(run, keys=keys, not_checked=unchecked)
+    evidence, commands = gather(plan, info, earlier), _commands(plan, earlier)
+    findings = diagnose(evidence) if summary.is_built(info, run) else []
+    problems, following = summary.problems(findings), summary.next_steps(info, run, findings, commands)
+    said = summary.lines(info, run, evidence, findings) + (["next:", *following] if following else [])
     # The YAML result format folds long list items, which would break the commands. A single string is left intact.
     as_yaml = constants.config.get_config_value("result_format", plugin_type="callback", plugin_name="default") == "yaml"
     advice = f". Next: {following[0]}" if following else ""
     return {
         "said": "\n".join(said) if as_yaml else said,
-        "fault": f"cluster {plan.name}: {'; '.join(problems)}{advice}" if problems else "",
+        "findings": [finding.as_dict(commands) for finding in findings],
+        "fault": f"cluster {plan.name}: {'; '.join(problem.cause for problem in problems)}{advice}" if problems else "",
         "key_fault": key_fault,
         "shell": shell,
         "shell_file": plan.paths.environment,
@@ -51,11 +84,23 @@ def show(plan: Plan, run_module: RunModule, earlier: PlanResult) -> ModuleResult
     }
 
 
-def report_keys(plan: Plan, run_module: RunModule, info: ModuleResult) -> tuple[list[str], str]:
-    """Return the lines about keys, and the error for wrong ones. Playbooks that can change the keys prove them."""
+def _commands(plan: Plan, earlier: PlanResult) -> Shell:
+    """Return the way to run playbooks and modules on this cluster, with the options of the current run."""
+    api = {name: value for name, value in earlier["api"].items() if value}
+
+    def module_options(module: str, arguments: t.Mapping[str, t.Any]) -> Options:
+        trust = {"leader_ca_cert_file": api["ca_cert"]} if module == "raft_join" and "ca_cert" in api else {}
+        return {**with_api_defaults(module, arguments, api), **trust}
+
+    sources = list(map(str, plan.variables.value("ansible_inventory_sources") or ()))
+    playbook = functools.partial(command_line.command, playbooks=plan.variables.text("playbook_dir"), sources=sources)
+    return Shell(playbook, module_options, command_line.program("ansible"))
+
+
+def _stored_keys(plan: Plan) -> key_summary.StoredKeys:
     paths = plan.paths
     ca_key = f"{paths.certificates.directory}/ca.key"
-    stored = key_summary.StoredKeys(
+    return key_summary.StoredKeys(
         shares=paths.keys.place if paths.keys.shares_command or os.path.isfile(paths.keys.shares_file) else "",
         seal_key=plan.seal_key if os.path.isfile(plan.seal_key) else "",
         previous_seal_key=plan.previous_seal_key if os.path.isfile(plan.previous_seal_key) else "",
@@ -63,6 +108,16 @@ def report_keys(plan: Plan, run_module: RunModule, info: ModuleResult) -> tuple[
         ca_key=ca_key if os.path.isfile(ca_key) else "",
         old_keys=paths.old_keys if glob.glob(f"{glob.escape(paths.old_keys)}/*") else "",
     )
+
+
+def _prove(run_module: RunModule, stored: key_summary.StoredKeys, **options: t.Any) -> ModuleResult:
+    seal_keys = {"seal_key_file": stored.seal_key or None, "previous_seal_key_file": stored.previous_seal_key or None}
+    return run_module("raft_keys_info", tolerate=True, **seal_keys, **options)
+
+
+def report_keys(plan: Plan, run_module: RunModule, info: ModuleResult) -> tuple[list[str], str]:
+    """Return the lines about keys, and the error for wrong ones. Playbooks that can change the keys prove them."""
+    stored = _stored_keys(plan)
     seal_type = next((node["seal_type"] for node in info["nodes"] if node["initialized"] and node["seal_type"]), "")
     lines = key_summary.backups(stored, seal_type)
     if plan.playbook in BUILDS and not any(node["migrates"] for node in info["nodes"]):
@@ -70,41 +125,34 @@ def report_keys(plan: Plan, run_module: RunModule, info: ModuleResult) -> tuple[
     if plan.playbook not in PROVING or plan.check_mode or not info["initialized"]:
         return lines, ""
     proofs = {"failed": True, "msg": "the cluster has no leader, or its CA is not here"}
-    if any(node["is_leader"] for node in info["nodes"]) and paths.certificates.known:
-        proofs = run_module(
-            "raft_keys_info", tolerate=True, seal_key_file=stored.seal_key or None, previous_seal_key_file=stored.previous_seal_key or None
-        )
+    if any(node["is_leader"] for node in info["nodes"]) and plan.paths.certificates.known:
+        proofs = _prove(run_module, stored)
     verdict, fault = key_summary.verdict(stored, proofs, held_by_others=plan.leave_sealed)
     return [*verdict, *lines], fault
 
 
-def _read(plan: Plan, run_module: RunModule) -> ModuleResult:
+def _read(plan: Plan, run_module: RunModule, **options: t.Any) -> ModuleResult:
     """Read the cluster's state. Without the CA the servers cannot be verified, so no token is sent."""
     if plan.paths.certificates.known:
-        return run_module("raft_info")
-    return run_module("raft_info", ca_cert="", validate_certs=False, token="", token_file="", token_command=[])
+        return run_module("raft_info", **options)
+    return run_module("raft_info", ca_cert="", validate_certs=False, token="", token_file="", token_command=[], **options)
 
 
-def _run_facts(plan: Plan, info: ModuleResult, earlier: PlanResult, has_shell: bool) -> summary.Run:
+def _run_facts(plan: Plan, earlier: PlanResult, has_shell: bool) -> summary.Run:
     """Collect the facts about this run for its summary. `has_shell` is true if the shell file exists or will be written."""
-    members, api = earlier["members"], earlier["api"]
-    named = leaving(info, members.values(), ())
-    needed = [path for path in (api["ca_cert"], api["token_file"]) if path]
+    api = earlier["api"]
     outdated = [*earlier.get("waiting", ()), *earlier.get("restarting", ())]
     return summary.Run(
         name=plan.name,
         playbook=command_line.playbook(),
-        needed=needed,
-        missing=[path for path in needed if not os.path.isfile(path)],
+        needed=needed_files(api),
+        missing=missing_files(api),
         token_apart=(api["token_file"], api["token_command"]) != (api["shares_file"], api["shares_command"]),
         newborn=not earlier.get("initialized", True),
         check_mode=plan.check_mode,
-        unnamed=named.unnamed,
-        doubt=named.problem,
         # With holdfast_restart=false, these wait for the rolling_restart playbook.
         waiting=[host for host in outdated if (plan.hostvars[host].get("_holdfast_node_seen") or {}).get("restart")],
-        joining=[host for host in members if host not in named.called],
-        service=next((plan.service_of(host) for host, member in members.items() if member["url"] in info["not_answering"]), plan.service),
+        service=plan.service,
         environment=plan.paths.environment if has_shell else "",
         client="holdfast" if _program(plan) else next(filter(shutil.which, ("holdfast", "bao", "vault")), ""),
         before=earlier["versions"],

@@ -6,13 +6,13 @@
 
 from __future__ import annotations
 
-import dataclasses
 import typing as t
 
 from ansible_collections.holdfast.raft.plugins.module_utils._api.models import ClusterView, Node, Server
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._raft import removal
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.values import Variables
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.evidence import from_mapping
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan, RunModule
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import ModuleResult, PlanResult
 
@@ -29,7 +29,7 @@ def shrink(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> PlanResul
     everybody = [vars(member) for member in plan.servers(plan.groups[plan.group]).values()]
     going = plan.servers(host for host in plan.leavers if host not in plan.wanted)
     asked = [member["url"] for member in everybody]
-    info = run_module("raft_info", url=asked)
+    info = run_module("raft_info", probe=False, url=asked)
     if not info["members"]:
         raise RaftError(f"The membership cannot be read: {info['membership_error']}")
     found = leaving(info, map(vars, plan.members.values()), map(vars, going.values()), only=bool(plan.removed))
@@ -54,8 +54,15 @@ def shrink(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> PlanResul
         "wiped": list(going) if wipes else [],
         "left_behind": {host: left_behind(host, plan) for host in going},
         "removal_warnings": [f"WARNING: {warning}" for warning in warnings],
-        "returning": [host for host in plan.removed if host in plan.groups[plan.group]],
+        "still_listed": _still_listed(plan),
     }
+
+
+def _still_listed(plan: Plan) -> str:
+    """Return a warning if removed hosts are still in the group, or an empty string."""
+    hosts = ", ".join(host for host in plan.removed if host in plan.groups[plan.group])
+    otherwise = "the playbook status reports it as a problem" if plan.service else "the next build lets it join again"
+    return f"{hosts}: still in the inventory group {plan.group}. Take it out of the group, or {otherwise}." if hosts else ""
 
 
 def _not_wiped(plan: Plan, info: ModuleResult, found: removal.RemovalPlan, wiped: list[str]) -> list[str]:
@@ -83,8 +90,8 @@ def leaving(info: ModuleResult, wanted: Members, going: Members, only: bool = Fa
 
     `info` is the result of raft_info. If `only` is true, members that the inventory does not name stay.
     """
-    servers = [_from_mapping(Server, row) for row in info["members"]]
-    nodes = {node["url"]: _from_mapping(Node, node) for node in info["nodes"]}
+    servers = [from_mapping(Server, row) for row in info["members"]]
+    nodes = {node["url"]: from_mapping(Node, node) for node in info["nodes"]}
     named = [[removal.Host(*(member[name] for name in removal.Host._fields)) for member in members] for members in (wanted, going)]
     return removal.leaving(ClusterView(tuple(servers)), nodes, named[0], named[1], only)
 
@@ -110,9 +117,3 @@ def left_behind(host: str, plan: Plan) -> str:
         f"{gone} nothing was removed from it: its data ({data}), configuration and TLS key ({configuration}) and service "
         f"({'holdfast' if instance == 'default' else f'holdfast-{instance}'}) are still there. {again}"
     )
-
-
-def _from_mapping(kind: type[t.Any], row: t.Mapping[str, t.Any]) -> t.Any:
-    """Build a dataclass from a mapping, ignoring unknown keys."""
-    fields = {field.name for field in dataclasses.fields(kind)}
-    return kind(**{name: value for name, value in row.items() if name in fields})

@@ -21,7 +21,7 @@ def snapshot(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> PlanRes
     identity = ""
     if keep or not given:
         # A database can be dumped while its servers are down. For Raft storage, the snapshot task reports the error.
-        nodes = run_module("raft_info", tolerate=True, timeout=5).get("nodes", ())
+        nodes = run_module("raft_info", probe=False, tolerate=True, timeout=5).get("nodes", ())
         identity = next((node["cluster_id"] for node in nodes if node["cluster_id"]), "")
     stem = "-".join(filter(None, (f"{plan.paths.snapshots}/{plan.name}", identity[:8])))
     ending = "dump" if plan.in_database else "snap"

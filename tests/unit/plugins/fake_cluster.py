@@ -19,6 +19,7 @@ import pathlib
 import ssl
 import tarfile
 import threading
+import time
 import typing as t
 import uuid
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
@@ -242,7 +243,7 @@ class FakeNode:
             "standby": not self.leads,
             "replication_performance_mode": "unknown" if self.sealed else "primary",
             "replication_dr_mode": "unknown" if self.sealed else "disabled",
-            "server_time_utc": 1795537505,
+            "server_time_utc": int(time.time()),
             "version": "2.0.0-HEAD",
         }
 

@@ -53,7 +53,7 @@ class Work:
 
     def restore(self) -> None:
         self.cluster.holdfast = False  # This also selects the archive's layout.
-        self.status()
+        self.run(raft_info, read_metrics=False)  # as in the summary of every playbook but status
         self.snapshot()
         restored = {"state": "restored", "wait_timeout": 15}
         self.run(raft_snapshot, path=str(self.place / "a.snap"), **restored)
@@ -79,7 +79,7 @@ class Work:
         self.run(raft_gate, members=urls, node_id="n2", state="dispensable", wait_timeout=15)
         self.run(raft_step_down, node_ids=["n1"])
         self.run(raft_peer, node_ids=["n1"], state="absent", wait_timeout=15)
-        self.status()
+        self.run(raft_info, read_metrics=False)  # as in the summary of every playbook but status
         run_module(raft_upgrade.main, self.lab.params(self.cluster), check=True)  # The playbook upgrade asks first if it could finish.
 
     def upgrade(self) -> None:

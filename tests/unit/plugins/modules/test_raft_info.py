@@ -82,7 +82,7 @@ def test_each_problem_is_reported_once(lab: Lab) -> None:
     cluster.members["n2"].healthy = False
     assert run(lab.params(cluster))["problems"] == ["the server n2 is not healthy"]
     lab.nodes["n2"].sealed = True
-    assert run(lab.params(cluster))["problems"] == [f"{lab.nodes['n2'].url} is sealed"]
+    assert run(lab.params(cluster))["problems"] == [f"n2 at {lab.nodes['n2'].url} is sealed"]
     lab.nodes["n2"].stop()
     (problem,) = run(lab.params(cluster, timeout=1))["problems"]
     assert lab.nodes["n2"].url in problem
@@ -96,6 +96,8 @@ def test_sealed_servers_reduce_the_failure_tolerance(lab: Lab, forgetful: bool) 
     cluster = lab.cluster("n1", "n2", "n3")
     cluster.forgetful = forgetful
     lab.nodes["n2"].sealed = True
+    assert run(lab.params(cluster))["failure_tolerance"] == 0
+    cluster.holdfast = True  # A sealed holdfast server still votes.
     assert run(lab.params(cluster))["failure_tolerance"] == 1
     lab.nodes["n3"].sealed = True
     assert run(lab.params(cluster))["failure_tolerance"] == 0
@@ -124,24 +126,22 @@ def test_an_unreadable_membership_is_a_problem(lab: Lab) -> None:
     for node in lab.nodes.values():
         node.sealed = True
     result = run(lab.params(cluster))
-    assert "the cluster has no leader that any address knows" in result["problems"]
+    assert [finding["rule"] for finding in result["findings"]] == ["sealed", "sealed"]
     assert result["failure_tolerance"] == -1
 
 
 @pytest.mark.parametrize("said", [(403, ["permission denied"]), (404, [])])
 def test_unknown_health_is_a_problem(lab: Lab, monkeypatch: pytest.MonkeyPatch, said: t.Any) -> None:
-    """It could hide a dead voter. It is not a problem if autopilot has no state, as after an election or when it is disabled."""
+    """It could hide a dead voter. A member whose own address was given and responds is known to be alive."""
     cluster = lab.cluster("n1", "n2", "n3")
     monkeypatch.setattr(raft_info_module, "AUTOPILOT_TIMEOUT_S", 0.2)
     for node in lab.nodes.values():
         monkeypatch.setattr(node, "_autopilot_state", lambda: said)
+    (problem,) = run(lab.params(cluster, url=[lab.nodes["n1"].url]))["problems"]
+    assert problem.startswith("it is not known whether n2, n3 are healthy: ")
+    assert ("the token needs the capability read on sys/storage/raft/autopilot/state" in problem) == (said[0] == 403)
     result = run(lab.params(cluster))
-    if said[0] == 403:
-        (problem,) = result["problems"]
-        assert problem.startswith("it is not known whether n2, n3 are healthy: ")
-        assert "the token needs the capability read on sys/storage/raft/autopilot/state" in problem
-    else:
-        assert result["problems"] == []
+    assert (result["problems"], len(result["not_checked"])) == ([], said[0] == 403)
     assert (len(result["members"]), result["membership_error"], result["failure_tolerance"]) == (3, "", -1)
 
 
@@ -256,15 +256,57 @@ def test_quorum_loss_is_reported_with_advice(lab: Lab, monkeypatch: pytest.Monke
     for node_id in ("n1", "n2"):
         lab.nodes[node_id].stop()
     cluster.leader = ""
-    assert (
-        "Without a majority no leader can be elected (quorum loss): start the servers"
-        in run_module(raft_info.main, lab.params(cluster))["problems"][-1]
-    )
+    findings = run(lab.params(cluster))["findings"]
+    assert [finding["rule"] for finding in findings] == ["stopped", "stopped"]
+    assert "no leader until a quorum of voters is back" in findings[0]["remedy"]
     cluster.leader = "n1"
     standby = lab.nodes["n3"]
     answer = standby.answer
     monkeypatch.setattr(standby, "answer", lambda *request: (500, ["no leader"]) if "storage/raft" in str(request) else answer(*request))
     info = run_module(raft_info.main, lab.params(cluster))
-    (text,) = (text for text in info["problems"] if "the membership cannot be read" in text)
+    assert [finding["rule"] for finding in info["findings"]] == ["stopped", "stopped"]
+    text = info["membership_error"]
     assert f"reports the leader {lab.nodes['n1'].url}, which does not respond" in text
     assert "Without a majority no leader can be elected (quorum loss): start the servers that do not respond" in text
+
+
+def test_findings_are_returned_as_data(lab: Lab) -> None:
+    cluster = lab.cluster("n1", "n2", "n3")
+    lab.nodes["n3"].sealed = True
+    (finding,) = run(lab.params(cluster))["findings"]
+    assert finding == {
+        "rule": "sealed",
+        "severity": "problem",
+        "server": "n3",
+        "cause": f"n3 at {lab.nodes['n3'].url} is sealed",
+        "remedy": "Unseal it",
+        "commands": ["ansible-playbook -i INVENTORY holdfast.raft.unseal"],
+    }
+
+
+def test_a_member_that_gets_no_log_is_found_without_writing(lab: Lab) -> None:
+    cluster = lab.cluster("n1", "n2", "n3")
+    lab.nodes["n3"].stuck_at = cluster.index - 1
+    result = run(lab.params(cluster, status_timeout=3))
+    assert ([finding["rule"] for finding in result["findings"]], result["failure_tolerance"]) == (["no_log"], 0)
+    assert {method for method, _path in cluster.authorized} == {"GET"}
+    assert run(lab.params(cluster, probe=False))["findings"] == []
+
+
+def test_of_two_clusters_the_one_that_knows_the_token_is_examined(lab: Lab) -> None:
+    lab.cluster("m1", "m2", "m3")
+    ours = lab.cluster("n1")
+    ours.about_token = {"ttl": 0}
+    result = run(lab.params(ours, url=[node.url for node in lab.nodes.values()]))
+    assert [member["node_id"] for member in result["members"]] == ["n1"]
+    assert [finding["rule"] for finding in result["findings"]] == ["other_cluster"] * 3
+
+
+def test_a_hanging_server_is_waited_for_only_once(lab: Lab) -> None:
+    """With the long timeout, a second request to it would outlast the test."""
+    cluster = lab.cluster("n1", "n2", "n3")
+    cluster.leader = ""
+    with socket.create_server(("127.0.0.1", 0)) as silent:
+        urls = [f"https://127.0.0.1:{silent.getsockname()[1]}", *(node.url for node in lab.nodes.values())]
+        result = run(lab.params(cluster, url=urls, timeout=3600, status_timeout=3))
+    assert [finding["rule"] for finding in result["findings"]] == ["not_responding", "no_leader"]

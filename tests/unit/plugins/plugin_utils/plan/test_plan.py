@@ -105,7 +105,7 @@ def test_false_and_decimal_values_are_normalised() -> None:
     """A playbook's own variables use false for unset, and may write integers with a decimal point."""
     given = plan(holdfast_service=False, holdfast_ca_cert=False, holdfast_wait_timeout="120.0", holdfast_secret_shares=5.0)
     assert (given.service, given.variables.number("holdfast_wait_timeout", 1)) == ("", 120)
-    assert given.places.certificates.own_ca
+    assert given.paths.certificates.own_ca
 
 
 def test_a_host_marked_for_removal_is_still_sealed() -> None:

@@ -9,102 +9,68 @@ import typing as t
 
 import pytest
 
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.summary import Run, environment, lines, next_steps, problems
+from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.finding import Shell
+from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.rules import diagnose
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.summary import Run, environment, lines, next_steps
+from ansible_collections.holdfast.raft.tests.unit.plugins.clusters import EMPTY, LOST, NO_LEADER, SEALED, STOPPED, URL, evidence
 
-URLS = [f"https://10.0.0.{n}:8200" for n in (1, 2, 3)]
+URLS = list(URL.values())
 
 
-def state(silent: int = 0, sealed: int = 0, initialized: bool = True, error: str = "refused", **more: t.Any) -> dict[str, t.Any]:
-    """Return the state of three servers. The last `silent` ones are unreachable, and the `sealed` ones before them are sealed."""
-    nodes = [
-        {"url": url, "reachable": n < 3 - silent, "error": "" if n < 3 - silent else error, "version": "0.2.0"}
-        for n, url in enumerate(URLS)
-    ]
-    members = [
-        {"node_id": f"n{n}", "state": "leader" if n == 1 else "follower", "voter": True, "healthy": True, "api_address": URLS[n - 1]}
-        for n in (1, 2, 3)
-    ]
-    found: dict[str, t.Any] = {
-        "nodes": nodes,
-        "members": members if silent + sealed < 2 and initialized else [],
-        "initialized": initialized,
-        "sealed": URLS[3 - silent - sealed : 3 - silent],
-        "not_answering": URLS[3 - silent :],
-        "problems": [f"no connection to {url}" for url in URLS[3 - silent :]] + [f"{url} is sealed" for url in URLS[:sealed]],
-        "failure_tolerance": 1 if not silent + sealed else -1,
-    }
-    return {**found, **more}
+def everywhere(state: dict[str, t.Any]) -> dict[str, t.Any]:
+    return {"n1": state, "n2": state, "n3": state, "observed": NO_LEADER}
 
 
 KEYS = {"needed": ["/ca.pem"], "keys": ["back up /init.json"]}
+OLDER = [{"version": "1.0", "reachable": True}, {"version": "", "reachable": False}]
+VAULT = {"service": "vault", "product": "Vault"}
+# The facts about the cluster and about the run, parts of the summary, and the next commands.
 ROWS: dict[str, tuple[dict[str, t.Any], dict[str, t.Any], list[str], list[str]]] = {
     "healthy": (
-        state(),
+        {},
         {**KEYS, "environment": "/env", "client": "bao"},
         ["prod is healthy, failure tolerance: 1", "/init.json"],
         [". /env && bao status"],
     ),
-    "never built": (
-        state(3, initialized=False),
-        {"needed": ["/ca.pem"], "missing": ["/ca.pem"]},
-        ["cluster prod: not built yet"],
-        ["play build"],
-    ),
-    "all processes ended": (state(3, initialized=False), KEYS, ["After a restart of the hosts, the playbook build"], ["play build"]),
-    "cannot be reached": (state(3, initialized=False, error="timed out"), {}, ["no answer from https://10.0.0.1:8200"], ["play build"]),
-    "all sealed": (state(sealed=3), KEYS, ["problem: https://10.0.0.1:8200 is sealed", "tolerance: unknown"], ["play unseal"]),
-    "one silent": (state(1), KEYS, ["problem: no connection to https://10.0.0.3:8200"], ["play build"]),
-    "no token here": (state(), {"missing": ["/init.json"]}, ["but /init.json is not there", "BAO_TOKEN"], ["play status"]),
-    "neither CA nor token": (state(), {"missing": ["/a", "/b"]}, ["but /a and /b are not there"], ["play status"]),
-    "a restart is left": (
-        state(),
-        {"waiting": ["n2"]},
-        ["to be restarted, with the playbook rolling_restart: n2"],
-        ["play rolling_restart"],
-    ),
-    "hosts that are not members": (state(), {"joining": ["n4"]}, [], ["play grow"]),
-    "others than the inventory's": (state(), {"unnamed": ["n9"]}, ["does not name: n9; the playbook shrink removes them"], []),
-    "after an upgrade": (
-        state(),
-        {"before": [{"version": "0.1.0", "reachable": True}, {"version": "", "reachable": False}]},
-        ["version: 0.1.0 -> 0.2.0"],
-        ["play upgrade -e holdfast_finish_upgrade=true"],
-    ),
-    "after an upgrade without a way back": (
-        state(),
-        {"before": [{"version": "0.1.0", "reachable": True}], "finished": True},
-        ["version: 0.1.0 -> 0.2.0"],
-        [],
-    ),
-    "an upgrade that changed nothing": (state(), {"before": [{"version": "0.2.0", "reachable": True}]}, [], []),
-    "a service of others is stopped": (state(1), {"service": "vault"}, [], ["systemctl start vault"]),
-    "all services of others are stopped": (
-        state(3, initialized=False),
+    "never built": (everywhere(STOPPED), {"needed": ["/ca.pem"], "missing": ["/ca.pem"]}, ["cluster prod: not built yet"], ["play build"]),
+    "all processes ended": (everywhere(STOPPED), KEYS, [f"problem: n1 at {URLS[0]} is stopped", "  remedy: Start it"], ["play build"]),
+    "cannot be reached": (everywhere(LOST), {}, ["problem: no server can be reached from this controller"], ["play status"]),
+    "status does not advise itself": (everywhere(LOST), {"playbook": "status"}, ["remedy: Check the addresses"], []),
+    "all sealed": (everywhere(SEALED), KEYS, [f"{URLS[0]} is sealed", "tolerance: unknown"], ["play unseal"]),
+    "one sealed": ({"n3": SEALED}, {"environment": "/env"}, ["prod, failure tolerance: 0", "follower  True   False"], ["play unseal"]),
+    "no token here": ({"controller": {"missing_files": ["/i"]}}, {}, ["but /i is not there", "BAO_TOKEN"], ["play status"]),
+    "neither CA nor token": ({"controller": {"missing_files": ["/a", "/b"]}}, {}, ["but /a and /b are not there"], ["play status"]),
+    "a restart is left": ({}, {"waiting": ["n2"]}, ["to be restarted, with the playbook rolling_restart: n2"], ["play rolling_restart"]),
+    "a host that is no member": ({"hosts": list(URL), "n4": EMPTY}, {}, ["is not initialised"], ["play build"]),
+    "a warning": ({"hosts": ["n1", "n2"]}, {}, ["is healthy", "WARNING: members that the inventory does not name: n3"], []),
+    "a check was left out": ({}, {"not_checked": ["disks: denied"]}, ["is healthy", "not checked: disks: denied"], []),
+    "after an upgrade": ({}, {"before": OLDER}, ["version: 1.0 -> 2.0"], ["play upgrade -e holdfast_finish_upgrade=true"]),
+    "after an upgrade without a rollback": ({}, {"before": OLDER, "finished": True}, ["version: 1.0 -> 2.0"], []),
+    "an upgrade that changed nothing": ({}, {"before": [{"version": "2.0", "reachable": True}]}, [], []),
+    "an unmanaged server is stopped": ({**VAULT, "n3": STOPPED}, {"service": "vault"}, [], ["systemctl start vault", "play unseal"]),
+    "unmanaged servers that nobody has initialised": (
+        {**VAULT, **everywhere(EMPTY)},
         {"service": "vault"},
-        ["no server is known to be initialised"],
-        ["systemctl start vault"],
+        ["problem: no server is initialised", "run vault operator init"],
+        ["play status"],
     ),
-    "others that nobody has initialised": (
-        state(initialized=False),
-        {"service": "vault"},
-        ["no server is initialised: log in to one of them, and run vault operator init"],
-        [],
-    ),
-    "hosts that are not members of others": (state(), {"service": "vault", "joining": ["n4"]}, [], []),
-    "a host by another name": (state(), {"unnamed": ["n9"], "doubt": "it may be x"}, ["n9; it may be x: set holdfast_node_id"], []),
 }
 
 
 @pytest.mark.parametrize("name", ROWS)
 def test_the_summary_reports_the_state_and_next_steps(name: str) -> None:
-    info, known, said, commands = ROWS[name]
-    run = Run("prod", **known)
-    text = "\n".join(lines(info, run))
+    facts, known, said, commands = ROWS[name]
+    run, found = Run("prod", **known), evidence(**facts)
+    info = {
+        "nodes": [node.as_dict() for node in found.nodes],
+        "initialized": any(node.initialized for node in found.nodes),
+        "not_answering": [node.url for node in found.nodes if not node.reachable],
+    }
+    text = "\n".join(lines(info, run, found, diagnose(found)))
     assert all(part in text for part in said), text
     assert len(text.splitlines()) <= 8
-    steps = next_steps(info, run, lambda words: f"play {words}")
+    steps = next_steps(info, run, diagnose(found), Shell("play {}".format))
     assert [step.partition("   #")[0] for step in steps] == commands
-    assert bool(problems(info, run)) == ("problem: " in text)
 
 
 @pytest.mark.parametrize("content", ['{"root_token": "s.the token"}', "s.the token\n"])

@@ -1,0 +1,29 @@
+# Copyright (c) 2026, the holdfast developers
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Action plugin of raft_host_info: reports a host that cannot be inspected in the result, instead of failing the task."""
+
+from __future__ import annotations
+
+from ansible.errors import AnsibleError
+from ansible.plugins.action import ActionBase
+
+from ansible_collections.holdfast.raft.plugins.plugin_utils._controller import Values
+
+MAX_ERROR_LENGTH = 200
+
+
+class ActionModule(ActionBase):  # type: ignore[misc]
+    """Runs the module, and turns a failed login, `become` or module run into the return value `error`."""
+
+    def run(self, tmp: str | None = None, task_vars: Values | None = None) -> Values:
+        result: Values = super().run(tmp, task_vars)
+        try:
+            found: Values = self._execute_module("holdfast.raft.raft_host_info", task_vars=task_vars)
+        except AnsibleError as exc:
+            found = {"failed": True, "msg": str(exc)}
+        if not found.get("failed"):
+            return {**result, **found}
+        reason = str(found.get("module_stderr") or found.get("module_stdout") or found.get("msg") or "no reason was given")
+        return {**result, "changed": False, "error": " ".join(reason.split())[:MAX_ERROR_LENGTH]}

@@ -1,0 +1,207 @@
+# Copyright (c) 2026, the holdfast developers
+# Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
+# SPDX-License-Identifier: BSD-2-Clause
+
+"""Rules for servers that are out of service, and for clusters that serve no requests. No I/O."""
+
+from __future__ import annotations
+
+import time
+import typing as t
+
+from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis import remedies
+from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.evidence import Evidence, ServerFacts
+from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.finding import Fault, on_host, playbook
+from ansible_collections.holdfast.raft.plugins.module_utils._products import KINDS
+
+MIN_FREE_BYTES = 16 << 20  # OpenBao and Vault grow their files in steps of this size.
+SPARE_DESCRIPTORS = 8
+ENOUGH_DESCRIPTORS = 65536
+NO_QUORUM = "The cluster has no leader until a quorum of voters is back. If that is impossible, see docs/quorum-loss.md"
+MAX_QUOTE = 300  # characters of a log line
+
+
+def not_initialized(evidence: Evidence) -> t.Iterator[Fault]:
+    """Find a cluster whose servers all run without data."""
+    if all(node.reachable and not node.initialized for node in evidence.nodes):
+        if evidence.managed:
+            yield Fault("", "no server is initialised", "Build the cluster", [playbook("build")])
+        else:
+            program = KINDS[evidence.product].program if evidence.product else "vault"
+            yield Fault("", "no server is initialised", f"Log in to one of them, and run {program} operator init")
+
+
+def missing_files(evidence: Evidence) -> t.Iterator[Fault]:
+    """Find a controller that lacks the CA or the token."""
+    missing = evidence.controller.missing_files
+    if missing and any(node.initialized for node in evidence.nodes):
+        files = f"{' and '.join(missing)} {'is' if len(missing) == 1 else 'are'} not there"
+        yield Fault(
+            "",
+            f"the state cannot be seen: servers are initialised, but {files}",
+            "Give holdfast_ca_cert, and a token with holdfast_token_file or BAO_TOKEN",
+        )
+
+
+def disk_full(evidence: Evidence, server: ServerFacts) -> Fault | None:
+    """Find a server that has no space for its data."""
+    free = min((number for number in (server.probe.free_bytes, server.report.free_bytes) if number is not None), default=None)
+    if free is None or free >= MIN_FREE_BYTES:
+        return None
+    return Fault(
+        server.name,
+        f"the disk of {server.label} is full: {int(free) >> 20} MiB are free for {server.report.data_dir or 'its data'}",
+        "Free some space on that disk, or enlarge it. Do not delete anything in the data directory's raft folder",
+        remedies.start(evidence, server) if server.stopped else [],
+    )
+
+
+def out_of_memory(evidence: Evidence, server: ServerFacts) -> Fault | None:
+    """Find a server that is stopped or sealed because the kernel killed it."""
+    if not (server.stopped or (server.node.reachable and server.node.sealed)) or not server.report.logged("oom-kill", "oom killer"):
+        return None
+    return Fault(
+        server.name,
+        f"{server.label} was killed because it ran out of memory, and is {'stopped' if server.stopped else 'sealed'}",
+        "Give the host more memory, or raise MemoryMax= of the unit. Then bring the server back",
+        remedies.start(evidence, server) if server.stopped else remedies.unseal(evidence),
+    )
+
+
+def out_of_descriptors(_evidence: Evidence, server: ServerFacts) -> Fault | None:
+    """Find a server that cannot open more files or connections."""
+    report = server.report
+    if not report.open_files_limit or report.open_files < report.open_files_limit - SPARE_DESCRIPTORS:
+        return None
+    limit = max(ENOUGH_DESCRIPTORS, 2 * report.open_files_limit)
+    if report.open_files_hard_limit >= 2 * report.open_files_limit:  # In a container, even root may not exceed the hard limit.
+        limit = min(limit, report.open_files_hard_limit)
+    return Fault(
+        server.name,
+        f"{server.label} has run out of file descriptors: {report.open_files} are open, and its limit is {report.open_files_limit}",
+        f"Raise the limit of the running process. To keep it, set LimitNOFILE={limit} in a drop-in of its unit",
+        [on_host(server.name, f"prlimit --pid {report.pid} --nofile={limit}")],
+    )
+
+
+def certificate_rejected(evidence: Evidence, server: ServerFacts) -> Fault | None:
+    """Find a server that this controller does not trust, and say which side has to change."""
+    expiry, error = server.probe.certificate_expiry, server.node.error
+    if not server.node.untrusted:
+        return None
+    if expiry is not None and expiry <= evidence.observed.time:
+        cause = f"the certificate of {server.label} expired on {time.strftime('%Y-%m-%d', time.gmtime(expiry))} ({error})"
+        return Fault(server.name, cause, *remedies.renew_certificate(evidence, server))
+    if "mismatch" in error.lower():
+        names = ", ".join(server.probe.certificate_names) or "another name"
+        remedy = f"Set holdfast_node_api_addr of {server.name} to an address with one of those names"
+        return Fault(server.name, f"the certificate of {server.label} is for {names} ({error})", remedy)
+    return Fault(server.name, error, "Set holdfast_ca_cert to the CA that issued this server's certificate, or replace the certificate")
+
+
+def quorum_lost(evidence: Evidence) -> t.Iterator[Fault]:
+    """Find a cluster that would have no quorum even if every stopped server were started and unsealed."""
+    unreached = [server for server in evidence.servers if server.probe.port == "silent"]
+    lost = [s for s in evidence.voters if s in unreached or s.empty or s.node.removed or evidence.is_foreign(s)]
+    if evidence.observed.leader or len(evidence.voters) - len(lost) >= evidence.quorum:
+        return
+    # An empty server may be one that has yet to join. That shows only once the others run, because they may then elect a leader.
+    waking = any((s.stopped or (s.node.reachable and s.node.sealed)) and not s.empty and not s.node.removed for s in evidence.servers)
+    if waking and sum(server not in unreached for server in evidence.voters) >= evidence.quorum:
+        return
+    if len(unreached) == len(evidence.servers):
+        cause = f"no server can be reached from this controller ({unreached[0].node.error})"
+        yield Fault("", cause, "Check the addresses in the inventory and the network, and start the hosts")
+        return
+    states = ", ".join(f"{s.name} {'cannot be reached' if s in unreached else 'has no data of this cluster'}" for s in lost)
+    cause = f"the cluster has lost its quorum: it needs {evidence.quorum} of its {len(evidence.voters)} voters, and {states}"
+    if all(server in unreached or server.empty for server in evidence.servers):
+        yield Fault("", cause, "Start the hosts that have data. If none is left, build a new cluster and restore a snapshot")
+        return
+    removed = {"remove": ",".join(server.name for server in unreached)} if unreached else {}
+    yield Fault(
+        "",
+        cause,
+        f"{'Start those hosts if you can. Otherwise continue' if unreached else 'Continue'} from a surviving server (docs/quorum-loss.md)",
+        [playbook("recover_quorum", "only if they are lost for good", confirm=evidence.controller.cluster_name, **removed)],
+    )
+
+
+def no_leader(evidence: Evidence) -> t.Iterator[Fault]:
+    """Find a cluster in which enough servers run and still none is elected. Otherwise the other servers' faults are the cause."""
+    running = [server for server in evidence.voters if server.unsealed and not evidence.is_foreign(server)]
+    if evidence.observed.leader or len(running) < evidence.quorum:
+        return
+    name = evidence.controller.cluster_name
+    recovery = playbook("recover_quorum", "only if the addresses have changed", confirm=name, recover_despite_quorum="true")
+    yield Fault(
+        "",
+        f"the cluster has no leader, although {', '.join(server.name for server in running)} are unsealed",
+        "An election takes up to 30 seconds. If it does not end, too few voters reach each other: start any others, and open the cluster "
+        "port. If their addresses have changed, recover the quorum (docs/quorum-loss.md)",
+        [recovery] if len(running) == len(evidence.voters) else [],
+    )
+
+
+def audit_blocked(evidence: Evidence) -> t.Iterator[Fault]:
+    """Find a healthy leader that rejects authenticated requests, which it does if it cannot write its audit log."""
+    leader = next((s for s in evidence.servers if s.node.is_leader and not evidence.is_foreign(s)), None)
+    if leader and evidence.observed.membership_status == 500:
+        line = leader.report.logged("audit")
+        evidence_text = f"it cannot write its audit log ({line[:MAX_QUOTE]})" if line else "it probably cannot write its audit log"
+        yield Fault(
+            leader.name,
+            f"the leader, {leader.label}, rejects requests with status 500: {evidence_text}",
+            "Free some space for the audit log or repair the audit device, and then make the server reopen it",
+            [remedies.systemctl(leader, "reload")],
+        )
+
+
+def stopped(evidence: Evidence, server: ServerFacts) -> Fault | None:
+    """Find a host that is up while its server is not."""
+    if not server.stopped:
+        return None
+    line = server.report.logged("error", "fatal", "panic", "failed")
+    remedy = "Start it" if evidence.observed.leader else f"Start it. {NO_QUORUM}"
+    return Fault(
+        server.name,
+        f"{server.label} is stopped ({server.node.error}){f'. The last error in its log: {line[:MAX_QUOTE]}' if line else ''}",
+        remedy,
+        remedies.start(evidence, server),
+    )
+
+
+def unreachable(evidence: Evidence, server: ServerFacts) -> Fault | None:
+    """Find a host that cannot be reached. If the leader still hears from it, the fault is between the controller and the host."""
+    if server.node.reachable or server.probe.port != "silent":
+        return None
+    cause = f"{server.label} cannot be reached ({server.node.error})"
+    if server.member and server.member.healthy:
+        return Fault(server.name, cause, "The leader heard from it a moment ago. Check its address and the network from this controller")
+    remedy = "Start its host, or repair the network. If it is lost for good, remove it from the cluster and then from the inventory"
+    removal = playbook("shrink", f"only if {server.name} is lost for good", remove=server.name)
+    return Fault(server.name, cause, remedy, [removal] if evidence.observed.view else [])
+
+
+def not_responding(evidence: Evidence, server: ServerFacts) -> Fault | None:
+    """Find a server that accepts connections and does not report its status."""
+    if server.node.reachable:
+        return None
+    remedy = f"{remedies.show_log(server)}. If it hangs, restart it"
+    return Fault(server.name, f"{server.label} does not respond ({server.node.error})", remedy, remedies.restart(evidence, server))
+
+
+def sealed(evidence: Evidence, server: ServerFacts) -> Fault | None:
+    """Find a sealed server. With auto-unseal, only a restart unseals it, and only if its seal works."""
+    node = server.node
+    if not node.reachable or not node.initialized or not node.sealed:
+        return None
+    if node.seal_type == "shamir" or node.migrates:
+        return Fault(server.name, f"{server.label} is sealed", "Unseal it", remedies.unseal(evidence))
+    reason = node.seal_warning or server.report.logged("failed to unseal", "seal does not work")[:MAX_QUOTE]
+    return Fault(
+        server.name,
+        f"{server.label} is sealed, and its seal {node.seal_type} has not unsealed it{f' ({reason})' if reason else ''}",
+        "Make sure that the seal's key and credentials work, and restart the server",
+        remedies.restart(evidence, server),
+    )

@@ -1,0 +1,228 @@
+# Copyright (c) 2026, the holdfast developers
+# Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
+# SPDX-License-Identifier: BSD-2-Clause
+
+"""The facts that a diagnosis is based on: what the inventory expects, and what the servers and their hosts report. No I/O."""
+
+from __future__ import annotations
+
+import dataclasses
+import functools
+import typing as t
+
+from ansible_collections.holdfast.raft.plugins.module_utils._api.models import ClusterView, Node, Server
+from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST, KINDS
+
+Port = t.Literal["open", "refused", "silent"]
+CERTIFICATE_DAYS = 14
+
+
+@dataclasses.dataclass(frozen=True)
+class Probe:
+    """The results of the extra checks of one API address. A value is None if it is unknown.
+
+    - `port`: `refused` means that the host is up and nothing listens. `silent` means that the host was not reached.
+    - `certificate_expiry`, `certificate_names`: of the certificate that the listener presents. The expiry is a Unix time.
+    - `free_bytes`: the free space for data, from the server's metrics.
+    """
+
+    port: Port = "open"
+    certificate_expiry: float | None = None
+    certificate_names: t.Sequence[str] = ()
+    free_bytes: float | None = None
+
+
+@dataclasses.dataclass(frozen=True)
+class Observation:
+    """Everything that the API revealed, beyond each address's own status. It is plain data, so a module can return it.
+
+    - `cluster_id`: the cluster that was examined, if the addresses belong to several.
+    - `leader`: the API address of a leader that was confirmed, or "".
+    - `view`: the membership, or None with the reason in `membership_error` and the HTTP status in `membership_status`.
+    - `probes`: by API address, including advertised addresses that differ from the given ones.
+    - `leader_age`: seconds since the leader was elected. `lost_elections`: how often it has lost leadership since it started.
+    - `token_ttl`: seconds until this run's token expires, unless it is periodic or never expires.
+    """
+
+    time: float
+    cluster_id: str = ""
+    leader: str = ""
+    view: ClusterView | None = None
+    membership_error: str = ""
+    membership_status: int = 0
+    probes: t.Mapping[str, Probe] = dataclasses.field(default_factory=dict)
+    leader_age: float | None = None
+    lost_elections: int = 0
+    leases: int = 0
+    token_ttl: int | None = None
+    not_checked: t.Sequence[str] = ()
+
+    @classmethod
+    def from_dict(cls, data: t.Mapping[str, t.Any]) -> Observation:
+        """Rebuild an observation from the result of `dataclasses.asdict`."""
+        view = data["view"] and ClusterView(**{**data["view"], "servers": tuple(Server(**row) for row in data["view"]["servers"])})
+        return cls(**{**data, "view": view, "probes": {url: Probe(**probe) for url, probe in data["probes"].items()}})
+
+
+@dataclasses.dataclass(frozen=True)
+class HostReport:
+    """The result of raft_host_info, which documents the fields. The defaults mean that nothing is known."""
+
+    pid: int = 0
+    node_id: str = ""
+    data_dir: str = ""
+    has_data: bool | None = None
+    free_bytes: int | None = None
+    open_files: int = 0
+    open_files_limit: int = 0
+    open_files_hard_limit: int = 0
+    certificate_expiry: float | None = None  # of the file on the host
+    log: t.Sequence[str] = ()
+    commands: t.Mapping[str, str] = dataclasses.field(default_factory=dict)
+
+    def logged(self, *phrases: str) -> str:
+        """Return the last log line that contains one of the lower-case phrases, or ""."""
+        return next((line for line in reversed(self.log) if any(phrase in line.lower() for phrase in phrases)), "")
+
+
+@dataclasses.dataclass(frozen=True)
+class Expected:
+    """A server as the inventory describes it. Without an inventory, only `url` is known.
+
+    - `service`: the systemd unit of an unmanaged server.
+    - `cluster_addr`: for an unmanaged server, this is a guess, which is good enough to match it with a member.
+    - `certificate_expiry`: of this host's certificate on the controller.
+    """
+
+    url: str
+    host: str = ""
+    node_id: str = ""
+    cluster_addr: str = ""
+    non_voter: bool = False
+    service: str = ""
+    certificate_expiry: float | None = None
+    report: HostReport = HostReport()
+
+
+@dataclasses.dataclass(frozen=True)
+class Controller:
+    """The facts about the controller and the run.
+
+    - `issues_certificates`: the playbooks have the CA's key.
+    - `key_holders`: people unseal the servers, and the playbooks do not.
+    - `missing_files`: the CA and token files that are needed and do not exist.
+    - `wrong_keys`: the stored keys that the cluster does not accept. `old_keys`: the directory of earlier keys.
+    """
+
+    cluster_name: str = "NAME"
+    issues_certificates: bool = False
+    key_holders: bool = False
+    certificate_days: int = CERTIFICATE_DAYS
+    missing_files: t.Sequence[str] = ()
+    wrong_keys: t.Sequence[str] = ()
+    old_keys: str = ""
+
+
+@dataclasses.dataclass(frozen=True)
+class ServerFacts:
+    """Everything that is known about one server. `member` is None if no member matches it, or if the membership is unknown."""
+
+    expected: Expected
+    node: Node
+    probe: Probe
+    member: Server | None
+    service: str  # the unit of an unmanaged server, or ""
+    unit: str  # the unit that the server probably has, whoever installed it
+
+    @property
+    def name(self) -> str:
+        """Return the host's name, or else the node ID or the API address."""
+        return self.expected.host or (self.member.node_id if self.member else self.node.url)
+
+    @property
+    def label(self) -> str:
+        """Return the name and the address, for messages."""
+        return self.node.url if self.name == self.node.url else f"{self.name} at {self.node.url}"
+
+    @property
+    def report(self) -> HostReport:
+        return self.expected.report
+
+    @property
+    def stopped(self) -> bool:
+        """Return whether the host is up and no server listens on it."""
+        return not self.node.reachable and self.probe.port == "refused"
+
+    @property
+    def unsealed(self) -> bool:
+        return self.node.reachable and self.node.initialized and not self.node.sealed and not self.node.removed
+
+    @property
+    def empty(self) -> bool:
+        """Return whether the server is known to have no data of any cluster."""
+        return not self.node.initialized if self.node.reachable else self.stopped and self.report.has_data is False
+
+
+@dataclasses.dataclass(frozen=True)
+class Evidence:
+    """The input of the rules. `nodes` and `expected` have one entry for each API address, in the same order."""
+
+    observed: Observation
+    nodes: t.Sequence[Node]
+    expected: t.Sequence[Expected]
+    controller: Controller = Controller()
+
+    @property
+    def has_inventory(self) -> bool:
+        return all(expected.host for expected in self.expected)
+
+    @functools.cached_property
+    def product(self) -> str:
+        """Return the name of the product that the servers run, or "" if none responds."""
+        return next((node.product for node in self.nodes if node.product), "")
+
+    @functools.cached_property
+    def servers(self) -> list[ServerFacts]:
+        view = self.observed.view
+        # Without an inventory, OpenBao and Vault are assumed to come from their own packages.
+        word = KINDS.get(self.product, HOLDFAST).word
+        assumed = word if not self.has_inventory and word != HOLDFAST.word else ""
+        return [
+            ServerFacts(
+                expected=expected,
+                node=node,
+                probe=self.observed.probes.get(node.url, Probe()),
+                member=view.meant(expected.node_id, expected.url, expected.cluster_addr) if view else None,
+                service=expected.service or assumed,
+                unit=expected.service or word,
+            )
+            for expected, node in zip(self.expected, self.nodes)
+        ]
+
+    @property
+    def managed(self) -> bool:
+        """Return whether this collection installs the servers."""
+        return not any(server.service for server in self.servers)
+
+    @functools.cached_property
+    def unmatched(self) -> list[Server]:
+        """Return the members that match none of the servers."""
+        matched = {server.member.node_id for server in self.servers if server.member}
+        return [member for member in self.observed.view.servers if member.node_id not in matched] if self.observed.view else []
+
+    def is_foreign(self, server: ServerFacts) -> bool:
+        """Return whether a server belongs to another cluster than the one that was examined."""
+        return server.node.cluster_id not in ("", self.observed.cluster_id) and bool(self.observed.cluster_id)
+
+    def is_no_member(self, server: ServerFacts) -> bool:
+        """Return whether a server is certainly no member. An unmatched member could be this server under another name."""
+        return self.observed.view is not None and server.member is None and not self.unmatched
+
+    @property
+    def voters(self) -> list[ServerFacts]:
+        """Return the servers that should vote. Without a leader, the real membership cannot be read."""
+        return [server for server in self.servers if not server.expected.non_voter]
+
+    @property
+    def quorum(self) -> int:
+        return len(self.voters) // 2 + 1

@@ -1,0 +1,196 @@
+# Copyright (c) 2026, the holdfast developers
+# Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
+# SPDX-License-Identifier: BSD-2-Clause
+
+"""Rules that compare the servers with the cluster's membership. No I/O."""
+
+from __future__ import annotations
+
+import typing as t
+
+from ansible_collections.holdfast.raft.plugins.module_utils._address import endpoint
+from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis import remedies
+from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.evidence import Evidence, ServerFacts
+from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.finding import Command, Fault, module, playbook
+from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST
+
+SAFE_VOTERS = 3  # the fewest voters that survive a failure
+REJOIN = "Move its data aside, and let it join again"
+
+
+def _rejoin(evidence: Evidence, server: ServerFacts) -> list[Command]:
+    """Return the commands for joining again, or none while there is no leader to join."""
+    return remedies.rejoin(evidence, server) if evidence.observed.leader else []
+
+
+def other_cluster(evidence: Evidence, server: ServerFacts) -> Fault | None:
+    """Find a server that was initialised on its own, or that belongs to another cluster."""
+    if not evidence.is_foreign(server):
+        return None
+    return Fault(
+        server.name,
+        f"{server.label} belongs to another cluster: its cluster ID is {server.node.cluster_id}, not {evidence.observed.cluster_id}",
+        "If it is in the inventory by mistake, take it out. Otherwise move its data aside, and let it join this cluster",
+        _rejoin(evidence, server),
+    )
+
+
+def removed(evidence: Evidence, server: ServerFacts) -> Fault | None:
+    """Find a server that still runs after its removal. OpenBao does not notice the removal, and keeps serving old data."""
+    if not (server.node.removed or (server.unsealed and not server.node.outside and evidence.is_no_member(server))):
+        return None
+    return Fault(
+        server.name,
+        f"{server.label} has been removed from its cluster, and is still running",
+        "If it should be gone, stop it and take it out of the inventory. Otherwise move its data aside, and let it join again",
+        _rejoin(evidence, server),
+    )
+
+
+def empty_member(evidence: Evidence, server: ServerFacts) -> Fault | None:
+    """Find a member that has lost its data."""
+    if not server.empty or server.member is None:
+        return None
+    remedy = "Remove the old member, and let the server join again"
+    return Fault(server.name, f"{server.label} is a member, but it has no data: it is not initialised", remedy, _rejoin(evidence, server))
+
+
+def not_joined(evidence: Evidence, server: ServerFacts) -> Fault | None:
+    """Find a server of the inventory that has yet to join, or that has left."""
+    node, has_leader = server.node, bool(evidence.observed.leader)
+    if node.reachable and node.outside:
+        cause = f"{server.label} {'has not joined the cluster' if node.initialized else 'is not initialised'}"
+        remedy = "Let it join" if has_leader else "Let it join once the cluster has a leader. Run status again when the others are unsealed"
+        return Fault(server.name, cause, remedy, remedies.join(evidence, server) if has_leader else [])
+    if node.reachable or not evidence.is_no_member(server):
+        return None
+    return Fault(
+        server.name,
+        f"{server.label} is not a member, and does not respond ({node.error})",
+        "If it has left the cluster, take it out of the inventory. Otherwise start its host, and let it join",
+        (remedies.rejoin if server.report.has_data else remedies.join)(evidence, server) if server.stopped else [],
+    )
+
+
+def membership_unreadable(evidence: Evidence) -> t.Iterator[Fault]:
+    """Find a token that cannot read the membership. That could hide any fault of a member."""
+    observed = evidence.observed
+    if observed.leader and observed.view is None:
+        denied = observed.membership_status == 403
+        remedy = "Use a token with the policy holdfast-status" if denied else "Check the leader's address, and read its log"
+        yield Fault("", f"the membership cannot be read: {observed.membership_error}", remedy)
+
+
+def _is_failing(server: ServerFacts) -> bool:
+    """Return whether a member runs, but does not keep up with the leader."""
+    return server.unsealed and server.member is not None and server.member.healthy is False
+
+
+def locked_out(evidence: Evidence, server: ServerFacts) -> Fault | None:
+    """Find a member of OpenBao or Vault that missed a restore, and so lacks the current keys of the cluster port."""
+    if not _is_failing(server) or not server.report.logged("unrecognized name"):
+        return None
+    cause = f"{server.label} is locked out: the other members reject its cluster certificate, as happens if it misses a restore"
+    return Fault(server.name, cause, REJOIN, _rejoin(evidence, server))
+
+
+def old_address(evidence: Evidence, server: ServerFacts) -> Fault | None:
+    """Find a failing member that the leader looks for at an address that it no longer has."""
+    member, expected = server.member, server.expected
+    if member is None or not _is_failing(server) or not expected.cluster_addr:
+        return None
+    known, wanted = endpoint(member.address), endpoint(expected.cluster_addr)
+    # The inventory need not give an unmanaged server's cluster address. A member that advertises another one has no API address here.
+    if known == wanted or (server.service and member.api_address):
+        return None
+    cause = f"{server.label} has moved: the cluster still knows it at {member.address}"
+    if evidence.product == HOLDFAST.name and not server.service:
+        return Fault(server.name, cause, "Restart it with the inventory's address", [playbook("build")])
+    return Fault(server.name, cause, REJOIN, _rejoin(evidence, server))
+
+
+def no_log(_evidence: Evidence, server: ServerFacts) -> Fault | None:
+    """Find a member that responds, but that the leader's log does not reach."""
+    if server.member is None or not server.member.behind:
+        return None
+    return Fault(
+        server.name,
+        f"{server.label} responds, but does not receive the Raft log",
+        f"Let the leader reach its cluster address, {server.member.address}: open that port in the firewall",
+    )
+
+
+def unhealthy(evidence: Evidence, server: ServerFacts) -> Fault | None:
+    """Find a member that autopilot calls unhealthy for no reason that is visible here."""
+    if server.member is None or not _is_failing(server):
+        return None
+    return Fault(
+        server.name,
+        f"the server {server.member.node_id} is not healthy",
+        f"After a restart, that ends within a few seconds. Otherwise check that it and the leader reach each other's cluster port "
+        f"({server.member.address}). {remedies.show_log(server)}",
+    )
+
+
+def _may_be_unmatched(evidence: Evidence) -> list[str]:
+    """Return the servers that match no member, but may be one under another node ID and address."""
+    return [s.name for s in evidence.servers if s.member is None and not (s.node.reachable and s.node.outside) and not s.node.removed]
+
+
+def dead_member(evidence: Evidence) -> t.Iterator[Fault]:
+    """Find unhealthy members that match no server. They count against the quorum."""
+    doubt = _may_be_unmatched(evidence)
+    for member in evidence.unmatched:
+        if member.healthy is not False:
+            continue
+        if evidence.has_inventory and not doubt:
+            cause = f"the member {member.node_id} ({member.address}) is dead, and is not in the inventory"
+            yield Fault(member.node_id, cause, "Remove it", [module("raft_peer", node_ids=[member.node_id], state="absent")])
+        elif not any(server.name in doubt and not server.unsealed for server in evidence.servers):  # Otherwise that one is the cause.
+            remedy = "If it is one of the inventory's hosts, set that host's holdfast_node_id. If it is gone, remove it with shrink"
+            yield Fault(member.node_id, f"the server {member.node_id} is not healthy", remedy)
+
+
+def unknown_member(evidence: Evidence) -> t.Iterator[Fault]:
+    """Find members that the inventory does not name, and that are not known to be dead."""
+    names, doubt = [member.node_id for member in evidence.unmatched if member.healthy is not False], _may_be_unmatched(evidence)
+    if names and evidence.has_inventory:
+        remedy = f"Set holdfast_node_id for {', '.join(doubt)}" if doubt else "Add them, or remove them with the playbook shrink"
+        yield Fault("", f"members that the inventory does not name: {', '.join(names)}", remedy)
+
+
+def health_unknown(evidence: Evidence) -> t.Iterator[Fault]:
+    """Find members whose health neither autopilot nor their own API reveals. One of them could be dead."""
+    view = evidence.observed.view
+    names = [member.node_id for member in evidence.unmatched if member.healthy is None]
+    if view and names:
+        remedy = "Give the API address of every member, or let autopilot report their health"
+        yield Fault("", f"it is not known whether {', '.join(names)} are healthy: {view.silence}", remedy)
+
+
+def _lacks_vote(evidence: Evidence, server: ServerFacts) -> Fault | None:
+    member = server.member
+    if member is None or member.voter or server.expected.non_voter or not server.unsealed:
+        return None
+    if not member.permanent_non_voter:
+        return Fault(server.name, f"{server.label} has no vote yet", "Autopilot promotes it once it has caught up and is stable")
+    command = module("raft_peer", node_ids=[member.node_id], role="voter") if server.service else playbook("build")
+    return Fault(server.name, f"{server.label} has no vote", "Promote it, or set holdfast_node_non_voter for it", [command])
+
+
+def needed_vote(evidence: Evidence, server: ServerFacts) -> Fault | None:
+    """Find a member without a vote in a cluster that would survive a failure only with it."""
+    view = evidence.observed.view
+    needed = view is not None and len(view.voters) < SAFE_VOTERS <= len(evidence.voters) and evidence.has_inventory
+    return _lacks_vote(evidence, server) if needed else None
+
+
+def no_vote(evidence: Evidence, server: ServerFacts) -> Fault | None:
+    """Find a member that should vote according to the inventory, and does not."""
+    return _lacks_vote(evidence, server) if evidence.has_inventory else None
+
+
+def two_voters(evidence: Evidence) -> t.Iterator[Fault]:
+    """Find a cluster of two voters, which is less available than a single server."""
+    if evidence.observed.view and len(evidence.observed.view.voters) == 2:
+        yield Fault("", "the cluster has two voters, so it stops if either of them fails", "Add a third voter")

@@ -1,0 +1,141 @@
+# Copyright (c) 2026, the holdfast developers
+# Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
+# SPDX-License-Identifier: BSD-2-Clause
+
+"""The checks that a diagnosis needs beyond each server's status and the membership. None of them changes anything."""
+
+from __future__ import annotations
+
+import calendar
+import contextlib
+import dataclasses
+import re
+import socket
+import ssl
+import time
+import typing as t
+
+from ansible_collections.holdfast.raft.plugins.module_utils._address import endpoint
+from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client, Settings
+from ansible_collections.holdfast.raft.plugins.module_utils._api.models import Node
+from ansible_collections.holdfast.raft.plugins.module_utils._api.session import Cluster
+from ansible_collections.holdfast.raft.plugins.module_utils._api.workers import for_each
+from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.evidence import Observation, Probe
+from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.risks import RECENT_ELECTION_S
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import Forbidden, RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._pki import x509
+from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST
+from ansible_collections.holdfast.raft.plugins.module_utils._raft import replication
+
+LISTENER_TIMEOUT_S = 5.0
+NO_METRICS = "{}: the token may not read sys/metrics. The playbook policies adds that permission to holdfast-status"
+
+
+def listener(url: str, settings: Settings) -> Probe:
+    """Connect to an API address and read its certificate. Nothing is sent, so the certificate need not be trusted."""
+    host, port = endpoint(url, 443 if url.startswith("https:") else 80)
+    try:
+        connection = socket.create_connection((host, port), timeout=min(settings.timeout, LISTENER_TIMEOUT_S))
+    except (OSError, ValueError) as exc:
+        return Probe("refused" if isinstance(exc, ConnectionRefusedError) else "silent")
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    context.check_hostname = False
+    context.verify_mode = ssl.CERT_NONE
+    with connection, contextlib.suppress(OSError, ValueError):
+        if url.startswith("https:"):
+            with context.wrap_socket(connection, server_hostname=settings.tls_server_name or host) as stream:
+                return Probe("open", *describe_certificate(ssl.DER_cert_to_PEM_cert(stream.getpeercert(True) or b"")))
+    return Probe("open")
+
+
+def describe_certificate(pem: str) -> tuple[float | None, list[str]]:
+    """Return the expiry and the names of the first certificate in `pem`. The expiry is None if it cannot be read."""
+    try:
+        x509.require_library()
+        certificate = x509.load_all(pem.encode())[0]
+        return x509.not_after(certificate).timestamp(), x509.host_names(certificate)
+    except (RaftError, ValueError):
+        return None, []
+
+
+def from_status(node: Node) -> Probe:
+    """Return what a failed status request reveals about a port, for when the port is not probed."""
+    if node.reachable or not node.error.startswith("no connection"):
+        return Probe("open")
+    return Probe("refused" if "refused" in node.error else "silent")
+
+
+def examine(observed: Observation, cluster: Cluster, nodes: t.Sequence[Node], timeout: float, read_metrics: bool) -> Observation:
+    """Add the results of the checks that need the leader or a token. `timeout` limits each wait for a server, in seconds."""
+    leader = next((node for node in nodes if node.is_leader and node.cluster_id in ("", observed.cluster_id)), None)
+    if observed.view is None:
+        return observed
+    if not cluster.settings.use_proxy:
+        addresses = sorted({member.api_address.rstrip("/") for member in observed.view.servers} - {"", *observed.probes})
+        short = dataclasses.replace(cluster.settings, timeout=timeout)
+        advertised = dict(zip(addresses, for_each(addresses, lambda url: Probe(listener(url, short).port))))
+        observed = dataclasses.replace(observed, probes={**observed.probes, **advertised})
+    if leader is None:
+        return observed
+    observed = _with_replication(observed, cluster, nodes, timeout)
+    try:
+        return _with_metrics(observed, cluster.settings, nodes, leader) if read_metrics else observed
+    except Forbidden:
+        what = "free disk space" if leader.product == HOLDFAST.name else "the number of leases"
+        return dataclasses.replace(observed, not_checked=[*observed.not_checked, NO_METRICS.format(f"{what} and frequent elections")])
+
+
+def _with_replication(observed: Observation, cluster: Cluster, nodes: t.Sequence[Node], timeout: float) -> Observation:
+    """Mark the voters that respond and have not applied the leader's latest entry."""
+    assert observed.view is not None
+    urls = {node.url for node in nodes if node.reachable and not node.sealed and node.cluster_id in ("", observed.cluster_id)}
+    urls |= {url for url, probe in observed.probes.items() if probe.port == "open"} - {node.url for node in nodes}
+    running = tuple(member for member in observed.view.servers if member.api_address.rstrip("/") in urls)
+    try:
+        checked = replication.proven(cluster, dataclasses.replace(observed.view, servers=running), write=False, timeout=timeout)
+    except RaftError:  # The leader has just changed.
+        return observed
+    servers = tuple(checked.get(member.node_id) or member for member in observed.view.servers)
+    return dataclasses.replace(observed, view=dataclasses.replace(observed.view, servers=servers))
+
+
+def _with_metrics(observed: Observation, settings: Settings, nodes: t.Sequence[Node], leader: Node) -> Observation:
+    """Add the values from the servers' metrics. Raises Forbidden if the token may not read them."""
+    client = Client(leader.url, settings)
+    age = _age(leader, observed.time)
+    if age is not None and age < RECENT_ELECTION_S:
+        observed = dataclasses.replace(observed, leader_age=age, lost_elections=_lost_elections(client))
+    if leader.product != HOLDFAST.name:
+        return dataclasses.replace(observed, leases=int(_gauge(client, "expire.num_leases") or 0))
+    urls = [node.url for node in nodes if node.reachable and not node.sealed and node.cluster_id == leader.cluster_id]
+    free = for_each(urls, lambda url: _gauge(Client(url, settings.reading(url)), "storage.free_bytes"))
+    probes = {url: dataclasses.replace(observed.probes[url], free_bytes=number) for url, number in zip(urls, free)}
+    return dataclasses.replace(observed, probes={**observed.probes, **probes})
+
+
+def _age(leader: Node, now: float) -> float | None:
+    """Return the seconds since the leader's election, by its own clock."""
+    try:
+        return max(0.0, now + (leader.clock_offset or 0) - calendar.timegm(time.strptime(leader.active_time[:19], "%Y-%m-%dT%H:%M:%S")))
+    except ValueError:
+        return None
+
+
+def _gauge(client: Client, ending: str) -> float | None:
+    """Return a gauge by the end of its name, which has a configurable prefix. Raises Forbidden; other errors give None."""
+    try:
+        gauges = client.get("sys/metrics").data.get("Gauges") or ()
+    except Forbidden:
+        raise
+    except RaftError:
+        return None
+    return next((float(gauge["Value"]) for gauge in gauges if gauge["Name"].endswith(f".{ending}")), None)
+
+
+def _lost_elections(client: Client) -> int:
+    """Return how often a server has lost leadership. Only the Prometheus format counts from the start, and it may be disabled."""
+    chunks: list[bytes] = []
+    with contextlib.suppress(RaftError):
+        client.download("sys/metrics?format=prometheus", chunks.append)
+    found = re.search(rb"(?m)^\w+_core_leadership_lost_count(?:\{.*\})? (\d+)", b"".join(chunks))
+    return int(found.group(1)) if found else 0

@@ -1,0 +1,132 @@
+# Copyright (c) 2026, the holdfast developers
+# Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
+# SPDX-License-Identifier: BSD-2-Clause
+
+"""The table of rules that turns evidence about a cluster into findings. No I/O.
+
+A cause hides its symptoms: a rule's finding is dropped if an earlier rule in its `hidden_by` has found something about the same server,
+or if either of them is about the whole cluster.
+"""
+
+from __future__ import annotations
+
+import typing as t
+
+from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis import availability, membership, risks
+from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.evidence import Evidence, ServerFacts
+from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.finding import Fault, Finding, Severity
+
+Check = t.Callable[[Evidence], t.Iterable[Fault]]
+
+
+class Rule(t.NamedTuple):
+    """One kind of fault. `name` is part of raft_info's result."""
+
+    name: str
+    severity: Severity
+    check: Check
+    hidden_by: tuple[str, ...] = ()
+
+
+def _each(check: t.Callable[[Evidence, ServerFacts], Fault | None]) -> Check:
+    """Turn a check of one server into a check of all."""
+    return lambda evidence: filter(None, (check(evidence, server) for server in evidence.servers))
+
+
+_NO_DATA = ("not_initialized", "quorum_lost")
+_EXHAUSTED = ("out_of_memory", "out_of_descriptors")
+_OUTSIDE = ("other_cluster", "removed", "empty_member", "not_joined")
+_FAILING = (*_OUTSIDE, "disk_full", "out_of_descriptors")
+# The rules whose findings mean that the server does not count towards the failure tolerance.
+OUT_OF_SERVICE = (*_FAILING, "out_of_memory", "stopped", "unreachable", "not_responding", "sealed", "locked_out", "old_address", "no_log")
+
+RULES = (
+    Rule("not_initialized", "problem", availability.not_initialized),
+    Rule("missing_files", "problem", availability.missing_files),
+    Rule("wrong_keys", "problem", risks.wrong_keys),
+    Rule("disk_full", "problem", _each(availability.disk_full)),
+    Rule("out_of_memory", "problem", _each(availability.out_of_memory)),
+    Rule("out_of_descriptors", "problem", _each(availability.out_of_descriptors)),
+    Rule("certificate_not_loaded", "problem", _each(risks.certificate_not_loaded)),
+    Rule("certificate_rejected", "problem", _each(availability.certificate_rejected), ("certificate_not_loaded",)),
+    Rule("quorum_lost", "problem", availability.quorum_lost, ("not_initialized",)),
+    Rule("other_cluster", "problem", _each(membership.other_cluster), _NO_DATA),
+    Rule("removed", "problem", _each(membership.removed), (*_NO_DATA, "other_cluster")),
+    Rule("empty_member", "problem", _each(membership.empty_member)),
+    Rule(
+        "not_joined",
+        "problem",
+        _each(membership.not_joined),
+        (*_NO_DATA, "other_cluster", "removed", "empty_member", "certificate_rejected"),
+    ),
+    Rule("stopped", "problem", _each(availability.stopped), ("quorum_lost", *_OUTSIDE, *_EXHAUSTED, "disk_full")),
+    Rule("unreachable", "problem", _each(availability.unreachable), ("quorum_lost", "not_joined")),
+    Rule(
+        "not_responding",
+        "problem",
+        _each(availability.not_responding),
+        ("stopped", "unreachable", "certificate_rejected", "not_joined", "out_of_descriptors"),
+    ),
+    Rule("sealed", "problem", _each(availability.sealed), ("quorum_lost", "removed", "out_of_memory")),
+    Rule("no_leader", "problem", availability.no_leader, ("quorum_lost", "disk_full", "out_of_descriptors")),
+    Rule("audit_blocked", "problem", availability.audit_blocked),
+    Rule("membership_unreadable", "problem", membership.membership_unreadable, ("missing_files", "audit_blocked")),
+    Rule("locked_out", "problem", _each(membership.locked_out), _FAILING),
+    Rule("old_address", "problem", _each(membership.old_address), (*_FAILING, "locked_out")),
+    Rule("no_log", "problem", _each(membership.no_log), (*_FAILING, "locked_out", "old_address")),
+    Rule("unhealthy", "problem", _each(membership.unhealthy), (*_FAILING, "locked_out", "old_address", "no_log")),
+    Rule("dead_member", "problem", membership.dead_member),
+    Rule("health_unknown", "problem", membership.health_unknown),
+    Rule("needed_vote", "problem", _each(membership.needed_vote), OUT_OF_SERVICE),
+    Rule("seal_failing", "problem", _each(risks.seal_failing)),
+    Rule("certificate_expiring", "problem", _each(risks.certificate_expiring), ("certificate_not_loaded", "certificate_rejected")),
+    Rule("wrong_api_addr", "problem", _each(risks.wrong_api_addr), _OUTSIDE),
+    Rule("clock_skew", "problem", _each(risks.clock_skew)),
+    Rule("mixed_versions", "problem", risks.mixed_versions),
+    Rule("no_vote", "warning", _each(membership.no_vote), (*OUT_OF_SERVICE, "needed_vote")),
+    Rule("two_voters", "warning", membership.two_voters, (*_OUTSIDE, "needed_vote")),
+    Rule("unknown_member", "warning", membership.unknown_member),
+    Rule(
+        "certificate_not_installed", "warning", _each(risks.certificate_not_installed), ("certificate_expiring", "certificate_not_loaded")
+    ),
+    Rule("unreachable_api_addr", "warning", _each(risks.unreachable_api_addr), _OUTSIDE),
+    Rule("frequent_elections", "warning", risks.frequent_elections, ("disk_full",)),
+    Rule("token_expiring", "warning", risks.token_expiring),
+    Rule("many_leases", "warning", risks.many_leases),
+)
+
+
+def diagnose(evidence: Evidence) -> list[Finding]:
+    """Return the findings in the order of the table, which is also the order in which to repair them."""
+    matched: list[Finding] = []  # A hidden finding still hides its own symptoms.
+    findings = []
+    for rule in RULES:
+        causes = [finding for finding in matched if finding.rule in rule.hidden_by]
+        for fault in rule.check(evidence):
+            matched.append(Finding(rule.name, rule.severity, *fault))
+            if not any(cause.server == fault.server or not cause.server or not fault.server for cause in causes):
+                findings.append(matched[-1])
+    return findings
+
+
+def failure_tolerance(evidence: Evidence, findings: t.Sequence[Finding]) -> int:
+    """Return how many more voters may fail, or -1 if that is unknown.
+
+    Autopilot needs some seconds to notice a fault, and may report nothing. A voter that was seen here counts by its findings.
+    """
+    view = evidence.observed.view
+    if view is None:
+        return -1
+    health = [is_healthy(evidence, findings, voter.node_id) for voter in view.voters]
+    return -1 if None in health else max(0, health.count(True) - view.majority)
+
+
+def is_healthy(evidence: Evidence, findings: t.Sequence[Finding], node_id: str) -> bool | None:
+    """Return whether a member is in service, or None if that is unknown."""
+    member = evidence.observed.view.get(node_id) if evidence.observed.view else None
+    server = next((server for server in evidence.servers if member and server.member == member), None)
+    if member is None or server is None:
+        return member.healthy if member else None
+    if any(finding.server == server.name and finding.rule in OUT_OF_SERVICE for finding in findings):
+        return False
+    return member.healthy if member.healthy is not None else server.unsealed or None

@@ -1,0 +1,88 @@
+# Copyright (c) 2026, the holdfast developers
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The evidence for a playbook's diagnosis: the result of raft_info, combined with the inventory and the hosts' reports."""
+
+from __future__ import annotations
+
+import dataclasses
+import glob
+import os
+import typing as t
+
+from ansible_collections.holdfast.raft.plugins.module_utils._api.models import Node
+from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.evidence import (
+    CERTIFICATE_DAYS,
+    Controller,
+    Evidence,
+    Expected,
+    HostReport,
+    Observation,
+)
+from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.probes import describe_certificate
+from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import certificates
+from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.values import absolute
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import MemberEntry, ModuleResult, Options, PlanResult
+
+
+def gather(plan: Plan, info: ModuleResult, earlier: PlanResult) -> Evidence:
+    """Return the evidence about the servers that `info` describes."""
+    nodes = {node["url"]: from_mapping(Node, node) for node in info["nodes"]}
+    members = [member for member in earlier["members"].values() if member["url"] in nodes]
+    days = plan.variables.number("holdfast_certificate_days", 0) if plan.variables.has("holdfast_certificate_days") else CERTIFICATE_DAYS
+    controller = Controller(
+        cluster_name=plan.name,
+        issues_certificates=plan.paths.certificates.kept,
+        key_holders=plan.leave_sealed,
+        certificate_days=days,
+        missing_files=missing_files(earlier["api"]),
+        wrong_keys=earlier.get("wrong_keys", ()),
+        old_keys=plan.paths.old_keys if glob.glob(f"{glob.escape(plan.paths.old_keys)}/*") else "",
+    )
+    expected = [_expected(plan, member) for member in members]
+    return Evidence(Observation.from_dict(info["observed"]), [nodes[member["url"]] for member in members], expected, controller)
+
+
+def _expected(plan: Plan, member: MemberEntry) -> Expected:
+    host, service = member["host"], plan.service_of(member["host"])
+    issued = f"{plan.paths.certificates.directory}/{host}.pem"
+    certificate = "" if service else certificates(absolute(plan.hostvars[host].get("holdfast_tls_cert")) or issued)
+    report = _report(plan, host)
+    return Expected(
+        url=member["url"],
+        host=host,
+        node_id=member["node_id"],
+        cluster_addr=member["cluster_addr"],
+        non_voter=member["non_voter"],
+        service=service,
+        certificate_expiry=describe_certificate(certificate)[0],
+        report=from_mapping(HostReport, {**report, "certificate_expiry": describe_certificate(report.get("certificate", ""))[0]}),
+    )
+
+
+def _report(plan: Plan, host: str) -> ModuleResult:
+    """Return the result of raft_host_info for a host. Only the playbook status has a current one."""
+    return (plan.hostvars[host].get("_hf_host") or {}) if plan.playbook == "status" else {}
+
+
+def uninspected(plan: Plan) -> list[str]:
+    """Return the hosts that could not be inspected, each with the reason."""
+    errors = {host: _report(plan, host).get("error") for host in plan.wanted}
+    return [f"the disk, log and limits of {host}: {error}" for host, error in errors.items() if error]
+
+
+def needed_files(api: Options) -> list[str]:
+    """Return the files without which the API cannot be called."""
+    return [path for path in (api["ca_cert"], api["token_file"]) if path]
+
+
+def missing_files(api: Options) -> list[str]:
+    return [path for path in needed_files(api) if not os.path.isfile(path)]
+
+
+def from_mapping(kind: type[t.Any], row: t.Mapping[str, t.Any]) -> t.Any:
+    """Build a dataclass from a mapping, ignoring unknown keys."""
+    fields = {field.name for field in dataclasses.fields(kind)}
+    return kind(**{name: value for name, value in row.items() if name in fields})

@@ -1,0 +1,263 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Tests in which a real cluster is broken, and becomes healthy again by following only what `status` prints.
+
+They run on holdfast and, if BAO_BIN is set, on OpenBao or Vault. Each test leaves the cluster healthy for the next.
+"""
+
+from __future__ import annotations
+
+import json
+import os
+import pathlib
+import shutil
+import signal
+import subprocess
+import sys
+import typing as t
+
+import pytest
+from broken_clusters import HOSTS, Victim, wait_for
+from live_server import release
+from local_cluster import LocalCluster, collections_path
+
+sys.path.insert(0, str(collections_path()))
+
+from ansible_collections.holdfast.raft.plugins.modules import holdfast_pki
+from ansible_collections.holdfast.raft.tests.live.conftest import FAST
+from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import run_module
+from ansible_collections.holdfast.raft.tests.unit.plugins.fake_state import Seal
+
+pytestmark = pytest.mark.slow
+gate = pytest.mark.gate
+SMALL_DISK = "256m"
+
+
+@pytest.fixture(scope="module", params=["holdfast", pytest.param("live", marks=[pytest.mark.live, gate])])
+def victim(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> t.Iterator[Victim]:
+    place, live = tmp_path_factory.mktemp("broken"), request.param == "live"
+    if live and not os.environ.get("BAO_BIN"):
+        pytest.skip("BAO_BIN names no OpenBao or Vault")
+    cluster = LocalCluster(place / "state", str(release(os.environ["BAO_BIN"], place)) if live else request.getfixturevalue("archive"))
+    cluster.variables = {"holdfast_audit": [{"type": "file", "options": {"file_path": f"{place}/audit/requests.log"}}]}
+    cluster.variables.update({"holdfast_node_storage_settings": FAST} if live else {})
+    try:
+        cluster.play("build")
+        found = Victim(cluster)
+        found.api("POST", "sys/mounts/kv", {"type": "kv"})
+        found.api("POST", "kv/a", {"v": "kept"})
+        yield found
+    finally:
+        cluster.archive = ""
+        cluster.clean()
+
+
+@pytest.fixture(autouse=True)
+def secret_survives(victim: Victim) -> t.Iterator[None]:
+    yield
+    wait_for(lambda: victim.api("GET", "kv/a").json()["data"] == {"v": "kept"})
+
+
+def product(victim: Victim) -> str:
+    return victim.configuration("n1").stem
+
+
+def test_a_healthy_cluster_raises_no_alarm(victim: Victim) -> None:
+    victim.operator.follows(victim.operator.status()._replace(commands=[]))
+    report = victim.operator.status()
+    assert "is healthy, failure tolerance: 1" in report.text
+    assert not any(word in report.text for word in ("WARNING", "not checked")), report.text
+
+
+def test_a_server_that_crashed_is_unsealed(victim: Victim) -> None:
+    host = victim.follower()
+    os.kill(victim.cluster.pid(host), signal.SIGKILL)
+    report = victim.operator.repairs(f"{host} at {victim.cluster.url(host)} is sealed")
+    assert "failure tolerance: 0" in report.text
+    assert next(line for line in report.text.splitlines() if line.startswith(f"{host} ")).split()[3] == "False"
+
+
+@gate
+def test_a_stopped_leader_is_started(victim: Victim) -> None:
+    victim.cluster.stop(victim.leader())
+    victim.operator.repairs("is stopped")
+
+
+@gate
+def test_a_hanging_server_is_restarted(victim: Victim) -> None:
+    with victim.hanging(victim.follower()):
+        report = victim.operator.finds("does not respond")
+    victim.operator.follows(report)
+
+
+@gate
+def test_a_server_without_file_descriptors_gets_more(victim: Victim) -> None:
+    victim.take_descriptors(victim.follower())
+    victim.operator.repairs("has run out of file descriptors")
+
+
+def test_a_member_that_came_back_empty_joins_again(victim: Victim) -> None:
+    host = victim.follower()
+    victim.wipe(host)
+    victim.supervisor("again", host)
+    victim.operator.repairs("is a member, but it has no data")
+
+
+@gate
+def test_a_second_cluster_is_moved_aside(victim: Victim) -> None:
+    host = victim.follower()
+    victim.wipe(host)
+    victim.supervisor("again", host)
+    keys = victim.api("PUT", "sys/init", {"secret_shares": 1, "secret_threshold": 1}, host).json()["keys"]
+    victim.api("PUT", "sys/unseal", {"key": keys[0]}, host)
+    victim.operator.repairs("belongs to another cluster")
+    assert list((victim.root / "lib" / host).glob("before-rejoin-*/raft"))
+
+
+@gate
+def test_a_removed_server_joins_again(victim: Victim) -> None:
+    victim.api("POST", "sys/storage/raft/remove-peer", {"server_id": victim.follower()})
+    victim.operator.repairs("has been removed from its cluster, and is still running")
+
+
+@gate
+def test_a_dead_member_is_removed(victim: Victim) -> None:
+    host = victim.follower()
+    victim.wipe(host)
+    victim.cluster.use_hosts(*(other for other in HOSTS if other != host))
+    try:
+        victim.operator.repairs(f"the member {host} ")
+        assert "WARNING: the cluster has two voters" in victim.operator.status().text
+    finally:
+        victim.cluster.inventory = None
+    victim.operator.repairs("is not a member")
+
+
+@gate
+def test_a_demoted_server_gets_its_vote_back(victim: Victim) -> None:
+    if product(victim) == "vault":
+        pytest.skip("Vault has no non-voters")
+    victim.api("POST", "sys/storage/raft/demote", {"server_id": victim.follower()})
+    victim.operator.repairs("has no vote")
+
+
+def install_certificate(victim: Victim, host: str, days: int, place: pathlib.Path) -> None:
+    """Put a new certificate of the cluster's CA on a host, without telling the server."""
+    place.mkdir(mode=0o700)
+    for name in ("ca.pem", "ca.key"):
+        shutil.copy(victim.root / "pki" / name, place)
+    wish = {"path": str(place), "servers": [{"host": host, "names": ["IP:127.0.0.1"]}], "valid_days": days, "renew_before_days": 1}
+    run_module(holdfast_pki.main, wish)
+    for ending in ("pem", "key"):
+        shutil.copyfile(place / f"{host}.{ending}", victim.root / "etc" / host / f"tls.{ending}")
+
+
+@gate
+def test_an_expiring_certificate_is_replaced(victim: Victim, tmp_path: pathlib.Path) -> None:
+    install_certificate(victim, "n2", 3, tmp_path / "short")
+    victim.supervisor("reload", "n2")
+    victim.operator.finds("the certificate of n2 ")
+    assert victim.operator.status("-e", "holdfast_certificate_days=2").healthy
+    victim.operator.repairs("expires on")
+
+
+@gate
+def test_a_new_certificate_is_loaded(victim: Victim, tmp_path: pathlib.Path) -> None:
+    install_certificate(victim, "n2", 3, tmp_path / "short")
+    victim.supervisor("reload", "n2")
+    victim.operator.finds("the certificate of n2 ")
+    install_certificate(victim, "n2", 90, tmp_path / "long")
+    victim.operator.repairs("has not loaded its new certificate")
+    for ending in ("pem", "key"):  # Later builds would refuse to replace it with the controller's older one.
+        shutil.copyfile(tmp_path / "long" / f"n2.{ending}", victim.root / "pki" / f"n2.{ending}")
+
+
+@gate
+def test_a_wrong_api_address_is_corrected(victim: Victim) -> None:
+    host = victim.follower()
+    victim.restart_with(host, f'api_addr = "{victim.cluster.url(host)}"', f'api_addr = "https://127.0.0.1:{victim.port(host) + 5}"')
+    victim.operator.repairs("advertises the API address")
+
+
+@gate
+def test_a_closed_cluster_port_is_named(victim: Victim) -> None:
+    host = victim.follower()
+    right, wrong = (f'cluster_address = "127.0.0.1:{victim.port(host) + offset}"' for offset in (1, 6))
+    victim.restart_with(host, right, wrong)
+    try:
+        victim.api("POST", "kv/b", {"v": "new"})
+        if product(victim) == "holdfast":  # Its members also use connections that the other side has opened.
+            victim.operator.follows(victim.operator.status()._replace(commands=[]))
+            return
+        report = victim.operator.finds("does not receive the Raft log")
+        assert f"127.0.0.1:{victim.port(host) + 1}: open that port" in report.text
+    finally:
+        victim.restart_with(host, wrong, right)
+    victim.operator.follows(report)
+
+
+@gate
+def test_a_blocked_audit_log_is_reopened(victim: Victim) -> None:
+    log = pathlib.Path(victim.cluster.variables["holdfast_audit"][0]["options"]["file_path"])
+    leader = victim.leader()
+    log.unlink()
+    log.mkdir()
+    victim.supervisor("reload", leader)
+    try:
+        report = victim.operator.finds("audit log")
+    finally:
+        log.rmdir()
+    victim.operator.follows(report)
+
+
+@gate
+@pytest.mark.root(reason="it mounts a small disk")
+def test_a_full_disk_is_named(victim: Victim) -> None:
+    host = victim.follower()
+    data = victim.root / "lib" / host
+    victim.cluster.stop(host)
+    aside = data.rename(data.with_name("aside"))
+    data.mkdir(mode=0o700)
+    subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={SMALL_DISK},mode=700", "tmpfs", data], check=True)
+    try:
+        shutil.copytree(aside, data, dirs_exist_ok=True)
+        victim.operator.repairs("is stopped")
+        subprocess.run(["dd", "if=/dev/zero", f"of={data}/filler", "bs=1M"], capture_output=True, check=False)
+        report = victim.operator.finds(f"the disk of {host} ")
+        (data / "filler").unlink()
+        victim.operator.follows(report)
+    finally:
+        victim.cluster.stop(host)
+        shutil.rmtree(aside)
+        shutil.copytree(data, aside, ignore=shutil.ignore_patterns("filler"))
+        subprocess.run(["umount", data], check=True)
+        aside.rename(data)
+    victim.cluster.play("build")
+
+
+def test_stored_keys_of_another_cluster_are_named(victim: Victim, tmp_path: pathlib.Path) -> None:
+    path = tmp_path / "init.json"
+    token = json.loads(victim.cluster.shares_file.read_text())["root_token"]
+    path.write_text(json.dumps({"keys_base64": Seal.make(5, 3).shares, "root_token": token}))
+    victim.operator.finds(f"does not accept the unseal keys in {path}", "-e", f"holdfast_shares_file={path}")
+
+
+@gate
+def test_a_token_with_an_older_policy_raises_no_alarm(victim: Victim, tmp_path: pathlib.Path) -> None:
+    paths = ("storage/raft/configuration", "storage/raft/autopilot/state", "storage/raft/autopilot/configuration", "ha-status")
+    victim.api("PUT", "sys/policies/acl/old", {"policy": "".join(f'path "sys/{path}" {{ capabilities = ["read"] }}\n' for path in paths)})
+    token = victim.api("POST", "auth/token/create", {"policies": ["old"], "ttl": "1h"}).json()["auth"]["client_token"]
+    (tmp_path / "token").write_text(token)
+    report = victim.operator.status("-e", f"holdfast_token_file={tmp_path}/token")
+    assert report.healthy, report.text
+    assert "may not read sys/metrics" in report.text
+    assert "not checked: the unseal keys" in report.text
+    assert "WARNING: the token of this run expires" in report.text
+
+
+@gate
+def test_a_lost_quorum_is_recovered(victim: Victim) -> None:
+    survivor = victim.leader()
+    for host in set(HOSTS) - {survivor}:
+        victim.wipe(host)
+    victim.operator.repairs("the cluster has lost its quorum")
+    assert victim.cluster.members(survivor) == dict.fromkeys(HOSTS, True)

@@ -1,0 +1,240 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Table-driven tests of the diagnosis. tests/playbooks/test_diagnosis.py tries it on real clusters."""
+
+from __future__ import annotations
+
+import dataclasses
+import json
+import re
+import shlex
+
+import pytest
+
+from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.evidence import Observation, Probe
+from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.finding import Shell, playbook
+from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.rules import RULES, diagnose, failure_tolerance
+from ansible_collections.holdfast.raft.tests.unit.conftest import ROOT
+from ansible_collections.holdfast.raft.tests.unit.plugins.clusters import (
+    DAY,
+    DEAD,
+    DOWN,
+    EMPTY,
+    FOLLOWER,
+    LOST,
+    NO_LEADER,
+    NOW,
+    SEALED,
+    STOPPED,
+    URL,
+    evidence,
+)
+
+VAULT = {"product": "Vault", "service": "vault"}
+BEHIND = {"member": {"behind": True, "healthy": False}}
+NON_VOTER = {"member": {"voter": False, "permanent_non_voter": True}}
+WIPED = {**STOPPED, "report": {"has_data": False}}
+SOON = {"probe": {"certificate_expiry": NOW + 3 * DAY}}
+MOVED = {"member": {**DEAD, "address": "10.9.9.9:8201"}}
+LEAVE, MOVE = "shrink -e holdfast_remove=n3 -e holdfast_wipe=false", "(cd DATA_DIR && mkdir before-rejoin-"
+REJOIN = [LEAVE, "systemctl stop holdfast", MOVE, "build"]
+RECOVER = "recover_quorum -e holdfast_confirm=prod"
+
+
+def untrusted(error: str, **probe: object) -> dict[str, object]:
+    return {"node": {**DOWN, "error": error, "untrusted": True}, "probe": probe}
+
+
+def advertising(address: str, port: str = "open") -> dict[str, object]:
+    return {"n3": {"member": {"api_address": address}}, "observed": {"probes": {address: Probe(port)}}}
+
+
+# The facts, the findings as "rule server", and the beginning of each command.
+CASES = {
+    "healthy": ({}, [], []),
+    "healthy, without an inventory": ({"inventory": False}, [], []),
+    "healthy, asked at one address": ({"inventory": False, "hosts": ["n2"]}, [], []),
+    "healthy, with a planned non-voter": ({"n3": {**NON_VOTER, "expected": {"non_voter": True}}}, ["two_voters "], []),
+    "healthy behind a load balancer": (
+        {name: {"member": {"api_address": "https://lb:443"}} for name in URL} | {"observed": {"probes": {"https://lb:443": Probe()}}},
+        [],
+        [],
+    ),
+    "healthy, while autopilot is silent": ({"n2": {"member": {"healthy": None}}}, [], []),
+    "never initialised": ({"n1": EMPTY, "n2": EMPTY, "n3": EMPTY, "observed": NO_LEADER}, ["not_initialized "], ["build"]),
+    "no token here": (
+        {"controller": {"missing_files": ["/init.json"]}, "observed": {"view": None, "membership_status": 403}},
+        ["missing_files "],
+        [],
+    ),
+    "a token without permission": ({"observed": {"view": None, "membership_status": 403}}, ["membership_unreadable "], []),
+    "foreign keys": ({"controller": {"wrong_keys": ["the unseal keys in /k"]}}, ["wrong_keys "], []),
+    "sealed": ({"n3": SEALED}, ["sealed n3"], ["unseal"]),
+    "all sealed": ({"n1": SEALED, "n2": SEALED, "n3": SEALED, "observed": NO_LEADER}, ["sealed n1", "sealed n2", "sealed n3"], ["unseal"]),
+    "sealed, with key holders": ({"n3": SEALED, "controller": {"key_holders": True}}, ["sealed n3"], ["unseal -e holdfast_partial=true"]),
+    "sealed despite auto-unseal": (
+        {**VAULT, "n3": {"node": {**SEALED["node"], "seal_type": "transit"}}},
+        ["sealed n3"],
+        ["systemctl restart vault", "unseal"],
+    ),
+    "stopped": ({"n3": STOPPED}, ["stopped n3"], ["build"]),
+    "two unmanaged servers stopped": (
+        {**VAULT, "n1": FOLLOWER, "n2": STOPPED, "n3": STOPPED, "observed": NO_LEADER},
+        ["stopped n2", "stopped n3"],
+        ["systemctl start vault   # on n2", "systemctl start vault   # on n3", "unseal"],
+    ),
+    "killed for memory": ({"n3": {**SEALED, "report": {"log": ["Failed with result 'oom-kill'."]}}}, ["out_of_memory n3"], ["unseal"]),
+    "killed for memory long ago": ({"n3": {"report": {"log": ["Failed with result 'oom-kill'."]}}}, [], []),
+    "hanging": ({"n3": {**LOST, "probe": {}}}, ["not_responding n3"], ["systemctl stop holdfast", "build"]),
+    "out of descriptors": (
+        {"n3": {**LOST, "probe": {}, "report": {"pid": 7, "open_files": 1024, "open_files_limit": 1024}}},
+        ["out_of_descriptors n3"],
+        ["prlimit --pid 7 --nofile=65536"],
+    ),
+    "one host lost": ({"n3": LOST}, ["unreachable n3"], ["shrink -e holdfast_remove=n3   # only if n3 is lost for good"]),
+    "cut off from the controller only": ({"n3": {**LOST, "member": {}}}, ["unreachable n3"], []),
+    "two hosts lost": (
+        {"n1": LOST, "n2": LOST, "n3": SEALED, "observed": NO_LEADER},
+        ["quorum_lost "],
+        [f"{RECOVER} -e holdfast_remove=n1,n2   # only if"],
+    ),
+    "two servers wiped": ({"n1": WIPED, "n2": EMPTY, "observed": NO_LEADER}, ["quorum_lost "], [f"{RECOVER}   #"]),
+    "one lost and one stopped": ({"n1": LOST, "n2": STOPPED, "observed": NO_LEADER}, ["stopped n2", "unreachable n1"], ["build"]),
+    "a first server that waits for its key holders": (
+        {"n1": SEALED, "n2": EMPTY, "n3": EMPTY, "observed": NO_LEADER},
+        ["not_joined n2", "not_joined n3", "sealed n1"],
+        ["unseal"],
+    ),
+    "an election after the leader has stopped": ({"n1": STOPPED, "observed": NO_LEADER}, ["stopped n1", "no_leader "], ["build"]),
+    "all hosts lost": ({"n1": LOST, "n2": LOST, "n3": LOST, "observed": NO_LEADER}, ["quorum_lost "], []),
+    "no survivor": ({"n1": LOST, "n2": WIPED, "n3": EMPTY, "observed": NO_LEADER}, ["quorum_lost "], []),
+    "all addresses changed": (
+        {"n1": FOLLOWER, "observed": NO_LEADER},
+        ["no_leader "],
+        [f"{RECOVER} -e holdfast_recover_despite_quorum=true"],
+    ),
+    "two clusters": ({"n3": {"node": {"cluster_id": "other", "version": "1.0"}, "member": DEAD}}, ["other_cluster n3"], REJOIN),
+    "came back empty": ({"n3": EMPTY}, ["empty_member n3"], [LEAVE, "build"]),
+    "stopped and empty": (
+        {**VAULT, "n3": WIPED},
+        ["empty_member n3"],
+        [LEAVE, "systemctl start vault", "ansible localhost -m holdfast.raft.raft_join"],
+    ),
+    "removed and sealed": ({"n3": {"node": {**SEALED["node"], "removed": True}, "member": None}}, ["removed n3"], REJOIN[1:]),
+    "removed without noticing": ({"product": "OpenBao", "n3": {"member": None}}, ["removed n3"], ["systemctl stop openbao", MOVE, "build"]),
+    "a member under another name and address": (
+        {**VAULT, "n3": {"member": {"node_id": "x", "address": "x:8201", "api_address": "https://x:8200"}}},
+        ["unknown_member "],
+        [],
+    ),
+    "a new host": ({"hosts": list(URL), "n4": STOPPED}, ["not_joined n4"], ["build"]),
+    "a removed host that is still listed": ({"hosts": list(URL), "n4": LOST}, ["not_joined n4"], []),
+    "a dead member": ({"hosts": ["n1", "n2"], "n3": LOST}, ["dead_member n3"], ["ansible localhost -m holdfast.raft.raft_peer"]),
+    "a dead member, without an inventory": ({"inventory": False, "hosts": ["n1"], "n3": LOST}, ["dead_member n3"], []),
+    "a stopped server, without an inventory": ({"inventory": False, "n3": STOPPED}, [f"stopped {URL['n3']}"], ["build"]),
+    "a healthy member that is not listed": ({"hosts": ["n1", "n2"]}, ["unknown_member "], []),
+    "a member that nobody vouches for": (
+        {"inventory": False, "hosts": ["n1"], "n3": {"member": {"healthy": None}}},
+        ["health_unknown "],
+        [],
+    ),
+    "no log": ({"n3": BEHIND}, ["no_log n3"], []),
+    "unhealthy": ({"n3": {"member": {"healthy": False}}}, ["unhealthy n3"], []),
+    "moved": ({"n3": MOVED}, ["old_address n3"], ["build"]),
+    "moved, on OpenBao": ({"product": "OpenBao", "n3": MOVED}, ["old_address n3"], [LEAVE, "systemctl stop openbao", MOVE, "build"]),
+    "locked out": ({"n3": {**BEHIND, "report": {"log": ["remote error: tls: unrecognized name"]}}}, ["locked_out n3"], REJOIN),
+    "one of three has no vote": ({"n3": NON_VOTER}, ["needed_vote n3"], ["build"]),
+    "one of three has no vote, without an inventory": ({"inventory": False, "n3": NON_VOTER}, ["two_voters "], []),
+    "a learner": ({"n3": {"member": {"voter": False}}}, ["needed_vote n3"], []),
+    "one of two has no vote": ({"hosts": ["n1", "n3"], "n2": {"member": None}, "n3": NON_VOTER}, ["no_vote n3"], ["build"]),
+    "one recent election": ({"observed": {"leader_age": 5, "lost_elections": 1}}, [], []),
+    "many elections long ago": ({"observed": {"leader_age": 9000, "lost_elections": 9}}, [], []),
+    "many elections": ({"observed": {"leader_age": 5, "lost_elections": 3}}, ["frequent_elections "], []),
+    "mixed versions": ({"n3": {"node": {"version": "1.0"}}}, ["mixed_versions "], ["upgrade"]),
+    "a certificate expires": ({"n3": SOON}, ["certificate_expiring n3"], ["build"]),
+    "a certificate from elsewhere expires": (
+        {"n3": {**SOON, "expected": {"certificate_expiry": NOW + 90 * DAY}}, "controller": {"issues_certificates": True}},
+        ["certificate_expiring n3"],
+        ["rotate_certificates -e holdfast_force=true"],
+    ),
+    "a short-lived certificate": ({"n3": SOON, "controller": {"certificate_days": 2}}, [], []),
+    "a certificate has expired": (
+        {**VAULT, "n3": untrusted("certificate has expired", certificate_expiry=NOW - 1)},
+        ["certificate_rejected n3"],
+        ["systemctl reload vault"],
+    ),
+    "a certificate for another name": ({**VAULT, "n3": untrusted("IP address mismatch")}, ["certificate_rejected n3"], []),
+    "a certificate is not loaded": (
+        {**VAULT, "n3": {**SOON, "report": {"certificate_expiry": NOW + 90 * DAY}}},
+        ["certificate_not_loaded n3"],
+        ["systemctl reload vault"],
+    ),
+    "a certificate is not installed": (
+        {"n3": {"expected": {"certificate_expiry": NOW + 90 * DAY}}},
+        ["certificate_not_installed n3"],
+        ["build"],
+    ),
+    "api_addr is the loopback address": (advertising("https://127.0.0.1:8200"), ["wrong_api_addr n3"], ["rolling_restart"]),
+    "api_addr lacks TLS": (advertising("http://10.0.0.3:8200"), ["wrong_api_addr n3"], ["rolling_restart"]),
+    "api_addr has a closed port": (advertising("https://10.0.0.3:8300", "refused"), ["wrong_api_addr n3"], ["rolling_restart"]),
+    "api_addr is in another network": (advertising("https://inside:8200", "silent"), ["unreachable_api_addr n3"], []),
+    "one clock is wrong": ({"n3": {"node": {"clock_offset": -40}}}, ["clock_skew n3"], ["timedatectl set-ntp true   # on n3"]),
+    "the controller's clock is wrong": ({name: {"node": {"clock_offset": 500}} for name in URL}, [], []),
+    "the seal fails": ({"n3": {"node": {"seal_warning": "403"}}}, ["seal_failing n3"], ["rolling_restart -e holdfast_force=true"]),
+    "the token expires": ({"observed": {"token_ttl": DAY}}, ["token_expiring "], []),
+    "audit is blocked": ({**VAULT, "observed": {"view": None, "membership_status": 500}}, ["audit_blocked n1"], ["systemctl reload vault"]),
+    "a disk is full": ({"n3": {**BEHIND, "probe": {"free_bytes": 0}}}, ["disk_full n3"], []),
+    "a full disk has stopped the server": ({"n3": {**STOPPED, "report": {"free_bytes": 0}}}, ["disk_full n3"], ["build"]),
+    "leases pile up": ({"observed": {"leases": 300_000}}, ["many_leases "], []),
+}
+
+
+@pytest.mark.parametrize("name", CASES)
+def test_each_fault_has_one_cause_and_its_commands(name: str) -> None:
+    facts, expected, commands = CASES[name]
+    findings = diagnose(evidence(**facts))
+    assert [f"{finding.rule} {finding.server}" for finding in findings] == expected
+    lines = Shell(playbook=str).lines(findings)
+    assert len(lines) == len(commands), lines
+    assert all(line.startswith(start) for line, start in zip(lines, commands)), lines
+    assert all(finding.cause and finding.remedy for finding in findings)
+
+
+def test_every_rule_has_a_case_and_a_row_in_the_manual() -> None:
+    names = [rule.name for rule in RULES]
+    assert {found.split()[0] for _facts, expected, _commands in CASES.values() for found in expected} == set(names)
+    rows = re.findall(r"(?m)^\| `(\w+)` \| (problem|warning) \|", (ROOT / "docs" / "status.md").read_text())
+    assert sorted(rows) == sorted((rule.name, rule.severity) for rule in RULES)
+
+
+def test_a_rule_is_hidden_only_by_earlier_ones() -> None:
+    for number, rule in enumerate(RULES):
+        assert set(rule.hidden_by) <= {earlier.name for earlier in RULES[:number]}, rule.name
+
+
+@pytest.mark.parametrize(
+    ("facts", "tolerance"),
+    [
+        ({}, 1),
+        ({"n3": SEALED}, 0),
+        ({"n3": {**STOPPED, "member": {}}}, 0),
+        ({"n3": SOON}, 1),
+        ({"n3": {"member": {"healthy": None}}}, 1),
+        ({"hosts": ["n1"], "n3": {"member": {"healthy": None}}}, -1),
+        ({"observed": NO_LEADER}, -1),
+    ],
+)
+def test_the_failure_tolerance_counts_what_autopilot_has_not_noticed(facts: dict[str, object], tolerance: int) -> None:
+    found = evidence(**facts)
+    assert failure_tolerance(found, diagnose(found)) == tolerance
+
+
+def test_an_observation_survives_json() -> None:
+    observed = evidence(n3=BEHIND).observed
+    again = Observation.from_dict(json.loads(json.dumps(dataclasses.asdict(observed))))
+    assert (again.view, again.probes[URL["n1"]].certificate_expiry) == (observed.view, NOW + 60 * DAY)
+
+
+@pytest.mark.parametrize("name", ["prod", "my cluster", "a'; rm -rf / #", "$(id)"])
+def test_a_name_stays_text_in_a_command(name: str) -> None:
+    _playbook, _flag, value = shlex.split(playbook("shrink", confirm=name).text)
+    assert value in (f"holdfast_confirm={name}", json.dumps({"holdfast_confirm": name}))
